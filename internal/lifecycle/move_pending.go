@@ -38,7 +38,7 @@ func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox
 	if pending == "" {
 		return err
 	}
-	_, lost := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	_, lost := Configure(proxmox.Recovering(ctx), c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if config.Wanted(slot) != config.Get(slot) || config.Get(slot) == "" {
 			return proxmox.ConfigUpdate{}, nil // They are still pending, or somebody has made a later change.
 		}

@@ -255,6 +255,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		a.Diags.AddError("Cannot "+a.action+": "+haltCause, haltDetail)
 	case errors.As(err, &changed):
 		changed.report(a.action, a.Diags)
+		changed.reportOthers(a.action, err, a.Diags)
 	case errors.As(err, &unplanned):
 		(&ChangedError{[]string{unplanned.Error()}}).report(a.action, a.Diags)
 	case errors.As(err, &discarded):

@@ -2,6 +2,7 @@ package guests
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -62,11 +63,13 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
 	failed := &failedState{Document: state}
 	failed.applied, failed.known = settings.AppliedIn(state)
 	before, after := a.readBack(ctx)
+	a.leaveUnmanaged(failed, before, after)
 	a.saveSettings(failed, EffectiveValues(before), EffectiveValues(after))
 	a.saveVolumes(failed, before, after)
 	a.savePassword(failed, after)
 	a.saveGroups(failed, before, after)
 	a.saveServices(ctx, failed)
+	a.savePower(failed)
 	if a.isNew() && !a.Configured {
 		clear(failed.applied) // The next apply still has to drop what the guest has inherited.
 	}
@@ -109,8 +112,35 @@ func withPendingApplied(config *guestconfig.Config) *guestconfig.Config {
 	return next
 }
 
+// leaveUnmanaged hides the changes of the devices that the guest already had, and that the update is the
+// first to list. A revert would otherwise remove such a device.
+func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Config) {
+	for _, slot := range a.Decided.Touches {
+		was, is := before.Get(slot), after.Get(slot)
+		isUnlisted := slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+			return g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(g.PathOf(slot)) && !state.applied.Has(g.PathOf(slot))
+		})
+		if was == "" || is == "" || was == is || !isUnlisted {
+			continue
+		}
+		before.Current[slot] = is
+		a.Diags.AddWarning("A changed device stays unmanaged",
+			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
+				"To get its former options back, configure them.", a.Kind.Describe(a.State), slot, was, is))
+	}
+}
+
+// savePower records a planned power state that the update has reached, since power acts only when it
+// changes. The marker has that of an unfinished create or reinstall.
+func (a *Apply) savePower(state *failedState) {
+	if a.reached != "" && a.reached == a.Plan.Power() && a.changesOnly() && !a.Decided.RunsReinstall {
+		state.Values["power"] = a.Plan.Values["power"]
+		state.SetStatus(a.reached)
+	}
+}
+
 // saveSettings adds the configured settings and devices that differ between two configurations, and forgets
-// the removed ones. A device that the update only lists stays unmanaged, so that a revert does not remove it.
+// the removed ones.
 func (a *Apply) saveSettings(state *failedState, before, after map[string]string) {
 	table := a.Kind.Table
 	read := func(values map[string]string, shape attr.Value) attr.Value {
@@ -164,19 +194,23 @@ func (a *Apply) saveVolumes(state *failedState, before, after *guestconfig.Confi
 	}
 }
 
-// savePassword records an added or removed password of cloud-init. No refresh can, because PVE masks it.
+// savePassword records a written password of cloud-init. No refresh can, because PVE masks it. That also
+// hides whether a change has arrived, so its version is dropped, and either configuration writes it again.
 func (a *Apply) savePassword(state *failedState, after *guestconfig.Config) {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
 	at := settings.At(object).AtName("password_wo")
 	switch {
 	case after.Get(key) == "" && a.Decided.Removed.Has(at):
 		state.applied.Forget(at)
-	case after.Get(key) != "" && a.writes().Sets(key) && a.writes()[0].Before.Wanted(key) == "":
-		state.applied.Take(a.Decided.Applied, at.String())
+	case after.Get(key) != "" && a.writes().Sets(key):
 		shape := state.Types[object].(types.ObjectType).AttrTypes
 		fields := settings.Document{Types: shape}.Nulls()
 		maps.Copy(fields, settings.Fields(state.Values[object]))
-		fields[version] = settings.Fields(a.Plan.Values[object])[version]
+		fields[version] = types.Int64Null()
+		if a.writes()[0].Before.Wanted(key) == "" {
+			state.applied.Take(a.Decided.Applied, at.String())
+			fields[version] = settings.Fields(a.Plan.Values[object])[version]
+		}
 		state.Values[object] = types.ObjectValueMust(shape, fields)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/pvelab"
@@ -148,4 +149,31 @@ func TestTimeoutOfAMoveDoesNotLeaveTheGuestStoppedUnmentioned(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRevertAfterAFailedLastStep(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		type object = protocol.Object
+		lab := leftoversLab(t, "proxmox_vm")
+		vm := lab.Manage(t, "proxmox_vm")
+		first := object{"name": "one", "node": "pve1", "template": 9000, "power": "running", "cloud_init": object{"password_wo": "one", "password_wo_version": 1}}
+		converge(t, vm, first)
+		protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": "local-lvm:1"}))
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/cluster/ha/resources", Status: 500, Text: "disk full"})
+		vm.Run(t, protocol.Step{Config: withAll(first, object{
+			"power": "stopped", "ha": object{}, "cloud_init": object{"password_wo": "two", "password_wo_version": 2},
+			"disks": object{"scsi1": object{"discard": true}}, "network": object{"net0": object{"vlan": 5}},
+		})}).Applying.WantContains(t, "disk full", "has changed scsi1 from", "has changed net0 from")
+		wantStatus(t, lab, 20000, "stopped")
+
+		if version := vm.State.Get(t, "cloud_init.password_wo_version"); version != nil {
+			t.Errorf("the state has the password's version %v, so one of the two configurations would not write it", version)
+		}
+		converge(t, vm, first)
+		wantStatus(t, lab, 20000, "running")
+		if now := configOf(t, lab, 20000); now["scsi1"] == "" || now["net0"] == "" {
+			t.Errorf("the revert has removed a device that the VM had: %v", now)
+		}
+	})
 }

@@ -68,6 +68,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })
 	}
 	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
+	a.keepLateTags(w)
 	return w, errors.Join(w.Problems...)
 }
 

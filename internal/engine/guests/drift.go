@@ -33,6 +33,14 @@ func (e *ChangedError) report(action string, diags *diag.Diagnostics) {
 		losses.Bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want.")
 }
 
+// reportOthers adds the errors that are joined with e in all, such as that of a restart after the refusal.
+func (e *ChangedError) reportOthers(action string, all error, diags *diag.Diagnostics) {
+	others := slices.DeleteFunc(strings.Split(all.Error(), "\n"), func(line string) bool { return strings.Contains(line, e.Error()) })
+	if len(others) > 0 {
+		diags.AddError("Cannot "+action+": another step failed too", strings.Join(others, "\n"))
+	}
+}
+
 func changedError(changes []string) error {
 	if len(changes) == 0 {
 		return nil
@@ -94,7 +102,7 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 		if a.Configured {
 			return changes
 		}
-		return slices.Concat(changes, a.addedTags(config), a.addedProtection(config, writes))
+		return slices.Concat(changes, a.addedTags(config, writes), a.addedProtection(config, writes))
 	})
 	switch _, err := a.Permit(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
@@ -198,14 +206,28 @@ func (a *Apply) movesVolume() bool {
 // changesTags reports whether the update writes the list of tags.
 func (a *Apply) changesTags() bool { return !a.State.Values[tagsName].Equal(a.Plan.Values[tagsName]) }
 
-// addedTags describes the tags that the update would remove although the plan did not show them. If
-// the state has no tags because they were not managed, it only warns.
-func (a *Apply) addedTags(config *guestconfig.Config) []string {
+// unshownTags returns those of a guest's tags that the update would remove although the plan did not show them.
+func (a *Apply) unshownTags(tags string) []string {
 	if !a.changesTags() {
 		return nil
 	}
 	shown := slices.Concat(inLowerCase(a.State.Values[tagsName]), inLowerCase(a.Plan.Values[tagsName]))
-	added := slices.DeleteFunc(codec.SplitList(EffectiveValues(config)[tagsName]), func(tag string) bool { return slices.Contains(shown, strings.ToLower(tag)) })
+	return slices.DeleteFunc(codec.SplitList(tags), func(tag string) bool { return slices.Contains(shown, strings.ToLower(tag)) })
+}
+
+// keepLateTags leaves the tags that the guest has got since the update stopped it. The next plan shows them.
+func (a *Apply) keepLateTags(w *settings.Writer) {
+	if a.journal.Compare == nil || settings.IsNull(a.State.Values[tagsName]) || !a.writes().Has(proxmox.OpStop) {
+		return
+	}
+	if late := a.unshownTags(w.Actual[tagsName]); len(late) > 0 && w.Desired[tagsName] != w.Actual[tagsName] {
+		w.Desired[tagsName] = strings.Join(append(codec.SplitList(w.Desired[tagsName]), late...), ";")
+	}
+}
+
+// addedTags describes the [Apply.unshownTags]. If the state has no tags because they were not managed, it only warns.
+func (a *Apply) addedTags(config *guestconfig.Config, writes proxmox.Writes) []string {
+	added := a.unshownTags(EffectiveValues(config)[tagsName])
 	switch {
 	case len(added) == 0:
 		return nil
@@ -213,6 +235,8 @@ func (a *Apply) addedTags(config *guestconfig.Config) []string {
 		a.Diags.AddAttributeWarning(settings.At(tagsName), "Tags that were not configured are removed",
 			fmt.Sprintf("%s had the tags %s. To keep them, add them to tags.", a.Kind.Describe(a.State), strings.Join(added, ", ")))
 		return nil
+	case writes.Has(proxmox.OpStop):
+		return nil // A tag is no reason to leave a guest down: see [Apply.keepLateTags].
 	}
 	return []string{"it has got the tags " + strings.Join(added, ", ") + ", which the update would remove"}
 }

@@ -2,6 +2,7 @@ package guests_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -97,17 +99,7 @@ func TestOperatorSwapsAPendingDiskBeforeItGrows(t *testing.T) {
 		converge(t, vm, config)
 		config = config.With(t, `disks["sata1"].size_gib`, 5).With(t, "reboot", "auto")
 		plan := vm.Save(t, protocol.Step{Config: config})
-		shutdown, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: ".*/status/shutdown", Hold: true})
-		protocol.Must(t, err)
-
-		var apply sync.WaitGroup
-		apply.Go(func() { plan.Apply(t) })
-		protocol.Must(t, lab.Faults().Reached(t.Context(), shutdown))
-		time.Sleep(time.Second)
-		protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"sata1": "local-lvm:2"}))
-		swapped := configOf(t, lab, 20000)["sata1"]
-		lab.Faults().Release(shutdown)
-		apply.Wait()
+		swapped := applyWithChangeInShutdown(t, lab, plan, byhand.Params{"sata1": "local-lvm:2"})["sata1"]
 
 		plan.Applying.Errors().WantContains(t, "it has changed since the plan", "sata1 contained")
 		if now := configOf(t, lab, 20000)["sata1"]; now != swapped {
@@ -115,5 +107,77 @@ func TestOperatorSwapsAPendingDiskBeforeItGrows(t *testing.T) {
 		}
 		wantStatus(t, lab, 20000, "running")
 		converge(t, vm, config)
+	})
+}
+
+// applyWithChangeInShutdown applies a plan, lets an operator change the guest once it is shut down, and
+// returns its configuration at that moment.
+func applyWithChangeInShutdown(t *testing.T, lab *protocol.Lab, plan *protocol.Saved, change byhand.Params) map[string]codec.Text {
+	t.Helper()
+	shutdown, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: ".*/status/shutdown", Hold: true})
+	protocol.Must(t, err)
+	var apply sync.WaitGroup
+	apply.Go(func() { plan.Apply(t) })
+	defer apply.Wait()
+	defer lab.Faults().Release(shutdown)
+	protocol.Must(t, lab.Faults().Reached(t.Context(), shutdown))
+	time.Sleep(time.Second)
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, apiPathOf(t, lab, 20000)+"/config", change, nil))
+	return configOf(t, lab, 20000)
+}
+
+func TestOperatorChangesAGuestThatIsDownForItsReinstall(t *testing.T) {
+	t.Parallel()
+	type object = protocol.Object
+	vm, container := object{"name": "one", "node": "pve1", "template": 9000}, withAll(withVolume("proxmox_container", "local-lvm"), object{"power": nil})
+	for name, test := range map[string]struct {
+		resource  string
+		config    object
+		adds      object
+		change    byhand.Params
+		isRefused bool
+	}{
+		"VM":                       {resource: "proxmox_vm", config: vm},
+		"container":                {resource: "proxmox_container", config: container},
+		"a disk in a planned slot": {"proxmox_vm", vm, object{"disks": object{"scsi1": object{"size_gib": 1}}}, byhand.Params{"scsi1": "local-lvm:1"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := leftoversLab(t, test.resource)
+				guest := lab.Manage(t, test.resource)
+				converge(t, guest, withAll(test.config, object{"tags": []any{"v1"}, "reinstall": object{"trigger": "1"}}))
+				next := withAll(withAll(test.config, test.adds), object{"tags": []any{"v2"}, "reinstall": object{"trigger": "2"}})
+				plan, change := guest.Save(t, protocol.Step{Config: next}), byhand.Params{"tags": "legal-hold;v1", "memory": 999}
+				maps.Copy(change, test.change)
+				applyWithChangeInShutdown(t, lab, plan, change)
+
+				now, errors := configOf(t, lab, 20000), plan.Applying.Errors()
+				if test.isRefused != (len(errors) > 0) || now["memory"] != "999" || !strings.Contains(string(now["tags"]), "legal-hold") {
+					t.Errorf("the guest is %v, and the apply reported: %s", now, errors)
+				}
+				wantStatus(t, lab, 20000, "running")
+				converge(t, guest, next)
+			})
+		})
+	}
+}
+
+func TestChangeOfHALeavesAnOperatorsChangeOfAnotherOption(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		const resource = "/cluster/ha/resources/vm:20000"
+		lab := leftoversLab(t, "proxmox_vm")
+		vm, config := lab.Manage(t, "proxmox_vm"), withVolume("proxmox_vm", "shared-nfs").With(t, "ha.max_restart", 2)
+		converge(t, vm, config)
+		plan := vm.Save(t, protocol.Step{Config: config.With(t, "ha.comment", "new")})
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, resource, byhand.Params{"max_restart": 7}, nil))
+		said := plan.Apply(t)
+
+		var now map[string]codec.Text
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, resource, nil, &now))
+		if now["max_restart"] != "7" || now["comment"] != "new" {
+			t.Errorf("the HA resource is %v, and the apply reported: %s", now, said)
+		}
 	})
 }

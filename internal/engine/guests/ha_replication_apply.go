@@ -135,6 +135,8 @@ func (a *Apply) diffService(g *settings.Group, at path.Path, has map[string]stri
 	maps.Copy(w.Desired, has)
 	if has == nil {
 		w.Applied = nil // Whatever was applied before no longer exists.
+	} else if a.changesOnly() && !a.released {
+		w.Unchanged = guestschema.Services.Unchanged(a.Managed, a.Plan, a.State)
 	}
 	w.Object(g, at, "", config, planned)
 	return w.Update(), errors.Join(w.Problems...)

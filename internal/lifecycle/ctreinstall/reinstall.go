@@ -62,6 +62,8 @@ type ReinstallSpec struct {
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
+	// Renew is called after Check, and may adapt New to what has changed since the start. It may be nil.
+	Renew func(*guestconfig.Config, *lifecycle.ContainerSpec) error
 	// Power configures how the container is stopped.
 	Power lifecycle.PowerOptions
 }
@@ -238,10 +240,15 @@ func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 			return fmt.Errorf("%s is in reinstall.keep, but is still attached to the container", slot)
 		}
 	}
-	if r.spec.Check == nil {
+	if r.spec.Check != nil {
+		if err := r.spec.Check(config); err != nil {
+			return err
+		}
+	}
+	if r.spec.Renew == nil {
 		return nil
 	}
-	return r.spec.Check(config)
+	return r.spec.Renew(config, &r.spec.New)
 }
 
 // KeptVolumeMissingError reports that a kept volume is in neither container, because it was detached or its

@@ -44,15 +44,8 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	beforeTurn := a.LastRead()
 	if err := a.TakeTurn(ctx); err != nil {
 		return err
-	}
-	if config := a.LastRead(); config != beforeTurn { // Somebody may have changed it while it waited.
-		had = guests.EffectiveValues(config)
-		if made, err = a.successor(ctx, had); err != nil {
-			return err
-		}
 	}
 	kept := keptSlots(a.Plan)
 	if err := a.Release(ctx); err != nil {
@@ -63,6 +56,9 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		WasRunning:  a.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
+		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
+			return a.renew(ctx, had, config, made)
+		},
 		Check: func(config *guestconfig.Config) error {
 			if err := kind.CheckUnknown(a.Plan, config, withConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
 				return err
@@ -98,6 +94,24 @@ func (a *containerApply) successor(ctx context.Context, had map[string]string) (
 	return made, nil
 }
 
+// renew gives the successor the settings that somebody has changed while the container waited for its turn
+// or shut down. config is its last configuration, which lacks the kept volumes.
+func (a *containerApply) renew(ctx context.Context, had map[string]string, config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
+	now := guests.EffectiveValues(config)
+	maps.DeleteFunc(now, func(key, _ string) bool { return guestconfig.IsMount(key) })
+	for key, value := range had {
+		if guestconfig.IsMount(key) {
+			now[key] = value
+		}
+	}
+	if maps.Equal(now, had) {
+		return nil
+	}
+	renewed, err := a.successor(ctx, now)
+	made.Name, made.Description, made.Settings = renewed.Name, renewed.Description, renewed.Settings
+	return err
+}
+
 // keepLateChanges gives the new container the old one's values for the configured settings that the
 // plan does not change. They differ if someone has changed them since the plan.
 func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[string]string) error {
@@ -116,6 +130,9 @@ func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[
 		case had[key] != "":
 			made.Settings[key] = had[key]
 		}
+	}
+	if tags := w.Desired["tags"]; tags != "" {
+		made.Settings["tags"] = tags
 	}
 	made.Name, made.Description = cmp.Or(w.Desired["hostname"], made.Name), w.Desired["description"]
 	return nil

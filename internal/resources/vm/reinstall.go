@@ -41,7 +41,8 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept)
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
-		return a.unstageIfHalted(ctx, err, resumed && wasSwapped)
+		wasStoppedForSwap := a.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
+		return a.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
 	}
 	if err := a.serve(ctx, swap); err != nil {
 		return a.goBack(ctx, swap, err)

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -20,18 +21,21 @@ func rollsBack(d settings.Document) bool {
 // unstageIfHalted deletes the new disks of a VM that gets no turn, or has changed since the plan, so
 // that it is as it was. It returns err.
 // swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
-func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped bool) error {
+func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped, wasStoppedForSwap bool) error {
 	changed := new(guests.ChangedError)
-	isRefused := rolling.Halts(err) || errors.As(err, &changed) && a.Status() == a.State.Status()
+	isRefused := rolling.Halts(err) || errors.As(err, &changed)
 	if !isRefused || swapped {
 		return err
 	}
 	ctx = proxmox.Recovering(ctx)
-	if _, unread := a.ReadStaged(ctx); unread != nil {
+	if config, unread := a.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
 		return errors.Join(err, unread)
 	}
 	a.TakePermission()
-	return errors.Join(err, a.unstage(ctx))
+	if left := a.unstage(ctx); left != nil || !wasStoppedForSwap {
+		return errors.Join(err, left)
+	}
+	return errors.Join(err, a.Power(ctx, lifecycle.PowerRunning))
 }
 
 // unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A

@@ -381,7 +381,7 @@ func hasNoMedium(device string) bool { return device == "" || mediumIn(device) =
 // restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
 // node that has the seed.
 func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[string]string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
+	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
 	defer cancel()
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}

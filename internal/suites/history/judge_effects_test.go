@@ -83,7 +83,9 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 		return
 	}
 	for path, at := range s.settings() {
-		if get(s.block, path) != nil && at.in(before) == "" && at.in(after) != "" {
+		// The manual's one exception: the option of a device that no earlier configuration has listed.
+		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && get(s.Before, s.attributeOf(at.key)) == nil
+		if get(s.block, path) != nil && !staysUnmanaged && at.in(before) == "" && at.in(after) != "" {
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)
 		}
 	}
