@@ -170,9 +170,9 @@ func (a *Apply) writtenVolumes() (slots []string) {
 // knownDisks returns the slots of the volumes that are destroyed with the guest. Until
 // [Apply.recordCreatedVolumes], that is all of a new guest.
 func (a *Apply) knownDisks() []string {
-	// A later disk in the slot of a removed one is not ours.
+	// A later disk in the slot of a removed one is not ours, even if the detachment is still pending.
 	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
-		return slices.Contains(a.Decided.Touches, slot) && a.Latest != nil && AllValues(a.Latest)[slot] == ""
+		return slices.Contains(a.Decided.Touches, slot) && a.Latest != nil && a.Latest.Wanted(slot) == "" && !slices.Contains(a.Latest.PendingDestroy, slot)
 	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {

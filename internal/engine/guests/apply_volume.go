@@ -168,7 +168,9 @@ func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
 // CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
 func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
-		if device := config.Get(slot); a.Kind.isOwnVolume(config.VMID, slot, device) && !a.Decided.Deletes.Has(codec.VolumeIn(device)) {
+		// A pending volume gets its name only when the guest stops, so the plan has named its request.
+		wasRequested := slices.ContainsFunc(a.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
+		if device := config.Get(slot); a.Kind.isOwnVolume(config.VMID, slot, device) && !a.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
 			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
 		}
 	}

@@ -186,6 +186,9 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) erro
 	var detaching []string
 	for _, slot := range k.detachedByAStop(config) {
 		volid := codec.VolumeIn(config.Get(slot))
+		if config.Wanted(slot) == "" {
+			known = append(slices.Clip(known), slot) // Its volume is reported as a detached one.
+		}
 		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(known, volid) {
 			detaching = append(detaching, slot+untilReboot+"="+volid)
 		}

@@ -41,7 +41,8 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	if len(unused) > 0 {
 		detail = "Its unused volumes are: " + strings.Join(unused, ", ") + "."
 	}
-	d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM", detail)
+	d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM",
+		detail+" Set attach to an unused volume, or remove the disk from the configuration.")
 }
 
 // attached reports whether a disk already has the volume named in attach. The volume may have been

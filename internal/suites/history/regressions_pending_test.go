@@ -280,3 +280,36 @@ func TestPendingVolumeWithoutSize(t *testing.T) {
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }
+
+func TestReinstallDeletesTheVolumeThatItsStopCreates(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
+			set(ct, "on_destroy.unknown_disks", "destroy"),
+			set(ct, "reinstall.trigger", "first"),
+		}, Want: succeeded},
+		{Before: []act{{Do: "add a disk", On: ct, Slot: "mp1"}}, Edits: []edit{set(ct, "reinstall.trigger", "second")}, Want: succeeded},
+	}})
+}
+
+func TestLaterDiskInTheSlotOfAPendingRemovalIsUnknown(t *testing.T) {
+	for kind, g := range map[string]struct{ address, block, group, slot, disk string }{
+		"VM":        {"proxmox_vm.a", `{"name":"a","template":9000}`, "disks.", "sata1", `{"size_gib":1}`},
+		"container": {"proxmox_container.c", container("c"), "mount_points.", "mp0", `{"backup":true,"path":"/mp0","size_gib":1}`},
+	} {
+		replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+			{Edits: []edit{
+				{Of: g.address, Value: g.block},
+				{Of: g.address, Path: g.group + g.slot, Value: g.disk},
+			}, Want: succeeded},
+			{Edits: []edit{{Of: g.address, Path: g.group + g.slot}}, Want: succeeded},
+			{Before: []act{
+				{Do: "stop", On: g.address},
+				{Do: "delete unused", On: g.address, Slot: "unused0"},
+				{Do: "add a disk", On: g.address, Slot: g.slot},
+			}, Want: succeeded},
+		}, Obstacles: []outcome{refused + outcome("Cannot destroy "+kind+": it has disks that are not configured")}})
+	}
+}

@@ -28,7 +28,19 @@ var remedies = []struct {
 	{regexp.MustCompile(`(\w+) was removed from the .* from the configuration`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
 	{regexp.MustCompile(`Cannot \w+ (\w+) of .* belongs to another guest.* remove this attribute`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
 	{regexp.MustCompile(`Choose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
-	{regexp.MustCompile(`cannot be replicated|Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`cannot be replicated`), func(r refusal) {
+		if r.edit("replication", nil); r.guest != nil { // The job may be an operator's.
+			r.byHand(func() { _ = r.call("DELETE", "/cluster/replication/"+strconv.Itoa(r.guest.vmid)+byOperator, nil) })
+		}
+	}},
+	{regexp.MustCompile(`Cannot attach (\S+): .* remove the disk`), func(r refusal) {
+		for slot := range members(r.block, "disks") {
+			if text(r.block, "disks."+slot+".attach") == r.match[1] {
+				r.edit("disks."+slot, nil)
+			}
+		}
+	}},
 	{regexp.MustCompile(`Configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
