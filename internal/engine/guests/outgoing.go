@@ -122,7 +122,7 @@ func (c *Checker) rejectMissingIncoming(ctx context.Context) (rejected bool) {
 			"Do not reboot the VM. Revert the pending change under Hardware, or with `qm set %[1]d --revert %[4]s`, remove the unused disk %[2]s, and apply again.",
 			config.VMID, volid, codec.VolumeIn(config.Get(slot)), slot)
 		if d.KeepsRunning() && !d.Decided.Restarts && !d.RunsReinstall && !slices.Contains(d.touchedSlots(), slot) {
-			d.Diags.AddWarning("A VM cannot start again: "+cause, detail)
+			d.Diags.AddWarning("A VM cannot start again: a pending disk does not exist", detail)
 			continue
 		}
 		d.Diags.AddError("Cannot update "+d.Kind.Describe(d.State)+": "+cause, detail)

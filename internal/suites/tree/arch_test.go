@@ -34,6 +34,7 @@ var arrows = map[string][]string{
 	"hclinput":     {},
 	"storm":        {"acctest", "pvelab"},
 	"history":      {},
+	"mutants":      {},
 	"contract":     {},
 	"seeds":        {},
 	"course":       {},
