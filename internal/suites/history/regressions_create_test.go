@@ -62,7 +62,7 @@ func TestBackupOfAnEarlierContainerTakesAFixedVMID(t *testing.T) {
 			{Of: "proxmox_container.c", Path: "vmid", Value: "20100"},
 		}, Want: succeeded},
 		{Between: []act{{Do: "back up", On: "proxmox_container.c"}}, Want: succeeded},
-		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20100-2000_01_01-00_01_24.tar"`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}}, Want: succeeded},
 		{
 			Before: []act{{Do: "restore", On: "proxmox_container.c"}},
 			Want:   failed + "Cannot create container: the VMID is already in use",

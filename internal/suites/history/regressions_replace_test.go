@@ -119,7 +119,7 @@ func TestReplacementWithoutARefreshDestroysTheHolder(t *testing.T) {
 			Want:     failed + "Cannot update container: timed out",
 		},
 		{
-			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20001-2000_01_01-00_01_31.tar"`}},
+			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}},
 			NoRefresh: true,
 			Want:      succeeded,
 		},
@@ -242,7 +242,7 @@ func TestReplacementWithoutRefreshAfterADriftedOne(t *testing.T) {
 			Want:    succeeded,
 		},
 		{
-			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-lxc-20100-2000_01_01-00_02_57.tar"`}},
+			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}},
 			NoRefresh: true,
 			Want:      succeeded,
 		},
