@@ -14,9 +14,17 @@ import (
 // CheckTarget runs the checks of a plan that need the cluster, unless the attestation takes the place of
 // the fence. If they fail because the target cannot be reached, the error names the attestation.
 func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics, checks func(*diag.Diagnostics)) {
-	target := fencing.Request{Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64())}
+	target := fencing.Request{Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64())}
+	isKnown := !r.Action.IsUnknown() && !r.Node.IsUnknown() && !r.VMID.IsUnknown()
 	if !r.Attestation.IsNull() {
 		if cause := fencing.CheckReachable(ctx, client, target); cause != nil {
+			if cause.ClusterResponds && isKnown {
+				r.CheckPrivileges(ctx, client, diags)
+				explain.AddError(diags, "fence the target", cause.CheckAttestable(ctx, client, target))
+			}
+			if diags.HasError() {
+				return
+			}
 			diags.AddAttributeWarning(path.Root("attestation"), "The fence will rely on its attestation",
 				"The target cannot be reached: "+cause.Error()+"\n\nIf that is still so in the apply, nothing is stopped or verified, and what depends on the fence proceeds.")
 			return
@@ -25,7 +33,7 @@ func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags 
 	}
 	var found diag.Diagnostics
 	if checks(&found); found.HasError() {
-		if cause := fencing.CheckReachable(ctx, client, target); cause != nil {
+		if cause := fencing.CheckReachable(ctx, client, target); cause != nil && cause.CheckListed(ctx, client, target) == nil {
 			explain.AddError(diags, "fence the target", cause)
 			return
 		}

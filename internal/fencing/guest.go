@@ -30,7 +30,7 @@ const (
 func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	if f.Attestation != "" {
 		if cause := CheckReachable(ctx, c, f); cause != nil {
-			proof, err := attest(c, f, cause)
+			proof, err := attest(ctx, c, f, cause)
 			return proof, Before{}, err
 		}
 	}
@@ -100,7 +100,7 @@ func checkVM(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPe
 	case config.Template():
 		return permit, reject(CheckKind, "%s is a template, and templates cannot run", f.guest())
 	case config.Node != f.Node:
-		return permit, reject(proxmox.CheckNode, "VM %d is on node %s, not on %s", f.VMID, config.Node, f.Node)
+		return permit, reject(proxmox.CheckNode, "VM %d is on node %s, not on %s. To fence it there, set node = %[2]q", f.VMID, config.Node, f.Node)
 	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
 		return permit, rejectLocked(f, config.Lock())
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
 )
 
 const attestation = "on call: the BMC shows power off"
@@ -90,4 +92,50 @@ func TestExistingFenceOfLostNode(t *testing.T) {
 		fence.WantSettled(t, step)
 	}
 	fence.Run(t, protocol.Step{}).Applying.Warnings().WantContains(t, "removed from the cluster")
+}
+
+func TestAttestationDoesNotCountWhileHAWillRestart(t *testing.T) {
+	t.Parallel()
+	for _, config := range []protocol.Object{unattested.With(t, "attestation", attestation), attestedAction} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			b := newBench(t, "9.2")
+			_, err := b.Do("POST", "/cluster/ha/resources", map[string]string{"sid": "vm:101", "state": "started"})
+			protocol.Must(t, err)
+			b.Faults().HangHA(true)
+			protocol.Must(t, b.Faults().NodeOffline("pve2"))
+			fence, step := b.Manage(t, "proxmox_fence_action"), protocol.Step{Config: config}
+			fence.Run(t, step).Planning.Errors().WantContains(t, "ha-manager set vm:101 --state disabled")
+			_, err = b.Do("PUT", "/cluster/ha/resources/vm:101", map[string]string{"state": "disabled"})
+			protocol.Must(t, err)
+			ok(t, fence.Run(t, step).Diagnostics())
+			fence.State.Want(t, protocol.Object{"state": "attested"})
+			fence.WantSettled(t, step)
+		})
+	}
+}
+
+func TestAttestationIsCheckedByTheRestOfTheCluster(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		b := &bench{protocol.NewLabOf(t, pvelab.Options{Speed: 300}, provider.New("test")(), "full", scope.With(t, "fence_scope.nodes", []any{"pve22"}))}
+		b.make(t, 101)
+		protocol.Must(t, b.Faults().NodeOffline("pve2"))
+		fence, attested := b.Manage(t, "proxmox_fence_action"), unattested.With(t, "attestation", attestation)
+		run := func(config protocol.Object) protocol.Diagnostics {
+			return fence.Run(t, protocol.Step{Config: config}).Diagnostics().Errors()
+		}
+		misspelled := attestedAction.With(t, "node", "pve22")
+		run(misspelled).WantContains(t, "no node pve22", "Correct node")
+		if got := run(misspelled.With(t, "attestation", nil)); len(got) == 0 || got.Contains("attestation") {
+			t.Errorf("want an error that recommends no attestation, got: %s", got)
+		}
+		for _, node := range []string{"pve2", "pve22"} {
+			run(attested.With(t, "vmid", 102).With(t, "node", node)).WantContains(t, "does not list VM 102")
+		}
+		run(attested.With(t, "precondition.replication", protocol.Object{"job": "102-0", "max_lag": "1h"})).WantContains(t, "job 102-0")
+		ok(t, run(attested))
+		fence.WantSettled(t, protocol.Step{Config: attested})
+		b.Restrict(t, map[string]string{"/": "VM.Audit,Sys.Audit"})
+		run(attested.With(t, "attestation", "checked again")).WantContains(t, "VM.PowerMgmt")
+	})
 }

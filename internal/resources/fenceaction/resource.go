@@ -181,7 +181,8 @@ func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
 	case fencing.Unknown:
 		diags.AddWarning("Cannot verify that the fence is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
+		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true. "+
+			"If a fenced VM has moved to another node, set node to that one.")
 	case fencing.Attested:
 		diags.AddWarning(fenceconfig.AttestedSummary, reasons)
 	case fencing.Fenced:
