@@ -54,7 +54,9 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 		f.Diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
 			"It stays in the state until an apply replaces or destroys it, which deletes them.", who, strings.Join(left, ", ")))
 	case err == nil && f.Inspection.Ownership == proxmox.Gone:
-		explain.WarnOfOrphans(f.Diags, who, lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults)))
+		orphans := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults))
+		explain.WarnOfOrphans(f.Diags, who, orphans)
+		f.reportStranded(ctx, orphans)
 	case err == nil && f.Inspection.Config != nil && len(LeftoversOf(f.State)) > 0:
 		explain.WarnOfOrphans(f.Diags, who, f.leftoversUnderTakenVMID(ctx))
 	}

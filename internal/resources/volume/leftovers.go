@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -40,6 +41,16 @@ func warnOfOrphans(ctx context.Context, client *proxmox.Client, state *model, ho
 	if err == nil && proxmox.HasOwnership(cause, proxmox.Gone) {
 		explain.WarnOfOrphans(diags, "The helper VM of the "+state.String(), lifecycle.Orphans(ctx, client, holder, []string{storage}))
 	}
+}
+
+// isUnusedLeftover reports whether the destroy of its holder failed to delete a volume that no guest uses.
+// Such a volume may be partly deleted, so that no new holder could attach it.
+func isUnusedLeftover(ctx context.Context, client *proxmox.Client, state *model, holder proxmox.Guest) bool {
+	if left, err := leftovers(ctx, client, holder); err != nil || len(left) == 0 {
+		return false
+	}
+	users, err := volumes.VolumeUsers(ctx, client, volumes.HeldVolume{Holder: holder, Disk: codec.Disk{Volume: state.VolumeID.ValueString()}})
+	return err == nil && len(users) == 0
 }
 
 // finishDeletion deletes what the destroy of a holder has left.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -21,6 +22,12 @@ import (
 // deleted with the directory of a removed node.
 var errNoHolder = errors.New("the volume has lost its holder VM")
 
+// unseenError means that a volume's holder was destroyed, and that the token cannot see whether the volume
+// went with it. It wraps [errGone], because a destroy leaves the volume only if the storage fails.
+type unseenError struct{ error }
+
+func (e unseenError) Unwrap() error { return e.error }
+
 // confirmGone asks the storage about a volume that its holder does not have, for the given cause. It returns
 // [errGone], [errNoHolder], or the reason why neither is known. s is what has the holder's VMID.
 func confirmGone(ctx context.Context, client *proxmox.Client, m *model, holder proxmox.Guest, s proxmox.Observation, cause error) error {
@@ -29,18 +36,24 @@ func confirmGone(ctx context.Context, client *proxmox.Client, m *model, holder p
 	if isAnothers || holder.UID == "" || client.View.IsGoneWith(ctx, holder.Node, m.Storage.ValueString()) {
 		return gone
 	}
-	if left, err := lifecycle.Leftovers(ctx, client, holder, s.Ownership(), s.Config()); err != nil || len(left) > 0 {
+	left, err := lifecycle.Leftovers(ctx, client, holder, s.Ownership(), s.Config())
+	if err == nil && s.Ownership() == proxmox.Gone && slices.Contains(left, volid) {
+		return errNoHolder // A task's log does not prove that the provider began the deletion: an operator may use the same token.
+	}
+	if err != nil || len(left) > 0 {
 		return cmp.Or(err, gone) // Its deletion has begun.
 	}
 	client.View.DropDisks(m.Storage.ValueString())
 	listed, err := client.View.Disk(ctx, holder.Node, volid)
-	// Only a destroy, which deletes the volume, takes a VMID out of the pool through which a token sees it.
+	// Only a destroy takes a VMID out of the pool through which a token sees it.
 	isDestroyed := listed.Size == 0 && !client.View.IsRemoved(ctx, holder.Node)
 	switch {
 	case err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err):
 		return fmt.Errorf("cannot check whether %s has outlived its holder VM: %w", volid, err)
-	case listed.Missing, isDestroyed, apierrors.IsNotFound(err):
+	case listed.Missing, apierrors.IsNotFound(err):
 		return gone
+	case isDestroyed:
+		return unseenError{gone}
 	case s.Ownership() == proxmox.Unmanaged:
 		return fmt.Errorf("%s has lost its holder VM, and another guest has taken VMID %d, which a new holder needs. Clone that guest to another VMID if it is "+
 			"needed, destroy it without the option to destroy unreferenced disks, and apply again", volid, holder.VMID)
@@ -53,6 +66,15 @@ func warnOfLostHolder(state *model, diags *diag.Diagnostics) {
 	diags.AddWarning("A volume has lost its holder VM",
 		fmt.Sprintf("VM %d, the stopped helper VM that owned %s, is gone or no longer has it, but %s was not deleted. The volume stays in the state and in the VM "+
 			"that uses it, and the next apply gives it a holder again.", state.HolderVMID.ValueInt64(), state, state.VolumeID.ValueString()))
+}
+
+// warnOfUnseen warns of an [unseenError] in a refresh.
+func warnOfUnseen(state *model, diags *diag.Diagnostics) {
+	diags.AddWarning("Cannot tell whether a volume was deleted outside Terraform",
+		fmt.Sprintf("VM %d, the stopped helper VM that owned %s, no longer exists. Proxmox VE normally deletes the volume with that VM, but the API token cannot see whether %s is still "+
+			"on the storage. An apply removes it from the state without deleting it, and creates an empty volume if the resource is still configured.\n\n"+
+			"Check with `pvesm list %s` before you apply. If the volume is there, grant the token Datastore.Allocate on /storage/%[4]s and plan again: the volume then gets a holder again.",
+			state.HolderVMID.ValueInt64(), state, state.VolumeID.ValueString(), state.Storage.ValueString()))
 }
 
 // planHolder plans the update that gives a volume its holder again. isPlaced is set if node is configured.

@@ -121,6 +121,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case errors.Is(err, errGone) && hasLeftovers(ctx, client, &state, ref.holder, diags):
 		state.Protected = types.BoolValue(false) // So the plan reads the holder.
 		diags.Append(resp.State.Set(ctx, &state)...)
+	case errors.As(err, &unseenError{}):
+		warnOfUnseen(&state, diags)
+		resp.State.RemoveResource(ctx)
 	case errors.Is(err, errGone):
 		diags.AddWarning("A volume was deleted outside Terraform", "The "+state.String()+" was deleted outside Terraform: "+err.Error())
 		warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
@@ -243,7 +246,12 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
 	wasMissing, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMissing, diags)
 	tfbase.DropPrivate(ctx, resp.Private, privateMissing, diags) // After an error, the CLI saves the private state.
-	v, err := r.locateWithHolder(ctx, &state, ref, ref.holder.Node)
+	v, err := locate(ctx, client, &state, ref)
+	if errors.Is(err, errNoHolder) && !isUnusedLeftover(ctx, client, &state, ref.holder) {
+		v, err = r.locateWithHolder(ctx, &state, ref, ref.holder.Node)
+	} else if errors.Is(err, errNoHolder) {
+		err = errGone
+	}
 	switch {
 	case errors.Is(err, errGone):
 		addDeleteError(diags, &state, finishDeletion(ctx, client, ref.holder))

@@ -30,5 +30,6 @@ func removedNode(err error) (explanation, bool) {
 func RemovedNodeRemedy(node string) string {
 	return fmt.Sprintf("The guests of a removed node keep their configuration files in /etc/pve/nodes/%[1]s, which no API call can change. "+
 		"To keep a guest whose volumes are shared or replicated, move its file from qemu-server or lxc to the same directory of another node, as root, "+
-		"and set its node attribute accordingly. To give up the other guests, then delete /etc/pve/nodes/%[1]s: the next plan shows them as deleted.", node)
+		"and set its node attribute accordingly. To give up the other guests, then delete /etc/pve/nodes/%[1]s: the next plan shows them as deleted. "+
+		"Their volumes on shared storages stay, and can block a new guest with the same VMID until you delete them with `pvesm free`.", node)
 }
