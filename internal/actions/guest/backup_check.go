@@ -37,13 +37,21 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	})
 	var configured types.Object
 	config.GetAttribute(ctx, path.Root("keep"), &configured)
-	switch {
-	case r.SkipsPruning || !bool(defaults.Prunes):
-		if keep.Limit() > 0 && len(backups) >= keep.Limit() && !r.Protected {
-			diags.AddAttributeError(path.Root("prune"), "The guest has as many backups as the retention allows",
-				fmt.Sprintf("%s has %d backups on storage %s, whose retention is %s, and Proxmox VE rejects one more without pruning. "+
-					"Set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/%[3]s.", guest, len(backups), r.Storage, keep))
+	var prune types.Bool
+	config.GetAttribute(ctx, path.Root("prune"), &prune)
+	prunes := !r.SkipsPruning && bool(defaults.Prunes)
+	if keep.Limit() > 0 && len(backups) >= keep.Limit() && !r.Protected {
+		const summary = "The guest has as many backups as the retention allows"
+		detail := fmt.Sprintf("%s has %d backups on storage %s, whose retention is %s, and Proxmox VE rejects one more without pruning. "+
+			"Set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/%[3]s.", guest, len(backups), r.Storage, keep)
+		if !prunes {
+			diags.AddAttributeError(path.Root("prune"), summary, detail)
+		} else if prune.IsUnknown() && !mayLiftRetention(ctx, client, r.Storage) {
+			diags.AddAttributeWarning(path.Root("prune"), summary, "prune is not known until the apply, which fails if it is false. "+detail)
 		}
+	}
+	switch {
+	case !prunes:
 	case err != nil:
 		explain.AddWarningAs(diags, unknown, "read the retention and the backups of storage "+r.Storage, err)
 	case !settings.IsFullyKnown(configured): //nolint:contextcheck // It makes no call.
@@ -58,4 +66,10 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 				"To delete none, set prune = false, without keep.", keep, guest, losses.Bullets(pruned)))
 		}
 	}
+}
+
+// mayLiftRetention reports whether the token may override the retention of a storage.
+func mayLiftRetention(ctx context.Context, client *proxmox.Client, storage string) bool {
+	granted, err := client.View.Permissions(ctx)
+	return err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
 }

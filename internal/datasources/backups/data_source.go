@@ -64,7 +64,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
 				"it for a large Proxmox Backup Server, so that the server does not list the backups of all guests."},
-			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage, which must exist and allow backups."},
+			"storage": schema.StringAttribute{Optional: true, Validators: []validator.String{validators.StorageName()}, MarkdownDescription: "Only backups on this storage. A storage that does not exist or allows no backups causes a warning."},
 			"backups": schema.ListNestedAttribute{
 				Computed: true, MarkdownDescription: "The backups, newest first.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
@@ -204,12 +204,13 @@ func (m *model) reportInactive(found *storages, diags *diag.Diagnostics) {
 	}
 }
 
-// reportUnseen rejects a requested storage that no node has listed, and warns if PVE hides backups from the token.
+// reportUnseen warns of a requested storage that no node has listed, and if PVE hides backups from the token.
 func (m *model) reportUnseen(ctx context.Context, client *proxmox.Client, found *storages, diags *diag.Diagnostics) error {
 	hasNoStorage := len(found.read)+len(found.inactive) == 0
 	if hasNoStorage && !m.Storage.IsNull() {
-		diags.AddAttributeError(path.Root("storage"), fmt.Sprintf("There is no storage %s for backups", m.Storage),
-			"No node that responds has an enabled storage of that name that allows backups. Check the name, and that the API token has Datastore.AllocateSpace on /storage/"+m.Storage.ValueString()+
+		diags.AddAttributeWarning(path.Root("storage"), "The storage for backups was not found",
+			fmt.Sprintf("There is no storage %s for backups, so none are listed. ", m.Storage)+
+				"No node that responds has an enabled storage of that name that allows backups. Check the name, and that the API token has Datastore.AllocateSpace on /storage/"+m.Storage.ValueString()+
 				". If the same apply creates the storage, add its resource to depends_on.")
 		return nil
 	}
@@ -221,7 +222,7 @@ func (m *model) reportUnseen(ctx context.Context, client *proxmox.Client, found 
 	if hasNoStorage && !granted.Below("/storage", "Datastore.Audit") {
 		lacking = append(lacking, "Datastore.AllocateSpace on any storage for backups")
 	}
-	guests, seesGuests := "/vms", len(m.Backups) > 0 || granted.Below("/vms", "VM.Backup")
+	guests, seesGuests := "/vms", granted.Below("/vms", "VM.Backup")
 	if !m.VMID.IsNull() {
 		guests = proxmox.GuestACLPath(int(m.VMID.ValueInt64()))
 		seesGuests = granted.Holds(guests, "VM.Backup")

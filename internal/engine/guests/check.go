@@ -10,9 +10,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -166,6 +168,7 @@ func (c *Checker) checkVMID(ctx context.Context) {
 		explain.AddAttributeError(d.Diags, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
 		return
 	}
+	c.warnOfStrandedVMID(id)
 	if !free && id != d.Predecessor {
 		c.rejectTakenVMID(ctx, id)
 	}
@@ -189,8 +192,12 @@ func (c *Checker) rejectTakenVMID(ctx context.Context, vmid int) {
 			return
 		}
 	}
+	var afterFailure string
+	if volid := c.draft.Config.Text(guestschema.RestoreFromName); volid != "" && c.draft.Kind.Kind == guestconfig.KindVM {
+		afterFailure = "\n\n" + failedRestoreRemedy(vmid, volid)
+	}
 	c.draft.Diags.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is taken", vmid),
-		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid."+
+		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid."+afterFailure+
 			fmt.Sprintf("\n\nTo manage that guest instead, for example because it was restored from a backup, import it with the id adopt:%d. "+
 				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
 }

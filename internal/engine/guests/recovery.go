@@ -32,6 +32,32 @@ const privateBackup = "backup"
 type backupPlace struct {
 	Node  string `json:"node"`
 	VolID string `json:"volume_id"`
+	// VMID is the configured VMID of the restored guest, or 0.
+	VMID int `json:"vmid,omitempty"`
+}
+
+// needsGuest reports whether the token may restore the backup only while the guest with the given VMID exists.
+func (p backupPlace) needsGuest(granted proxmox.Permissions, vmid int) bool {
+	storage, _, _ := codec.SplitVolID(p.VolID)
+	return p.VMID != vmid && proxmox.BackupVMID(p.VolID) == strconv.Itoa(vmid) &&
+		!granted.Below("/vms", "VM.Backup") && !granted.Holds(storagesPath+storage, "Datastore.Allocate")
+}
+
+// explainNeededGuest explains [backupPlace.needsGuest].
+func explainNeededGuest(vmid int) string {
+	return explainLostPrivilege("VM.Backup", vmid, fmt.Sprintf("Set vmid = %d, without create_before_destroy: a restore to the same VMID does not need the privilege. "+
+		"Or set create_before_destroy, which restores the backup while the old guest exists", vmid))
+}
+
+func explainLostPrivilege(privilege string, vmid int, remedy string) string {
+	return fmt.Sprintf("The API token has %s on /vms/%d only through the guest's pool or its own ACL entries, and both end with the guest. Nothing was destroyed.\n\n"+
+		"%s. Or grant %[1]s on /vms with propagation, which applies to every guest.", privilege, vmid, remedy)
+}
+
+// failedRestoreRemedy explains how to repeat a VM's restore that failed.
+func failedRestoreRemedy(vmid int, volid string) string {
+	return fmt.Sprintf("A restore that fails can leave an empty VM, which the token may not see. If `qm config %d` on its node shows no disks, remove it with `qm destroy %[1]d`. "+
+		"After that, grant VM.Backup on /vms/%s unless the token has it on /vms, and apply again.", vmid, proxmox.BackupVMID(volid))
 }
 
 // backupsRead has the configurations in the backups that destroys have read, by volume ID.
@@ -48,14 +74,15 @@ func readBackup(ctx context.Context, client *proxmox.Client, node, volid string)
 
 // recordBackup records the backup that the plan has checked, see [privateBackup].
 func (d *Draft) recordBackup(ctx context.Context, to tfbase.PrivateWriter) {
-	if d.Predecessor != 0 && d.backup.VolID != "" {
+	if d.Creates() && d.backup.VolID != "" {
 		tfbase.SetPrivate(ctx, to, privateBackup, d.backup, d.Diags)
 	}
 }
 
 // checkSuccessorBackup returns an error if the backup from which a guest's replacement is to be restored
-// can no longer be read.
-func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, private PrivateState, diags *diag.Diagnostics) error {
+// can no longer be read, or not without the guest. With create_before_destroy the restore is done by now, and
+// the CLI does not pass the backup to the destroy.
+func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, vmid int, private PrivateState, diags *diag.Diagnostics) error {
 	place, restores := tfbase.GetPrivate[backupPlace](ctx, private, privateBackup, diags)
 	if !restores {
 		return nil
@@ -65,38 +92,40 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, private P
 	if err != nil {
 		return fmt.Errorf("the guest is kept, because the backup %s for its replacement cannot be read. If it was pruned since the plan, set restore_from to another one: %w", place.VolID, err)
 	}
+	granted, err := client.View.Permissions(ctx)
+	if err != nil {
+		return fmt.Errorf("the guest is kept, because the privileges for the restore of its replacement cannot be read: %w", err)
+	}
+	if place.needsGuest(granted, vmid) {
+		return fmt.Errorf("the guest is kept, because the backup %s could not be restored once the guest is destroyed. %s", place.VolID, explainNeededGuest(vmid))
+	}
 	backupsRead.Put(client.Facts, place.VolID, config)
 	return nil
 }
 
-// checkAccessAfterDestroy rejects a restore that relies on privileges which end with the replaced guest.
+// checkAccessAfterDestroy rejects a restore to the same VMID that relies on privileges which end with the replaced
+// guest. A restore to another VMID works with create_before_destroy, which a plan cannot see, so the destroy checks that one.
 func (c *Checker) checkAccessAfterDestroy(ctx context.Context, volid string) {
 	d := c.draft
 	old := cmp.Or(d.Predecessor, d.tainted)
 	granted, err := c.Client.View.Permissions(ctx)
-	if _, exists, _ := c.Client.View.Guest(ctx, old); !exists || err != nil { // Other checks report the errors.
+	if _, exists, _ := c.Client.View.Guest(ctx, old); !exists || err != nil || d.Config.VMID() != old { // Other checks report the errors.
 		return
 	}
-	storage, _, _ := codec.SplitVolID(volid)
-	keepsVMID, newPool := d.Config.VMID() == old, pool(d.Plan, d.Defaults)
+	newPool := pool(d.Plan, d.Defaults)
 	allocatesInPool := d.Config.Values["pool"].IsUnknown() || newPool != "" && granted.Holds("/pool/"+newPool, "VM.Allocate")
 	var remedy string
 	privilege := "VM.Backup"
 	switch {
-	case keepsVMID && !allocatesInPool && !granted.Below("/vms", "VM.Allocate"):
+	case !allocatesInPool && !granted.Below("/vms", "VM.Allocate"):
 		privilege, remedy = "VM.Allocate", "Set pool to a pool on which the token has its privileges"
-	case proxmox.BackupVMID(volid) != strconv.Itoa(old), granted.Below("/vms", privilege):
-		return
-	case d.tainted != 0:
-		remedy = fmt.Sprintf("Run `terraform untaint` with the guest's address, set vmid = %d, and apply with -replace", old)
-	case keepsVMID, granted.Holds(storagesPath+storage, "Datastore.Allocate"):
+	case d.tainted == 0, proxmox.BackupVMID(volid) != strconv.Itoa(old), granted.Below("/vms", privilege):
 		return
 	default:
-		remedy = fmt.Sprintf("Set vmid = %d, without create_before_destroy: a restore to the same VMID does not need the privilege", old)
+		remedy = fmt.Sprintf("Run `terraform untaint` with the guest's address, set vmid = %d, and apply with -replace", old)
 	}
 	d.Diags.AddAttributeError(settings.At(guestschema.RestoreFromName), fmt.Sprintf("The backup could not be restored once %s %d is destroyed", d.Kind, old),
-		fmt.Sprintf("The API token has %s on /vms/%d only through the guest's pool or its own ACL entries, and both end with the guest. Nothing was destroyed.\n\n"+
-			"%s. Or grant %[1]s on /vms with propagation, which applies to every guest.", privilege, old, remedy))
+		explainLostPrivilege(privilege, old, remedy))
 }
 
 // warnOfDropped names what a guest does not get back from its backup. old is the configuration of the guest
@@ -113,9 +142,9 @@ func (d *Draft) warnOfDropped(backup, old *guestconfig.Config, diags *diag.Diagn
 		return
 	}
 	var lost []string
-	for slot, volid := range losses.DataDisks(old) {
+	for slot, volid := range losses.OwnDisks(old) {
 		_, hasDisk := backup.Disks()[slot]
-		if included := backup.Mounts()[slot].Backup; !hasDisk && (included == nil || !*included) {
+		if included := backup.Mounts()[slot].Backup; slot != rootSlot && !hasDisk && (included == nil || !*included) {
 			lost = append(lost, slot+": "+volid)
 		}
 	}
@@ -125,11 +154,17 @@ func (d *Draft) warnOfDropped(backup, old *guestconfig.Config, diags *diag.Diagn
 	}
 }
 
-// warnOfRecovery calls [Draft.warnOfDropped] for a replaced guest. The checks of the new guest report any error.
+// warnOfRecovery calls [Draft.warnOfDropped] for a replaced guest, and warns if only create_before_destroy
+// lets the restore work. The checks of the new guest report any error.
 func (d *Draft) warnOfRecovery(ctx context.Context, replaced proxmox.Resource, diags *diag.Diagnostics) {
 	volid := d.Config.Text(guestschema.RestoreFromName)
 	if volid == "" {
 		return
+	}
+	place := backupPlace{VolID: volid, VMID: d.Config.VMID()}
+	if granted, err := d.Client.View.Permissions(ctx); err == nil && place.needsGuest(granted, replaced.VMID) {
+		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore works only with create_before_destroy",
+			fmt.Sprintf("If the resource has create_before_destroy, there is nothing to do. Otherwise the apply fails, and keeps %s %d. ", d.Kind, replaced.VMID)+explainNeededGuest(replaced.VMID))
 	}
 	if backup, err := readBackup(ctx, d.Client, cmp.Or(d.Config.Node(), replaced.Node), volid); err == nil {
 		old, _ := d.Client.View.GuestConfig(ctx, d.Kind.Kind, replaced.Node, replaced.VMID)

@@ -85,7 +85,7 @@ func (c *Checker) CheckBackup(ctx context.Context, storage string) *guestconfig.
 	}
 	c.checkAccessAfterDestroy(ctx, volid)
 	d.warnOfDropped(backup, nil, d.Diags)
-	d.backup = backupPlace{c.Node, volid}
+	d.backup = backupPlace{Node: c.Node, VolID: volid, VMID: d.Config.VMID()}
 	return backup
 }
 
@@ -144,9 +144,14 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
-	return a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
+	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
+	_, isRecovery := backupsRead.Get(a.Client.Facts, volid)
+	if err != nil && isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0 && ctx.Err() == nil {
+		return fmt.Errorf("%w\n\n%s", err, failedRestoreRemedy(a.Plan.VMID(), volid))
+	}
+	return err
 }

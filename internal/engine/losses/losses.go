@@ -217,6 +217,15 @@ const restoredIf = "An item is restored if the plan shows its resource as update
 
 // DataDisks returns the guest's own volumes other than its boot disk or root volume, by slot.
 func DataDisks(config *guestconfig.Config) map[string]string {
+	volumes := OwnDisks(config)
+	boot, _ := config.BootDisk()
+	delete(volumes, boot)
+	delete(volumes, "rootfs")
+	return volumes
+}
+
+// OwnDisks returns the guest's own volumes by slot, or none for a template.
+func OwnDisks(config *guestconfig.Config) map[string]string {
 	if config.Template() {
 		return nil
 	}
@@ -230,9 +239,8 @@ func DataDisks(config *guestconfig.Config) map[string]string {
 	for slot, mount := range config.Mounts() {
 		volumes[slot] = mount.Volume
 	}
-	boot, _ := config.BootDisk()
-	maps.DeleteFunc(volumes, func(slot, volid string) bool {
-		return slot == boot || slot == "rootfs" || codec.VolumeOwner(volid) != config.VMID
+	maps.DeleteFunc(volumes, func(_, volid string) bool {
+		return codec.VolumeOwner(volid) != config.VMID
 	})
 	return volumes
 }

@@ -15,7 +15,7 @@ func TestAccRecoveryWithBootstrapToken(t *testing.T) {
 	target := acctest.OnlyLab(t, "it needs the bootstrap script's token")
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")
 	lab, workspace := withBackupGrants(t, &protocol.Lab{Lab: target.Lab}), target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`
+	config := target.Provider() + `
 variable "backup" { default = null }
 
 resource "proxmox_vm" "db" {
@@ -27,7 +27,8 @@ resource "proxmox_vm" "db" {
   power        = "stopped"
   disks        = { scsi1 = { size_gib = 1, backup = false } }
   restore_from = var.backup
-}`))
+}`
+	acctest.Must(t, workspace.Write(config))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	backup := "-var=backup=" + backUp(t, lab)
 	if output := acctest.MustRun(t, workspace, "plan", "-out=saved", backup); !strings.Contains(output, "does not bring back some volumes") {
@@ -35,5 +36,15 @@ resource "proxmox_vm" "db" {
 	}
 	acctest.MustRun(t, workspace, "apply", "saved")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_vm.db", backup)
+	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
+
+	// A restore to another VMID must come before the destroy, also for a tainted VM.
+	acctest.MustRun(t, workspace, "taint", "proxmox_vm.db")
+	acctest.Must(t, workspace.Write(strings.Replace(config, "20010", "20011", 1)))
+	if output, err := workspace.Run(t.Context(), "apply", "-auto-approve", backup); !strings.Contains(output, "guest is kept") {
+		t.Fatalf("the VM is not kept: %v\n%s", err, output)
+	}
+	acctest.Must(t, workspace.Write(strings.Replace(config, "20010", "20011\n  lifecycle { create_before_destroy = true }", 1)))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", backup)
 	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
 }

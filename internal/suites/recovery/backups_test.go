@@ -65,6 +65,7 @@ func TestBackupWithoutPruning(t *testing.T) {
 	wantBackups(1, config)
 	lab.PlanAction(t, "proxmox_backup", config.With(t, "keep.last", 1)).Single(t, "conflicts")
 	lab.PlanAction(t, "proxmox_backup", config).Errors().Single(t, "protected = true", "Datastore.Allocate on /storage/local")
+	lab.PlanAction(t, "proxmox_backup", config.With(t, "prune", protocol.Unknown)).Warnings().WantContains(t, "fails if it is false")
 	wantBackups(2, config.With(t, "protected", true))
 	grant(t, lab, "/storage/local", "PVEDatastoreAdmin")
 	wantBackups(3, config)
@@ -134,7 +135,9 @@ func TestStopModeUnderHA(t *testing.T) {
 func TestUnknownBackupsAreNotNone(t *testing.T) {
 	t.Parallel()
 	lab, query := newBackupLab(t), object{"vmid": 20010, "storage": "local"}
-	lab.WantDataSourceError(t, "proxmox_backups", object{"storage": "locla"}, `no storage "locla"`)
+	_, missing := lab.ReadDataSource(t, "proxmox_backups", object{"storage": "locla"})
+	missing.Warnings().Single(t, `no storage "locla"`)
+	wantQuiet(t, missing.Errors())
 	config := vmOn("local-lvm").With(t, "vmid", 20010)
 	vm := create(t, lab, "vm", config)
 	config["restore_from"] = backUp(t, lab)
@@ -145,6 +148,8 @@ func TestUnknownBackupsAreNotNone(t *testing.T) {
 
 	grant(t, lab, "/vms/20010", "Backups")
 	lab.NextRun(t)
+	_, diagnostics = lab.ReadDataSource(t, "proxmox_backups", object{"storage": "local"})
+	diagnostics.Single(t, "lacks VM.Backup on /vms.")
 	state, diagnostics := lab.ReadDataSource(t, "proxmox_backups", query)
 	wantQuiet(t, diagnostics)
 	settle(t, vm, protocol.Create, config.With(t, "restore_from", state.Get(t, `latest["20010"]`)))

@@ -219,3 +219,43 @@ func TestVolumeWithoutHolderIsDeletedOnceItsVMIDIsFree(t *testing.T) {
 		t.Errorf("%s still exists", volid)
 	}
 }
+
+func TestUnseenSharedDisksOfRemovedNodeAreNamed(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, _ object) {
+		lab := newLab(t, "least")
+		config := map[string]object{"vm": vmOn("shared-nfs"), "container": containerOn("shared-nfs")}[kind].With(t, "vmid", 20010)
+		r := create(t, lab, kind, config.With(t, "node", "pve3"))
+		protocol.Must(t, lab.Faults().RemoveNode("pve3"))
+		protocol.Must(t, lab.Faults().DeleteNodeDirectory("pve3"))
+		lab.NextRun(t)
+		r.Save(t, step{Config: config}).Planning.Warnings().WantContains(t, "stay on their storage", "vm-20010-disk-0", "Choose another vmid")
+		settle(t, r, protocol.Create, config.With(t, "vmid", 20011))
+	})
+}
+
+func TestVolumeSurvivesDestroyOfItsHolder(t *testing.T) {
+	t.Parallel()
+	for _, token := range []string{"full", "least"} {
+		t.Run(token, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab, config := newLab(t, token), object{"name": "data", "storage": "shared-nfs", "size_gib": 1}
+				volume := create(t, lab, "volume", config)
+				volid := fmt.Sprint(volume.State["volume_id"])
+				do(t, lab, "PUT", "/nodes/pve1/qemu/20000/config", "protection", "0")
+				unlock := labtest.InjectStorageLock(t, lab.Lab, pvelab.StorageLockFault{Op: pvelab.StorageFree, Times: -1})
+				protocol.Must(t, lab.Hand.Task(t.Context(), "DELETE", "/nodes/pve1/qemu/20000", nil)) // It uses the token "full".
+				unlock()
+				if token == "least" {
+					lab.NextRun(t)
+					planned := *volume
+					planned.Refresh(t).Single(t, "Cannot tell whether", volid, "Datastore.Allocate on /storage/shared-nfs")
+					grant(t, lab, "/storage/shared-nfs", "PVEDatastoreAdmin")
+				}
+				settle(t, volume, protocol.Update, config).Planning.WantContains(t, "has lost its holder")
+				volume.State.Want(t, object{"volume_id": volid, "protected": true})
+			})
+		})
+	}
+}

@@ -51,7 +51,7 @@ func eachGuest(t *testing.T, test func(t *testing.T, kind string, config object)
 	for kind, config := range map[string]object{"vm": vmOn("local-lvm"), "container": containerOn("local-lvm")} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			test(t, kind, config.With(t, "vmid", 20010))
+			protocol.OnFakeClock(t, func(t *testing.T) { test(t, kind, config.With(t, "vmid", 20010)) })
 		})
 	}
 }
@@ -64,7 +64,7 @@ func TestRecoveryWithBootstrapToken(t *testing.T) {
 		backup, data := backUp(t, lab), lab.Contents(20010)
 		restored := config.With(t, "restore_from", backup)
 		elsewhere := step{Config: restored.With(t, "vmid", nil), Replace: true}
-		wantRejected(t, r, elsewhere, "Set vmid = 20010", "VM.Backup on /vms with")
+		r.Run(t, elsewhere).Applying.Errors().WantContains(t, "the guest is kept", "Set vmid = 20010", "VM.Backup on /vms with")
 		settle(t, r, protocol.Replace, restored)
 		if got := lab.Contents(20010); len(got) == 0 || !maps.Equal(got, data) {
 			t.Errorf("the guest contains %v, want %v", got, data)
@@ -187,5 +187,84 @@ func TestGuestRestoredUnderNewVMID(t *testing.T) {
 		renamed := adopt(t, lab, kind, "20050")
 		settle(t, old, protocol.Delete, nil)
 		settle(t, renamed, protocol.Update, config)
+	})
+}
+
+func TestRecoveryToAnotherVMIDRestoresFirst(t *testing.T) {
+	t.Parallel()
+	for _, each := range []struct {
+		tainted bool
+		vmid    any
+	}{{false, nil}, {false, 20011}, {true, nil}, {true, 20011}} {
+		t.Run(fmt.Sprint(each), func(t *testing.T) {
+			t.Parallel()
+			eachGuest(t, func(t *testing.T, kind string, config object) {
+				lab := newBackupLab(t)
+				r := create(t, lab, kind, config)
+				s := step{Config: config.With(t, "vmid", each.vmid).With(t, "restore_from", backUp(t, lab))}
+				r.Tainted = each.tainted
+				saved := r.Run(t, s)
+				if !each.tainted || each.vmid == nil { // Otherwise nothing in the plan refers to the old guest.
+					saved.Planning.Warnings().WantContains(t, "only with create_before_destroy")
+				}
+				saved.Applying.Errors().WantContains(t, "the guest is kept", "Or set create_before_destroy")
+				s.CreateFirst = true
+				wantQuiet(t, r.Run(t, s).Diagnostics().Errors())
+				r.WantSettled(t, s)
+			})
+		})
+	}
+}
+
+func TestRecoveryOfTaintedGuest(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		lab := newBackupLab(t)
+		r := create(t, lab, kind, config)
+		config["restore_from"], r.Tainted = backUp(t, lab), true
+		wantRejected(t, r, step{Config: config}, "terraform untaint", "vmid = 20010")
+		r.Tainted = false
+		settle(t, r, protocol.Replace, config)
+	})
+}
+
+func TestRecoveryThatWouldLoseVMAllocate(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		lab := newBackupLab(t)
+		r := create(t, lab, kind, config)
+		config["restore_from"] = backUp(t, lab)
+		do(t, lab, "POST", "/pools", "poolid", "other")
+		grant(t, lab, "/pool/other", "PVEPoolAdmin")
+		grant(t, lab, "/vms/20010", "PVEVMAdmin")
+		wantRejected(t, r, step{Config: config.With(t, "pool", "other")}, "VM.Allocate on /vms/20010 only", "Set pool to")
+		settle(t, r, protocol.Replace, config.With(t, "pool", "terraform"))
+	})
+}
+
+func TestFailedRestoreIsRepeated(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, config := newBackupLab(t), vmOn("local-lvm").With(t, "vmid", 20010)
+		vm, steps := create(t, lab, "vm", config), []string{"qm destroy 20010", "grant VM.Backup on /vms/20010"}
+		config["restore_from"] = backUp(t, lab)
+		lab.Faults().FillStorage("local-lvm", true)
+		vm.Run(t, step{Config: config}).Applying.Errors().WantContains(t, steps...)
+		lab.Faults().FillStorage("local-lvm", false)
+		wantRejected(t, vm, step{Config: config}, steps...)
+		do(t, lab, "DELETE", "/nodes/pve1/qemu/20010")
+		grant(t, lab, "/vms/20010", "Backups")
+		settle(t, vm, protocol.Create, config)
+	})
+}
+
+func TestPlanNamesBootDiskThatRestoreDrops(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := newLab(t, "full")
+		config := vmOn("local-lvm").With(t, "vmid", 20010).With(t, `disks["scsi0"].backup`, false).With(t, `disks["scsi1"].size_gib`, 1)
+		vm := create(t, lab, "vm", config)
+		_, first := vm.Plan(t, config.With(t, "restore_from", backUp(t, lab)))
+		first.WantContains(t, "has no data for them:\n  - scsi0")
 	})
 }
