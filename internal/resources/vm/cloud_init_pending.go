@@ -30,7 +30,7 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 	if d.Actual != nil {
 		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
 	}
-	if g.Waits(planned[g.Name], prior[g.Name], settings.WaitsForCloudInit) || d.changesPassword() {
+	if d.Differs(g.Name) && g.Waits(planned[g.Name], prior[g.Name], settings.WaitsForCloudInit) || d.changesPassword() {
 		names = append(names, g.Name)
 	}
 	if d.Differs("name") && driveInState(d.State).slot != "" {
