@@ -153,6 +153,13 @@ func (l *Lab) checkVolumes(g *guest) error {
 		if _, _, ok := guestconf.VolumeParts(file); !ok {
 			continue
 		}
+		name, err := l.parseVolume(file)
+		if err != nil {
+			return err
+		}
+		if s := l.storages[name.storageID]; s != nil && !s.allows(name.content) {
+			return fail("storage '%s' does not support content-type '%s'", s.id, name.content)
+		}
 		if _, err := l.volume(g.node, file); err != nil {
 			return err
 		}

@@ -87,6 +87,11 @@ func newCluster(client *proxmox.Client, nodes []proxmox.Node) *Cluster {
 	return c
 }
 
+// Online returns those of the nodes that are online.
+func (c *Cluster) Online(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !slices.Contains(c.online, node) })
+}
+
 // Permitted returns the other nodes that a guest's node rule or group does not forbid.
 func (c *Cluster) Permitted(g Guest, rule proxmox.HARule) []string {
 	selected := rule.NodesAmong(c.nodes)

@@ -36,6 +36,19 @@ type need struct {
 
 func (n need) storage() string { return codec.Disk{Volume: n.name}.Storage() }
 
+// content returns the content type that the storage of a drive must allow, or "" for any other need.
+func (n need) content() string {
+	switch {
+	case !guestconfig.IsDrive(n.key):
+		return ""
+	case n.kind == needsFile:
+		return "iso"
+	case guestconfig.IsMount(n.key):
+		return "rootdir"
+	}
+	return "images"
+}
+
 // needs returns what the guest needs to start, ordered by key.
 func (g Guest) needs() []need {
 	var all []need

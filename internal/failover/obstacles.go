@@ -45,14 +45,14 @@ func (c *Cluster) obstacleTo(ctx context.Context, g Guest, n need, node string) 
 }
 
 func (c *Cluster) checkStored(ctx context.Context, g Guest, n need, node string) obstacle {
-	storage, found := c.checkStorage(ctx, n.storage(), node)
+	storage, found := c.checkStorage(ctx, n.storage(), n.content(), node)
 	switch {
 	case found.text != "", n.kind == needsStorage:
 		return found
 	case n.kind == needsFile:
 		return c.checkFile(ctx, n, storage, node)
 	case bool(storage.Shared):
-		return obstacle{}
+		return c.checkShared(ctx, g, n, storage, node)
 	case !proxmox.FeaturesOf(storage.Type).Replicates:
 		return problem("%s is missing, because it is on the local storage %s. Move it to a shared storage, or to ZFS with replication.", n.key, n.storage())
 	case n.isExcluded:
@@ -67,6 +67,23 @@ func (c *Cluster) checkStored(ctx context.Context, g Guest, n need, node string)
 	return c.replicas.checkTarget(ctx, g, node)
 }
 
+// checkShared requires a volume on a storage that is only marked as shared, which PVE does not verify.
+func (c *Cluster) checkShared(ctx context.Context, g Guest, n need, storage proxmox.StorageConfig, node string) obstacle {
+	if c.replicas == nil || !slices.Contains([]string{"dir", "btrfs", "lvm"}, storage.Type) {
+		return obstacle{}
+	}
+	list := c.replicas.list(ctx, node, n.storage())
+	switch _, exists := list.sizes[n.name]; {
+	case exists:
+		return obstacle{}
+	case list.err != nil:
+		return unknown("the volumes on %s cannot be listed: %v.", n.storage(), list.err)
+	case !c.client.View.ShowsVolumes(ctx, n.storage(), g.VMID, codec.IsForeign(n.name, g.VMID)):
+		return unknown("the token needs VM.Config.Disk on the owner of %s to see whether the node has that volume.", n.name)
+	}
+	return problem("%s is missing, although the storage %s is marked as shared. Mount the same data on every node, or move the volume.", n.key, n.storage())
+}
+
 func storageNamed(ctx context.Context, client *proxmox.Client, name string) (_ proxmox.StorageConfig, isVisible bool, _ error) {
 	all, err := client.View.StorageConfigs(ctx)
 	if i := slices.IndexFunc(all, func(s proxmox.StorageConfig) bool { return s.Storage == name }); i >= 0 {
@@ -75,7 +92,7 @@ func storageNamed(ctx context.Context, client *proxmox.Client, name string) (_ p
 	return proxmox.StorageConfig{}, false, err
 }
 
-func (c *Cluster) checkStorage(ctx context.Context, name, node string) (proxmox.StorageConfig, obstacle) {
+func (c *Cluster) checkStorage(ctx context.Context, name, content, node string) (proxmox.StorageConfig, obstacle) {
 	storage, isVisible, err := storageNamed(ctx, c.client, name)
 	switch {
 	case err != nil:
@@ -85,6 +102,8 @@ func (c *Cluster) checkStorage(ctx context.Context, name, node string) (proxmox.
 	case c.replicas == nil && runfacts.Storages.Expects(c.client.Facts, name, node):
 	case bool(storage.Disabled), len(storage.Nodes) > 0 && !slices.Contains(storage.Nodes, node):
 		return storage, problem("the storage %s is not enabled. Enable it for the node.", name)
+	case content != "" && !slices.Contains(storage.Content, content):
+		return storage, problem("the storage %s does not allow the content type %s. Add that to its content.", name, content)
 	case c.replicas != nil:
 		return storage, c.checkActive(ctx, name, node)
 	}

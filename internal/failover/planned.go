@@ -3,7 +3,7 @@ package failover
 import (
 	"context"
 	"fmt"
-	"slices"
+	"maps"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -13,8 +13,9 @@ import (
 // DeclaredRule is a node rule in the configuration's files. It refers to its guests, so the CLI plans it
 // after them.
 type DeclaredRule struct {
-	// Rule has no priorities if an expression decides which nodes it selects.
-	Rule proxmox.HARule
+	// Rule has the name and the nodes that are literal. IsComplete is set if it has no other nodes.
+	Rule       proxmox.HARule
+	IsComplete bool
 	// MayApplyTo reports whether a guest may be one of the rule's. A name of "" and a VMID of 0 are unknown.
 	MayApplyTo func(name string, vmid int) bool
 }
@@ -27,6 +28,8 @@ type Run struct {
 
 	mu    sync.Mutex
 	rules proxmox.HARules
+	// relying has the guests whose plans count on a declared rule, by the rule's name and their own.
+	relying map[string]map[string]Guest
 }
 
 // PlannedGuests has the HA guests that the run creates or changes, by VMID.
@@ -37,6 +40,25 @@ func (r *Run) PlanRule(rule proxmox.HARule) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.rules = r.rules.With(rule)
+}
+
+// RelyingOn returns, by name, the guests whose plans have assumed that a rule confines them.
+func (r *Run) RelyingOn(rule string) map[string]Guest {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.relying[rule])
+}
+
+func (r *Run) rely(rule, name string, g Guest) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.relying == nil {
+		r.relying = map[string]map[string]Guest{}
+	}
+	if r.relying[rule] == nil {
+		r.relying[rule] = map[string]Guest{}
+	}
+	r.relying[rule][name] = g
 }
 
 // plannedRuleOf returns a guest's node rule or group, as far as the run has planned it.
@@ -62,17 +84,34 @@ func (c *Cluster) CheckPlanned(ctx context.Context, g Guest, name string) Verdic
 	if len(verdict.Problems) == 0 {
 		return verdict
 	}
-	confines := func(declared DeclaredRule) bool {
-		if declared.Rule.Priorities == nil {
-			return len(verdict.Nodes) > 0 && declared.MayApplyTo(name, g.VMID)
-		}
-		return declared.MayApplyTo(name, g.VMID) && len(c.Check(ctx, g, c.Permitted(g, declared.Rule)).Problems) == 0
-	}
 	rule, err := c.plannedRuleOf(ctx, g)
 	verdict.Problems = c.Check(ctx, g, c.Permitted(g, rule)).Problems
-	declared := runfacts.Of[Run](c.client.Facts).Declared
-	if err != nil && len(verdict.Nodes) > 0 || len(verdict.Problems) > 0 && declared != nil && slices.ContainsFunc(declared(), confines) {
+	canMove := len(verdict.Nodes) > 0
+	if err != nil && canMove || len(verdict.Problems) > 0 && c.mayBeConfined(ctx, g, name, canMove) {
 		verdict.Problems = nil
 	}
 	return verdict
+}
+
+// mayBeConfined reports whether a declared rule may keep a guest on the nodes where it can start. If only one
+// may, that rule's plan checks the guest.
+func (c *Cluster) mayBeConfined(ctx context.Context, g Guest, name string, canMove bool) bool {
+	run := runfacts.Of[Run](c.client.Facts)
+	if run.Declared == nil {
+		return false
+	}
+	var confining []string
+	for _, declared := range run.Declared() {
+		if !declared.MayApplyTo(name, g.VMID) || !declared.IsComplete && !canMove {
+			continue
+		}
+		showsNodes := declared.IsComplete || declared.Rule.Strict && !declared.Rule.Avoids
+		if !showsNodes || len(c.Check(ctx, g, c.Permitted(g, declared.Rule)).Problems) == 0 {
+			confining = append(confining, declared.Rule.Name)
+		}
+	}
+	if len(confining) == 1 && confining[0] != "" {
+		run.rely(confining[0], name, g)
+	}
+	return len(confining) > 0
 }

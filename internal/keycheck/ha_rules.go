@@ -11,7 +11,11 @@ import (
 
 // StrictRule is a proxmox_ha_rule that may confine guests to nodes, as far as its text shows.
 type StrictRule struct {
-	// Nodes is nil if an expression decides which nodes it selects. Avoids is set if it is negative.
+	// Name is "" unless it is literal.
+	Name string
+	// IsComplete is set unless an expression decides on further nodes, or on the affinity.
+	IsComplete bool
+	// Nodes are those that are literal. Avoids is set if it is negative.
 	Nodes  []string
 	Avoids bool
 
@@ -35,8 +39,11 @@ func (c *Config) StrictRules() []StrictRule {
 				continue
 			}
 			rule := StrictRule{Avoids: affinity == "negative", module: m, guests: argument(block, "guests")}
+			if name, isWritten := textOf(argument(block, "name")); isWritten {
+				rule.Name = name
+			}
 			if isLiteral || argument(block, "affinity") == nil {
-				rule.Nodes = literalKeys(nodes)
+				rule.Nodes, rule.IsComplete = literalKeys(nodes)
 			}
 			rules = append(rules, rule)
 		}
@@ -54,20 +61,18 @@ func isFalse(node hclsyntax.Expression) bool {
 	return ok && literal.Val.RawEquals(cty.False)
 }
 
-// literalKeys returns the keys of an object, or nil unless all are literal.
-func literalKeys(node hclsyntax.Expression) (keys []string) {
+// literalKeys returns the literal keys of an object, and whether it has no others.
+func literalKeys(node hclsyntax.Expression) (keys []string, isComplete bool) {
 	object, ok := unwrap(node).(*hclsyntax.ObjectConsExpr)
 	if !ok {
-		return nil
+		return nil, false
 	}
 	for _, entry := range object.Items {
-		key, isLiteral := textOf(entry.KeyExpr)
-		if !isLiteral {
-			return nil
+		if key, isLiteral := textOf(entry.KeyExpr); isLiteral {
+			keys = append(keys, key)
 		}
-		keys = append(keys, key)
 	}
-	return keys
+	return keys, len(keys) == len(object.Items)
 }
 
 // MayApplyTo reports whether a guest may be one of the rule's. The CLI does not tell a provider which

@@ -141,7 +141,9 @@ func AbandonDeadTargets(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 // DescribeLeftReplicas names a guest's replicas on a node that is absent, see [proxmox.AbsenceOf].
 func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node, absence string) string {
 	volumes := strings.Join(slices.Sorted(maps.Keys(ReplicatedVolumes(ctx, c, config))), ", ")
-	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. If the node returns, delete each there with \"pvesm free\". "+
+	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. "+
+		"If the guest ran there when the node failed, they are its original volumes, and the only copy of what it wrote after the last replication. "+
+		"If the node returns, save what you need from them, and then delete each there with \"pvesm free\". "+
 		"Until then, a new replication job for VMID %d to that node fails.", node, absence, cmp.Or(volumes, "all volumes with its VMID"), config.VMID)
 }
 

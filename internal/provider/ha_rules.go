@@ -21,14 +21,11 @@ func (p *proxmoxProvider) declareRules(facts *runfacts.Store, cliVersion string)
 			return []failover.DeclaredRule{{MayApplyTo: func(string, int) bool { return true }}}
 		}
 		for _, written := range config.StrictRules() {
-			rule := proxmox.HARule{Strict: true, Avoids: written.Avoids}
-			if written.Nodes != nil {
-				rule.Priorities = map[string]int{}
-			}
+			rule := proxmox.HARule{Name: written.Name, Strict: true, Avoids: written.Avoids, Priorities: map[string]int{}}
 			for _, node := range written.Nodes {
 				rule.Priorities[node] = 0
 			}
-			rules = append(rules, failover.DeclaredRule{Rule: rule, MayApplyTo: written.MayApplyTo})
+			rules = append(rules, failover.DeclaredRule{Rule: rule, IsComplete: written.IsComplete, MayApplyTo: written.MayApplyTo})
 		}
 		return rules
 	})

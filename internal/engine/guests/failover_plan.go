@@ -48,7 +48,7 @@ func (c *Checker) checkFailover(ctx context.Context, source *guestconfig.Config,
 		d.warnedOfFailover = true
 		d.Diags.AddAttributeWarning(settings.At(guestschema.HA.Name), "A guest may not start after a failover",
 			fmt.Sprintf("If %s fails, HA may move %s to a node where it cannot start.\n\n%s%s",
-				c.Node, who, strings.Join(verdict.Problems, "\n\n"), c.adviseRule(ctx, verdict.Nodes)))
+				c.Node, who, strings.Join(verdict.Problems, "\n\n"), c.adviseRule(ctx, cluster.Online(verdict.Nodes))))
 	}
 }
 
@@ -88,8 +88,11 @@ func (c *Checker) plannedTargets(ctx context.Context) []string {
 	}
 	jobs, _ := c.Client.View.ReplicationJobs(ctx) // The refresh reports an error.
 	removed := map[string]bool{}
-	for target, job := range d.managedJobs(jobs) {
-		removed[job.ID] = !slices.Contains(targets, target)
+	for _, job := range d.managedJobs(jobs) {
+		removed[job.ID] = true
+	}
+	for target, job := range c.keptJobs(jobs) {
+		delete(removed, job.ID)
 		targets = slices.DeleteFunc(targets, func(each string) bool { return each == target })
 	}
 	for _, job := range jobs {

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,15 +100,9 @@ func (a *Apply) RecordPower(power lifecycle.PowerState) {
 func (a *Apply) replicate(ctx context.Context) error {
 	here := settings.At(guestschema.Replication.Name)
 	config, planned := settings.Entries(a.Managed.Values[guestschema.Replication.Name]), settings.Entries(a.Plan.Values[guestschema.Replication.Name])
-	wanted, removed := slices.Sorted(maps.Keys(config)), a.Decided.Removed.Slots(here)
-	left, err := lifecycle.AbandonDeadTargets(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed))
-	for _, text := range left {
-		a.Diags.AddWarning("Replicas stay on a node that cannot be reached", a.Kind.Describe(a.State)+": "+text)
-	}
+	wanted := slices.Sorted(maps.Keys(config))
+	renamed, err := a.removeJobs(ctx, wanted)
 	if err != nil {
-		return err
-	}
-	if err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, slices.Concat(wanted, removed)); err != nil {
 		return err
 	}
 	if a.Guest.Jobs != "" { // A new job may get the ID of one that is gone.
@@ -115,10 +110,11 @@ func (a *Apply) replicate(ctx context.Context) error {
 			return err
 		}
 	}
-	occupied := a.occupiedTargets(ctx, wanted)
+	occupied := slices.DeleteFunc(a.occupiedTargets(ctx, wanted), func(target string) bool { return renamed[target] != "" })
 	for _, target := range wanted {
 		err := lifecycle.Replicate(ctx, a.Client, a.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
-			return a.diffService(guestschema.Replication, here.AtMapKey(target), has, config[target], planned[target])
+			appliedAt := here.AtMapKey(cmp.Or(renamed[target], target))
+			return a.diffService(guestschema.Replication, appliedAt, has, config[target], planned[target])
 		})
 		if err != nil {
 			return err
@@ -154,7 +150,13 @@ func (a *Apply) Release(ctx context.Context) error {
 		isOwnNode := target == a.Guest.Node || target == a.Plan.Node()
 		return isOwnNode && slices.Contains(replicas(a.Plan), target)
 	})
-	err := lifecycle.StopReplicating(ctx, a.Client, a.Guest, recreated, targets)
+	var err error
+	if len(targets) > 0 {
+		err = a.requireOriginals(ctx)
+	}
+	if err == nil {
+		err = lifecycle.StopReplicating(ctx, a.Client, a.Guest, recreated, targets)
+	}
 	if err == nil && !settings.IsNull(a.State.Values[guestschema.HA.Name]) {
 		err = lifecycle.SuspendHA(ctx, a.Client, a.Guest)
 	}

@@ -94,6 +94,7 @@ func (c *Checker) checkServices(ctx context.Context) {
 		c.checkHA(ctx)
 	}
 	c.warnOfBalancing(ctx)
+	c.checkExistingJobs(ctx)
 	if c.draft.serviceChanged(guestschema.Replication) {
 		c.checkReplication(ctx)
 	}
@@ -191,13 +192,13 @@ func (c *Checker) checkReplication(ctx context.Context) {
 		explain.AddAttributeError(d.Diags, here, "list the replication jobs", err)
 		return
 	}
-	targets := replicas(d.Config)
+	targets, kept := replicas(d.Config), c.keptJobs(jobs)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: d.State.VMID(), Node: c.Node}, targets)
 	// The holder of an interrupted reinstall may have a reversed job: see [Apply.Release].
 	mayBeReversed := d.HasHolder || d.Unfinished() && (d.HasUnknown("template") || d.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)
-		if prior[target] != nil || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
+		if prior[target] != nil || kept[target].ID != "" || !tfbase.CheckNode(ctx, c.Client, target, at, d.Diags) {
 			continue
 		}
 		if job, exists := there[target]; exists && d.State.Exists() {

@@ -46,6 +46,9 @@ type Deletion struct {
 // [Deletion.AllowedInDestroy].
 const privateAllowed = "deletion_allowed"
 
+// IsInDestroy reports whether the plan is that of `terraform destroy`. It needs [Deletion.AllowedInDestroy].
+func (c *Change) IsInDestroy() bool { return c.waived }
+
 // waiveInDestroy implements [Deletion.AllowedInDestroy]. The CLI does not name its command, but
 // refreshes for a destroy in another process. A plan with -refresh=false looks the same.
 func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase.PrivateWriter) {

@@ -45,6 +45,9 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 		return
 	}
 	c.warnOfMoves(change.Diags, "deleted", runfacts.Of[plannedChanges](change.Client.Facts).add(name, asDeleted))
+	if !change.Plan.Exists() && !change.IsInDestroy() {
+		c.warnOfFailover(ctx, change.Diags)
+	}
 }
 
 // linkedTo returns the names of the other enabled rules that share a guest with a rule, also through

@@ -244,14 +244,18 @@ func checkAffinity(c *objects.Change) {
 	}
 }
 
+func hasNegativeNodeRules(v proxmox.Version) bool {
+	return v.AtLeast(9, 3) || v.AtLeast(9, 2) && v.Patch >= 6
+}
+
 // checkAvoidedNodes rejects negative node rules that PVE would reject at apply.
 func checkAvoidedNodes(ctx context.Context, c *objects.Change) {
 	avoided := settings.Entries(c.Plan.Values["nodes"])
 	if c.Plan.Text("affinity") != proxmox.HANegative || len(avoided) == 0 {
 		return
 	}
-	if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 2) {
-		c.Diags.AddAttributeError(path.Root("affinity"), "PVE "+version.Release+" has no negative node rules", "Remove affinity and list the other nodes, or upgrade the cluster to 9.2.6.")
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && !hasNegativeNodeRules(version) {
+		c.Diags.AddAttributeError(path.Root("affinity"), "PVE "+version.String()+" has no negative node rules", "Remove affinity and list the other nodes, or upgrade the cluster to 9.2.6.")
 	}
 	for _, value := range avoided {
 		if priority, _ := value.(types.Int64); priority.ValueInt64() != 0 {

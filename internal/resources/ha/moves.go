@@ -223,6 +223,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	if !known {
 		change.Diags.AddWarning("HA may migrate guests when this plan is applied",
 			"A value of the HA rule or group is unknown until apply, so the plan cannot name the guests that it moves. A running container restarts for that.")
+		warnOfUnknownGuests(ctx, change, rows)
 		return
 	}
 	name := change.Plan.Text("name")

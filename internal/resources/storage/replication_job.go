@@ -32,7 +32,7 @@ var replicationJob = objects.Kind{
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
 	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
-	Deletion: objects.Deletion{Warn: warnOfLeftReplicas},
+	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
@@ -102,6 +102,25 @@ func checkReplicationJob(ctx context.Context, c *objects.Change) {
 	}
 }
 
+// replicatedGuest returns the configuration of a job's guest, or nil if it cannot be read.
+func replicatedGuest(ctx context.Context, c *objects.Change) *guestconfig.Config {
+	for _, vmid := range guestOfReplication(c.State) {
+		if guest, listed, _ := c.Client.View.Guest(ctx, vmid); listed {
+			if config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, vmid); err == nil {
+				return config
+			}
+		}
+	}
+	return nil
+}
+
+// refuseLastCopy keeps a job whose guest is on a node without its volumes.
+func refuseLastCopy(ctx context.Context, c *objects.Change) {
+	if config := replicatedGuest(ctx, c); config != nil {
+		explain.AddError(c.Diags, "remove the replication job", lifecycle.RequireOriginals(ctx, c.Client, config, c.Client.View.Files))
+	}
+}
+
 // warnOfLeftReplicas names the replicas that a job's deletion cannot reach.
 func warnOfLeftReplicas(ctx context.Context, c *objects.Change) {
 	target, guests := c.State.Text("target"), guestOfReplication(c.State)
@@ -110,12 +129,7 @@ func warnOfLeftReplicas(ctx context.Context, c *objects.Change) {
 	if err != nil || absence == "" || len(guests) == 0 {
 		return
 	}
-	config := &guestconfig.Config{VMID: guests[0]}
-	if guest, listed, _ := c.Client.View.Guest(ctx, guests[0]); listed {
-		if read, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
-			config = read
-		}
-	}
+	config := cmp.Or(replicatedGuest(ctx, c), &guestconfig.Config{VMID: guests[0]})
 	c.Diags.AddWarning("Replicas stay on a node that cannot be reached", lifecycle.DescribeLeftReplicas(ctx, c.Client, config, target, absence))
 }
 

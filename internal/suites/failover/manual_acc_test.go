@@ -128,3 +128,15 @@ func TestAccHAExamplesSurvive(t *testing.T) {
 	acctest.Must(t, r.Lab.Faults().NodeOffline("pve1"))
 	r.awaitGuests(5, "pve1")
 }
+
+func TestAccRuleWithVariablesIsCheckedInTheFirstPlan(t *testing.T) {
+	t.Parallel()
+	config := blocksOf(t, "node-failure.md", "terraform") + `variable "third" { default = "pve1" }` + "\n"
+	r := newReader(t, config)
+	for key, want := range map[string]string{"pve1": mayNotStart, "(var.third)": "where they cannot start"} {
+		acctest.Must(t, r.workspace.Write(r.Provider()+strings.Replace(config, "(var.home) = 1,", "(var.home) = 1, "+key+" = 1,", 1)))
+		if _, output, err := r.workspace.Plan(t.Context()); err != nil || !strings.Contains(output, want) {
+			t.Errorf("with the node %s, want %q: %v\n%s", key, want, err, output)
+		}
+	}
+}

@@ -30,7 +30,7 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, contextEnded,
+		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
 	} {
 		if e, ok := find(err); ok {
 			e.message = withLog(err, e.message)
@@ -64,6 +64,15 @@ func keptVolumeMissing(err error) (explanation, bool) {
 		remedy: fmt.Sprintf("The container that had %[1]s was destroyed, or the volume was removed from it, outside Terraform. Nothing was changed. "+
 			"If the volume cannot be recovered, remove %[1]s from reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
 	}, true
+}
+
+// unknownSetting explains a parameter that the node's packages are too old for, which its version may not show.
+func unknownSetting(err error) (explanation, bool) {
+	names := strings.Join(apierrors.UnknownParams(err), ", ")
+	return explanation{
+		cause:  "this version of Proxmox VE does not support " + names,
+		remedy: "Install the updates of Proxmox VE on every node, or remove the setting from the configuration. Then apply again.",
+	}, names != ""
 }
 
 // taskAborted explains an operation that was aborted together with its task.

@@ -1,0 +1,71 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// VolumeLister lists a storage of a node, from the view or anew.
+type VolumeLister func(ctx context.Context, node, storage, content string) ([]proxmox.Volume, error)
+
+// MissingVolumes returns the attached, replicated volumes that a guest's node provably lacks. HA recovers a guest
+// on a node whether or not that has its replicas.
+func MissingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) ([]string, error) {
+	storages, err := c.View.StorageConfigs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var missing []string
+	replicated := ReplicatedVolumes(ctx, c, config)
+	for slot, volid := range config.Volumes() {
+		name := codec.Disk{Volume: volid}.Storage()
+		i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return s.Storage == name })
+		switch _, isReplicated := replicated[volid]; {
+		case !isReplicated, i < 0, guestconfig.UnusedSlots.Has(slot):
+		case len(storages[i].Nodes) > 0 && !slices.Contains(storages[i].Nodes, config.Node):
+			missing = append(missing, volid)
+		case c.View.ShowsVolumes(ctx, name, config.VMID, false) && c.View.AllowsVolumesOf(ctx, config.Node, name, config.Kind):
+			volumes, err := list(ctx, config.Node, name, "")
+			if err != nil {
+				return nil, err
+			}
+			if !slices.ContainsFunc(volumes, func(v proxmox.Volume) bool { return v.VolID == volid }) {
+				missing = append(missing, volid)
+			}
+		}
+	}
+	slices.Sort(missing)
+	return missing, nil
+}
+
+// DescribeMoveToReplicas returns the steps that bring a guest to a node with its volumes.
+func DescribeMoveToReplicas(config *guestconfig.Config) string {
+	directory := map[guestconfig.Kind]string{guestconfig.KindVM: "qemu-server", guestconfig.KindContainer: "lxc"}[config.Kind]
+	return fmt.Sprintf("Apply ha = { state = \"disabled\" }. Then run this as root, where NODE is a replication target or the guest's former node:\n"+
+		"  mv /etc/pve/nodes/%s/%s/%d.conf /etc/pve/nodes/NODE/%[2]s/\n"+
+		"Apply ha = { state = \"started\" }, and keep the guest on the nodes with its volumes by a strict HA rule or a restricted HA group.",
+		config.Node, directory, config.VMID)
+}
+
+// RequireOriginals returns an error if a guest's replicas, which the removal of a job deletes, may be the last
+// copy of a volume.
+func RequireOriginals(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
+	missing, err := MissingVolumes(ctx, c, config, list)
+	switch {
+	case err != nil:
+		err = fmt.Errorf("the guest's volumes on %s cannot be listed (%w)", config.Node, err)
+	case len(missing) > 0:
+		err = fmt.Errorf("the guest's node %s does not have %s", config.Node, strings.Join(missing, ", "))
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w, so removing a replication job could delete the last copy of its data.\n\n"+
+		"Undo this change until the guest is on a node with its volumes. %s\n\nTo give up the data instead, destroy the guest, or remove the job with \"pvesr delete\"",
+		err, DescribeMoveToReplicas(config))
+}
