@@ -63,8 +63,10 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
 	failed := &failedState{Document: state}
 	failed.applied, failed.known = settings.AppliedIn(state)
 	before, after := a.readBack(ctx)
-	a.leaveUnmanaged(failed, before, after)
 	a.saveSettings(failed, EffectiveValues(before), EffectiveValues(after))
+	if !a.isNew() {
+		a.leaveUnmanaged(failed, before, after)
+	}
 	a.saveVolumes(failed, before, after)
 	a.savePassword(failed, after)
 	a.saveGroups(failed, before, after)
@@ -112,17 +114,18 @@ func withPendingApplied(config *guestconfig.Config) *guestconfig.Config {
 	return next
 }
 
-// leaveUnmanaged hides the changes of the devices that the guest already had, and that the update is the
-// first to list. A revert would otherwise remove such a device.
+// leaveUnmanaged takes back the claim on the devices that the guest already had, and that the update is the
+// first to list. A revert would otherwise remove such a device. Its written options stay applied.
 func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Config) {
 	for _, slot := range a.Decided.Touches {
 		was, is := before.Get(slot), after.Get(slot)
-		isUnlisted := slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
-			return g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(g.PathOf(slot)) && !state.applied.Has(g.PathOf(slot))
+		i := slices.IndexFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+			return g.Has(slot) && !g.NeverRemoved && a.Decided.Applied.Has(g.PathOf(slot)) && !a.Applied.Has(g.PathOf(slot))
 		})
-		if was == "" || is == "" || was == is || !isUnlisted {
+		if was == "" || is == "" || was == is || i < 0 {
 			continue
 		}
+		state.applied.Take(a.Applied, a.Kind.Table.Groups[i].PathOf(slot).String())
 		before.Current[slot] = is
 		a.Diags.AddWarning("A changed device stays unmanaged",
 			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
@@ -178,7 +181,7 @@ func (a *Apply) saveVolumes(state *failedState, before, after *guestconfig.Confi
 	for _, slot := range a.Decided.Touches {
 		switch device := after.Get(slot); {
 		case device == before.Get(slot):
-		case device == "" && (a.Latest == nil || a.Latest.Get(slot) == ""): // A later disk in this slot is not ours.
+		case device == "" && (a.Latest == nil || !slices.Contains(a.Latest.PendingDestroy, slot)): // A later disk in this slot is not ours.
 			state.known = slices.DeleteFunc(state.known, func(known string) bool { return known == slot })
 		case device != "" && a.Kind.deviceIn(state.Document, slot) != nil:
 			if a.Kind.isVolume(slot, device) {

@@ -174,6 +174,9 @@ func TestVolumesOfAGoneGuestAreNamed(t *testing.T) {
 	for _, resource := range []string{"proxmox_vm", "proxmox_template", "proxmox_volume"} {
 		for name, test := range map[string]struct{ stays, refreshes bool }{"left": {true, true}, "deleted": {false, true}, "not refreshed": {true, false}} {
 			stays := test.stays
+			if stays && resource == "proxmox_volume" {
+				continue // It stays in the state, and gets a holder again: see suites/recovery.
+			}
 			t.Run(resource+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				lab := leftoversLab(t, resource)
