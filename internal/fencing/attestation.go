@@ -46,7 +46,7 @@ func CheckReachable(ctx context.Context, c *proxmox.Client, f Request) *Unreacha
 		return &UnreachableError{Err: fmt.Errorf("node %s is offline, and %w", node, err)}
 	}
 	if !isSilence(err) || ctx.Err() != nil {
-		return nil // An interrupted check proves nothing, and the fence reports it.
+		return nil //nolint:nilerr // An interrupted check proves nothing, and the fence reports it.
 	}
 	return &UnreachableError{Err: err, ClusterResponds: isListed && c.CheckQuorum(ctx) == nil, node: node, guests: guests}
 }

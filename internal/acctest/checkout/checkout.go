@@ -61,7 +61,7 @@ func skipDirectory(dir, name string) error {
 func Read(t *testing.T, file string) []byte {
 	t.Helper()
 
-	content, err := os.ReadFile(filepath.Join(Root, file))
+	content, err := os.ReadFile(filepath.Join(Root, file)) //nolint:gosec // Tests name files of the checkout.
 	if err != nil {
 		t.Fatal(err)
 	}

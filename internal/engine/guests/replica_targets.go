@@ -53,7 +53,7 @@ func (c *Checker) checkExistingJobs(ctx context.Context) {
 		}
 	}
 	allowed := d.Config.Values["allowed_nodes"]
-	if settings.IsNull(allowed) || !settings.IsFullyKnown(allowed) {
+	if settings.IsNull(allowed) || !settings.IsFullyKnown(allowed) { //nolint:contextcheck // It makes no call.
 		return
 	}
 	named := slices.Concat(settings.ItemsOf(allowed), replicas(d.Plan))

@@ -32,7 +32,7 @@ func TestDrill(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for seed := *firstSeed; seed < *firstSeed+*rounds; seed++ {
 			onCluster(t, pvelab.Options{Version: version, Nodes: drillNodes}, func(t *testing.T, c cluster) {
-				d := &drill{cluster: c, random: rand.New(rand.NewPCG(seed, 0)), hasRules: version != "8.4"} //nolint:gosec // The drill must be repeatable.
+				d := &drill{cluster: c, random: rand.New(rand.NewPCG(seed, 0)), hasRules: version != "8.4"}
 				d.populate()
 				for _, node := range drillNodes {
 					d.fail(node)
@@ -91,7 +91,7 @@ func (d *drill) addGuest(vmid string, nodes []string) (sid string) {
 	switch {
 	case d.oneIn(3):
 		kind, sid, config = "lxc", "ct:"+vmid, params{"vmid": vmid, "ostemplate": osTemplate, "rootfs": storage + ":2", "net0": "name=eth0,bridge=" + bridge}
-	case d.oneIn(3):
+	case d.oneIn(3): //nolint:gocritic // Each call draws another number.
 		config["scsi1"] = d.pick(storage+":1", "shared-nfs:1", "local-zfs:1,replicate=0")
 	case nodes[0] == "pve2" && d.oneIn(3):
 		config["usb0"] = "mapping=stick"
