@@ -103,7 +103,7 @@ func keepOf(list []*volume, stays map[*volume]bool, count int, layout string) {
 	}
 }
 
-// backupDefaults returns the main defaults of a node with an empty vzdump.conf, for backups to a storage.
+// backupDefaults returns the defaults of a node with an empty vzdump.conf, for backups to a storage.
 func backupDefaults(c *call) (any, error) {
 	id := orDefault(c.params.str("storage"), "local")
 	if err := c.requireAny("/storage/"+id, "Datastore.Audit", "Datastore.AllocateSpace"); err != nil {
@@ -116,5 +116,17 @@ func backupDefaults(c *call) (any, error) {
 	if !s.allows("backup") {
 		return nil, fail("can't use storage '%s' for backups - wrong content type", id)
 	}
-	return map[string]any{"storage": id, "mode": "snapshot", "compress": "0", "remove": 1, "prune-backups": orDefault(s.config["prune-backups"], "keep-all=1")}, nil
+	defaults := map[string]any{
+		"storage": id, "mode": "snapshot", "compress": "0", "remove": 1, "prune-backups": orDefault(s.config["prune-backups"], "keep-all=1"),
+		"all": 0, "bwlimit": 0, "ionice": 7, "lockwait": 180, "pigz": 0, "quiet": 0, "stdexcludes": 1, "stop": 0, "stopwait": 10, "zstd": 1,
+		"mailnotification": "always", "notification-mode": "auto",
+		"fleecing": map[string]int{"enabled": 0}, "performance": map[string]int{"max-workers": 16, "pbs-entries-max": 1 << 20},
+	}
+	if path := s.config["path"]; path != "" {
+		defaults["dumpdir"] = path + "/dump"
+	}
+	if c.lab.opts.Version == "8.4" {
+		defaults["notification-policy"] = "always"
+	}
+	return defaults, nil
 }
