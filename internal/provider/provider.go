@@ -39,6 +39,8 @@ type proxmoxProvider struct {
 	clock proxmox.Clock
 	// commandPID is 0 unless the CLI started this process.
 	commandPID int
+	// destroysAll is set if that CLI is known to run a destroy.
+	destroysAll bool
 	// transport is nil for the network.
 	transport http.RoundTripper
 	// module is nil unless the CLI started this process, in the root module's directory.
@@ -75,10 +77,11 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	if runsDestroy(os.Getppid()) {
+	p := &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid(), destroysAll: runsDestroy(os.Getppid())}
+	if p.destroysAll {
 		ctx = claims.WithoutConflicts(ctx)
 	}
-	return serveIn(ctx, ".", &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid()})
+	return serveIn(ctx, ".", p)
 }
 
 // serveIn returns the server of a provider that checks the root module in dir.
@@ -142,7 +145,8 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		return
 	}
 	data.Client, data.Facts = client, client.Facts
-	runfacts.Of[rolling.Run](data.Facts).Transport = p.transport
+	groups := runfacts.Of[rolling.Run](data.Facts)
+	groups.Transport, groups.DestroysAll = p.transport, p.destroysAll
 	p.declareRules(data.Facts, req.TerraformVersion)
 	p.declareRemovedBlocks(data.Facts, req.TerraformVersion)
 	data.VMIDRange = options.VMIDRange

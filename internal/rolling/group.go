@@ -40,6 +40,8 @@ type Policy struct {
 type Run struct {
 	// Transport carries the requests of ready_url. It is nil for the network.
 	Transport http.RoundTripper
+	// DestroysAll is set if the CLI is known to destroy, so that no guest has a successor.
+	DestroysAll bool
 
 	mu     sync.Mutex
 	groups map[string]*group
@@ -75,6 +77,8 @@ type group struct {
 	ill map[int]Obstacle
 	// unmanaged is the set of guests that have the group's tag but no marker, such as copies.
 	unmanaged map[int]bool
+	// departing is the set of members that this run has begun to destroy, or to stop for good.
+	departing map[int]bool
 	// starting has, for each member that this run started without checking it, when it has to be ready.
 	starting map[int]time.Time
 	// outside has the members that were last found unavailable without having a turn.
@@ -109,7 +113,7 @@ func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, d
 func (r *Run) Depart(policy Policy, guest proxmox.Guest) (done func()) {
 	g := r.groupNamed(policy.Group)
 	m := &Member{Policy: policy, group: g, guest: guest, name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, "")}
-	g.update(func() { g.active[guest.VMID] = m })
+	g.update(func() { g.active[guest.VMID], g.departing[guest.VMID] = m, true })
 	return m.Leave
 }
 
@@ -123,7 +127,7 @@ func (r *Run) groupNamed(name string) *group {
 		r.groups[name] = &group{
 			deciding: make(chan struct{}, 1), changed: make(chan struct{}),
 			active: map[int]*Member{}, joined: map[int]Checks{}, ready: map[int]bool{}, served: map[int]proxmox.Guest{},
-			ill: map[int]Obstacle{}, unmanaged: map[int]bool{}, starting: map[int]time.Time{},
+			ill: map[int]Obstacle{}, unmanaged: map[int]bool{}, departing: map[int]bool{}, starting: map[int]time.Time{},
 		}
 	}
 	return r.groups[name]

@@ -79,7 +79,6 @@ func TestOldMemberStaysUntilItsSuccessorPassesItsChecks(t *testing.T) {
 				problems := r.apply(t, next, true)
 				problems.WantContains(t, "status 503", "To go on", "To keep the old guest")
 				if test.name == "renamed" {
-					problems.WantContains(t, "do not use -refresh=false")
 					r.Refresh(t)
 				}
 				r.State.At(t, "rolling_update").Want(t, object{"ready": false})

@@ -3,11 +3,9 @@ package guests
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -15,24 +13,30 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // With create_before_destroy, the old guest stays until its successor is ready. The CLI tells neither of
 // the other, but it does three things, in the run of the replacement and in each later one:
 //
 //   - It destroys the old guest, a deposed object, only after the create or update of the same resource.
-//     A successor that is not ready always has an update planned.
 //   - It skips the destroy after an error. So only a successor that ends with a warning needs a guard.
 //   - It plans that destroy again during the apply, which it does for no other destroy.
+//
+// An unfinished successor always has an update planned, so the run knows how it has ended. A finished member
+// of a rolling update group may have none, so the destroy reads the group.
 
 // privateNamesake marks an unfinished guest that was created beside a managed guest of the same name.
 const privateNamesake = "namesake"
 
-// newcomers has the guests that this run has provisioned, or tried to, without an error.
+// newcomers has the guests that this run has provisioned, or tried to, without an error, and the members
+// that it has seen ready after an earlier run did not.
 type newcomers struct {
 	mu     sync.Mutex
-	byVMID map[int]newcomer
+	byVMID map[int]*newcomer
 }
 
 type newcomer struct {
@@ -42,6 +46,8 @@ type newcomer struct {
 	unfinished error
 	// check waits for the checks of a member that has not passed them yet, or is nil.
 	check func(context.Context) error
+	// isPaired is set once a deposed member counts it as its successor.
+	isPaired atomic.Bool
 }
 
 // expectReady makes a started member pass its checks if it replaces one of the same name. Other new
@@ -68,11 +74,12 @@ func (a *Apply) releaseName(expired context.Context, err error) {
 
 // announceNewcomer records how the provisioning of a guest has ended.
 func (a *Apply) announceNewcomer(err error) {
-	if a.newcomers == nil || a.State.Provisioned() || a.Diags.HasError() {
+	hasRecovered := a.turn.served && !a.turn.taken
+	if a.newcomers == nil || a.State.Provisioned() && !hasRecovered || a.Diags.HasError() {
 		return
 	}
 	name := a.Plan.Text(a.Kind.NameAttribute)
-	n := newcomer{
+	n := &newcomer{
 		kind: a.Kind, who: proxmox.NameGuest(a.Kind.Kind, a.Guest.VMID, name, ""), name: name, group: policyOf(a.Plan).Group,
 		unfinished: err,
 	}
@@ -82,7 +89,7 @@ func (a *Apply) announceNewcomer(err error) {
 	a.newcomers.mu.Lock()
 	defer a.newcomers.mu.Unlock()
 	if a.newcomers.byVMID == nil {
-		a.newcomers.byVMID = map[int]newcomer{}
+		a.newcomers.byVMID = map[int]*newcomer{}
 	}
 	a.newcomers.byVMID[a.Guest.VMID] = n
 }
@@ -94,7 +101,7 @@ func (a *Apply) lateCheck() func(context.Context) error {
 		Approved: a.Approved, Kind: a.Kind, Client: a.Client, Diags: new(diag.Diagnostics),
 		Outcome: Outcome{Guest: a.Guest, Unprovisioned: true, reached: PowerRunning, turn: turn{run: a.turn.run}},
 	}
-	var isBegun atomic.Bool
+	var isBegun atomic.Bool // A caller that waits in a sync.Once would stop the clock of testing/synctest.
 	var err error
 	done := make(chan struct{})
 	return func(ctx context.Context) error {
@@ -111,12 +118,12 @@ func (a *Apply) lateCheck() func(context.Context) error {
 }
 
 // successorsOf returns the newcomers that may replace a deposed guest: those with its name, or else those
-// in its group, or else all that are unfinished.
-func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []newcomer {
+// in its group, or else all that are unfinished and, for a member, those of other groups.
+func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []*newcomer {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.byVMID, old.VMID())
-	var byName, byGroup, others []newcomer
+	var byName, byGroup, others []*newcomer
 	name, group := old.Text(kind.NameAttribute), policyOf(old).Group
 	for _, vmid := range slices.Sorted(maps.Keys(all.byVMID)) {
 		switch n := all.byVMID[vmid]; {
@@ -125,7 +132,7 @@ func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []newcomer
 			byName = append(byName, n)
 		case n.group == group && group != "":
 			byGroup = append(byGroup, n)
-		case n.unfinished != nil:
+		case n.unfinished != nil, n.check != nil && group != "":
 			others = append(others, n)
 		}
 	}
@@ -140,35 +147,76 @@ func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []newcomer
 
 // checkSuccessor rejects the destroy of a deposed guest whose successor is not ready.
 func (r *Resource) checkSuccessor(ctx context.Context, d *Deletion) {
-	if isDeposed := r.Data.IsDestroyed("guest", strconv.Itoa(d.State.VMID())); !isDeposed {
+	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
+	if isDeposed := r.Data.IsDestroyed("guest", vmid); !isDeposed || d.groups.DestroysAll {
 		return
 	}
+	member := d.depose()
 	successors := runfacts.Of[newcomers](r.Data.Facts).successorsOf(r.Kind, d.State)
+	isByName := len(successors) > 0 && successors[0].name == d.State.Text(r.Kind.NameAttribute)
+
+	unready, doubt := unreadyAmong(ctx, successors), ""
+	switch {
+	case isByName:
+	case len(unready) > 0:
+		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
+	case member != nil:
+		var err error
+		unready, err = d.unreadyInGroup(ctx, member, successors)
+		explain.AddError(d.Diags, "check the successor of "+who, err)
+		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again. " +
+			"If none of them is the successor, repair them, or destroy the old guest in Proxmox VE."
+	}
+	if len(unready) == 0 {
+		return
+	}
+	detail := "The guest was not stopped or destroyed, because the guest that replaces it with create_before_destroy is not ready:\n\n" + rolling.Lines(unready)
+	refusal{"its successor is not ready", detail + doubt}.report(who, "\n\n"+successorRemedy(vmid), d.Diags)
+}
+
+// unreadyAmong waits for the checks that are due, and returns the newcomers that are not ready.
+func unreadyAmong(ctx context.Context, successors []*newcomer) (unready []rolling.Obstacle) {
+	failures := make([]error, len(successors))
 	var checks sync.WaitGroup
 	for i, n := range successors {
-		if n.check != nil {
-			checks.Go(func() { successors[i].unfinished = n.check(ctx) })
+		if failures[i] = n.unfinished; n.check != nil {
+			checks.Go(func() { failures[i] = n.check(ctx) })
 		}
 	}
 	checks.Wait()
-	var lines []string
-	for _, n := range successors {
-		if n.unfinished != nil {
-			lines = append(lines, fmt.Sprintf("  %s: %s", n.who, describeFailure(n.unfinished)))
+	for i, failure := range failures {
+		if failure != nil {
+			unready = append(unready, rolling.Obstacle{Name: successors[i].who, Reason: describeFailure(failure)})
 		}
 	}
-	if len(lines) == 0 {
-		return
+	return unready
+}
+
+// depose tells the guest's rolling update group that it is deposed. It returns nil if there is no group.
+func (d *Deletion) depose() *rolling.Deposed {
+	policy := policyOf(d.State)
+	if policy.Group == "" {
+		return nil
 	}
-	detail := "The guest was not stopped or destroyed, because the guest that replaces it with create_before_destroy is not ready:\n\n" + strings.Join(lines, "\n")
-	if successors[0].name != d.State.Text(r.Kind.NameAttribute) {
-		detail += "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
+	policy.Name = d.State.Text(d.kind.NameAttribute)
+	policy.Checks.Wait = func(ctx context.Context, config *guestconfig.Config) (bool, error) {
+		return d.kind.Awaited(ctx, d.Client, config, settings.Document{}, policy.Checks.WaitFor)
 	}
-	// The state of a member that was checked late says that it is ready until the next refresh.
-	if slices.ContainsFunc(successors, func(n newcomer) bool { return n.check != nil }) {
-		detail += "\n\nDo not stop the new guest, and do not use -refresh=false in the next run: either lets it destroy the old guest without this check."
+	return d.groups.Depose(d.Client, policy, proxmox.Guest{Kind: d.kind.Kind, VMID: d.State.VMID()})
+}
+
+// unreadyInGroup returns the members that may have replaced the guest in an earlier run, and are not ready.
+// Each ready newcomer of the group stands in for one deposed member, which then waits only for members that
+// are tagged as not ready: the others may be broken ones that this run has yet to replace.
+func (d *Deletion) unreadyInGroup(ctx context.Context, member *rolling.Deposed, ready []*newcomer) ([]rolling.Obstacle, error) {
+	if len(ready) == 0 || ready[0].group != policyOf(d.State).Group {
+		return member.UnreadySuccessors(ctx, false)
 	}
-	refusal{"its successor is not ready", detail}.report(r.Kind.Describe(d.State), "\n\n"+successorRemedy(strconv.Itoa(d.State.VMID())), d.Diags)
+	if hasFailed := !d.State.Provisioned() || settings.IsFalse(rollingFields(d.State)["ready"]); hasFailed {
+		return nil, nil // It does not serve, so the group loses nothing with it.
+	}
+	isPaired := slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
+	return member.UnreadySuccessors(ctx, isPaired)
 }
 
 // predecessorAdvice returns advice for the error of a new guest that may replace another.

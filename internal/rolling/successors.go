@@ -1,0 +1,147 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+const (
+	reasonNotSeenReady = "no apply has seen it ready. Start it if it is stopped, and apply without -refresh=false"
+	reasonOwnChecks    = "only its own update can run its checks. Give it the tag tf-rolling-not-ready in Proxmox VE, and the next apply runs them"
+)
+
+// Deposed is a member that another has replaced with create_before_destroy, in this run or an earlier one.
+type Deposed struct {
+	policy Policy
+	client *proxmox.Client
+	group  *group
+	guest  proxmox.Guest
+}
+
+// Depose registers a member that is to be destroyed, so that no other mistakes it for a successor.
+func (r *Run) Depose(client *proxmox.Client, policy Policy, guest proxmox.Guest) *Deposed {
+	g := r.groupNamed(policy.Group)
+	g.update(func() { g.departing[guest.VMID] = true })
+	policy.Checks.transport = r.Transport
+	return &Deposed{policy: policy, client: client, group: g, guest: guest}
+}
+
+// UnreadySuccessors returns the members that may have replaced this one and are not ready, sorted by VMID.
+// With onlyTagged, it looks only at those that are tagged as not ready. It waits while this run may still
+// update or destroy them.
+func (d *Deposed) UnreadySuccessors(ctx context.Context, onlyTagged bool) (unready []Obstacle, _ error) {
+	clock := d.client.Clock
+	for end := clock.Now().Add(grace); ; {
+		wasUpdating := d.group.isUpdating()
+		err := d.group.decide(ctx, func() error {
+			listed, err := listTagged(ctx, d.client, d.policy.Group)
+			unready = d.survey(ctx, d.candidates(listed), onlyTagged)
+			return errors.Join(err, ctx.Err())
+		})
+		if wasUpdating {
+			end = clock.Now().Add(grace)
+		}
+		if err != nil || len(unready) == 0 || !clock.Now().Before(end) {
+			return unready, err
+		}
+		if err := clock.Sleep(ctx, startInterval); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// candidates returns the members of the same kind that stay: those with the same name, or else all.
+func (d *Deposed) candidates(listed map[int]listing) []listing {
+	if _, exists := listed[d.guest.VMID]; !exists {
+		return nil
+	}
+	d.group.mu.Lock()
+	defer d.group.mu.Unlock()
+	var namesakes, others []listing
+	for _, vmid := range slices.Sorted(maps.Keys(listed)) {
+		switch other := listed[vmid]; {
+		case d.group.departing[vmid] || other.guest.GuestKind() != d.guest.GuestKind():
+		case other.bareName == d.policy.Name:
+			namesakes = append(namesakes, other)
+		default:
+			others = append(others, other)
+		}
+	}
+	if len(namesakes) > 0 {
+		return namesakes
+	}
+	return others
+}
+
+func (d *Deposed) survey(ctx context.Context, candidates []listing, onlyTagged bool) []Obstacle {
+	found := make([]Obstacle, len(candidates))
+	var all errgroup.Group
+	all.SetLimit(surveyLimit)
+	for i, other := range candidates {
+		if other.tags.NotReady || !onlyTagged {
+			all.Go(func() error {
+				found[i] = Obstacle{VMID: other.guest.VMID, Name: other.name, Reason: d.whyNotReady(ctx, other)}
+				return nil
+			})
+		}
+	}
+	_ = all.Wait()
+	return slices.DeleteFunc(found, func(o Obstacle) bool { return o.Reason == "" })
+}
+
+// whyNotReady returns "" for a member that is ready or unmanaged. One that passes its checks is not
+// checked again for the other deposed members.
+func (d *Deposed) whyNotReady(ctx context.Context, other listing) string {
+	g, vmid := d.group, other.guest.VMID
+	known := g.recordOf(vmid)
+	switch {
+	case other.tags.NotReady && !IsCopy(ctx, d.client, other.guest):
+		return reasonNotSeenReady
+	case known.isReady:
+		return ""
+	}
+	checks, complete := d.checksOf(other)
+	switch err := checks.run(ctx, d.client, other.guest); {
+	case errors.Is(err, errUnmanaged):
+	case err != nil:
+		return err.Error()
+	case complete:
+		g.update(func() { g.ready[vmid] = true })
+	case other.bareName != d.policy.Name: // A successor of the same name is checked when it is created.
+		return reasonOwnChecks
+	}
+	return ""
+}
+
+// checksOf returns another member's checks, if the deposed one or an update of this run has the same. A
+// state lacks the write-only key of a client certificate.
+func (d *Deposed) checksOf(other listing) (_ Checks, complete bool) {
+	d.group.mu.Lock()
+	known := append(slices.Collect(maps.Values(d.group.joined)), d.policy.Checks)
+	d.group.mu.Unlock()
+	for _, checks := range known {
+		lacksKey := checks.ClientCertificate != "" && checks.ClientKey == ""
+		if !lacksKey && checks.Digest(other.guest.GuestKind()) == other.tags.Checks {
+			return checks, true
+		}
+	}
+	return Checks{}, other.tags.Checks == ""
+}
+
+// isUpdating reports whether the create or update of a member is running.
+func (g *group) isUpdating() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for vmid := range g.active {
+		if !g.departing[vmid] {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,184 @@
+package rolling_test
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// renamedFleet is a group whose members are replaced with create_before_destroy, by members with other names.
+type renamedFleet struct {
+	lab           *protocol.Lab
+	resource, url string
+	current, old  []*protocol.Resource
+	// broken is the set of names whose ready_url fails.
+	broken sync.Map
+}
+
+func withRenamedFleet(t *testing.T, name string, size int, test func(*testing.T, *renamedFleet)) {
+	t.Helper()
+	for _, resource := range []string{vmType, containerType} {
+		onFakeClock(t, resource+" "+name, func(t *testing.T) {
+			f := &renamedFleet{lab: newLab(t), resource: resource}
+			f.url = f.lab.Serve(t, func(w http.ResponseWriter, r *http.Request) {
+				if _, isBroken := f.broken.Load(r.URL.Query().Get("name")); isBroken {
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}
+			}) + "?name={name}"
+			for i := range size {
+				f.current = append(f.current, newCreateFirst(t, f.lab, resource, f.config("old", i)).Resource)
+			}
+			test(t, f)
+		})
+	}
+}
+
+func (f *renamedFleet) config(generation string, i int) object {
+	policy := object{"group": "web", "ready_url": f.url, "ready_timeout": "3s", "allow_replace": true}
+	return merged(guestNamed(f.resource, fmt.Sprint(generation, i)), object{"rolling_update": policy})
+}
+
+func (f *renamedFleet) path(vmid int, rest string) string {
+	kind := map[string]string{vmType: "qemu", containerType: "lxc"}[f.resource]
+	return fmt.Sprintf("/nodes/pve1/%s/%d/%s", kind, vmid, rest)
+}
+
+// createSuccessors is an apply up to the destroys of the old members.
+func (f *renamedFleet) createSuccessors(t *testing.T) {
+	t.Helper()
+	var plans []*protocol.Saved
+	for i, r := range f.current {
+		plans = append(plans, r.Save(t, protocol.Step{Config: f.config("new", i), CreateFirst: true, Replace: true}))
+	}
+	f.lab.Restart(t)
+	for i, plan := range plans {
+		if !plan.ApplyChange(t, f.config("new", i)) {
+			t.Fatal(plan.Diagnostics())
+		}
+		f.old = append(f.old, f.current[i].Deposed)
+	}
+	time.Sleep(time.Minute)
+}
+
+// destroyOld destroys the old members that are left, all at once, and returns the errors.
+func (f *renamedFleet) destroyOld(t *testing.T) (problems protocol.Diagnostics) {
+	t.Helper()
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, old := range f.old {
+		if old.State != nil {
+			all.Go(func() {
+				found := old.Apply(t, nil).Errors()
+				mu.Lock()
+				defer mu.Unlock()
+				problems = append(problems, found...)
+			})
+		}
+	}
+	all.Wait()
+	return problems
+}
+
+// applyAgain is a later run, and returns its errors.
+func (f *renamedFleet) applyAgain(t *testing.T, noRefresh bool) protocol.Diagnostics {
+	t.Helper()
+	f.lab.Elsewhere(t)
+	for i, r := range f.current {
+		plan := r.Save(t, protocol.Step{Config: f.config("new", i), NoRefresh: noRefresh})
+		if plan.Verb != protocol.NoOp && !plan.ApplyChange(t, f.config("new", i)) {
+			return plan.Diagnostics().Errors()
+		}
+	}
+	return f.destroyOld(t)
+}
+
+func (f *renamedFleet) wantKept(t *testing.T, problems protocol.Diagnostics, words string) {
+	t.Helper()
+	for i := range f.old {
+		wantNoStop(t, f.lab.Lab, firstVMID+i)
+	}
+	problems.WantContains(t, keptForSuccessor, words, "To go on", "To keep the old guest")
+}
+
+func (f *renamedFleet) wantFinished(t *testing.T, problems protocol.Diagnostics) {
+	t.Helper()
+	for i, r := range f.current {
+		if f.old[i].State != nil || len(problems) > 0 {
+			t.Fatalf("the old member %d is left: %s", i, problems)
+		}
+		r.WantSettled(t, protocol.Step{Config: f.config("new", i)})
+	}
+}
+
+func TestOldMembersStayInALaterRun(t *testing.T) {
+	t.Parallel()
+	withRenamedFleet(t, "after a run that ended before the checks", 2, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new1", true)
+		f.createSuccessors(t)
+		f.wantKept(t, f.applyAgain(t, false), "status 503")
+		f.broken.Clear()
+		f.broken.Store("old1", true) // It is no successor.
+		f.wantFinished(t, f.applyAgain(t, false))
+	})
+	withRenamedFleet(t, "without a refresh", 1, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new0", true)
+		f.createSuccessors(t)
+		f.wantKept(t, f.destroyOld(t), "status 503")
+		f.wantKept(t, f.applyAgain(t, true), "apply without -refresh=false")
+		f.broken.Clear()
+		f.wantFinished(t, f.applyAgain(t, false))
+	})
+	withRenamedFleet(t, "while one successor is stopped and another recovers", 2, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new0", true)
+		f.broken.Store("new1", true)
+		f.createSuccessors(t)
+		f.wantKept(t, f.destroyOld(t), "status 503")
+		f.broken.Clear()
+		protocol.Must(t, f.lab.Hand.Task(t.Context(), http.MethodPost, f.path(firstVMID+2, "status/stop"), nil))
+		f.wantKept(t, f.applyAgain(t, false), "Start it if it is stopped")
+		protocol.Must(t, f.lab.Hand.Task(t.Context(), http.MethodPost, f.path(firstVMID+2, "status/start"), nil))
+		f.wantFinished(t, f.applyAgain(t, false))
+	})
+	withRenamedFleet(t, "if the successor has other checks", 1, func(t *testing.T, f *renamedFleet) {
+		f.url += "&strict"
+		f.createSuccessors(t)
+		f.wantKept(t, f.applyAgain(t, false), "Give it the tag tf-rolling-not-ready")
+		var config struct{ Tags string }
+		path := f.path(firstVMID+1, "config")
+		protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodGet, path, nil, &config))
+		protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodPut, path, byhand.Params{"tags": config.Tags + ";tf-rolling-not-ready"}, nil))
+		f.wantFinished(t, f.applyAgain(t, false))
+	})
+}
+
+func TestOldMembersAreNotKeptInVain(t *testing.T) {
+	t.Parallel()
+	withRenamedFleet(t, "broken ones go one by one", 2, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("old0", true)
+		f.broken.Store("old1", true)
+		f.createSuccessors(t)
+		f.wantFinished(t, append(f.old[0].Apply(t, nil).Errors(), f.destroyOld(t)...))
+	})
+	withRenamedFleet(t, "the successor is destroyed too", 1, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new0", true)
+		f.createSuccessors(t)
+		f.wantKept(t, f.destroyOld(t), "status 503")
+		plan := f.current[0].Save(t, protocol.Step{})
+		f.lab.Restart(t)
+		var destroy sync.WaitGroup
+		destroy.Go(func() {
+			time.Sleep(time.Second)
+			plan.Apply(t)
+		})
+		problems := f.destroyOld(t)
+		destroy.Wait()
+		if f.old[0].State != nil || f.current[0].State != nil {
+			t.Fatalf("a guest is left: %s %s", problems, plan.Diagnostics())
+		}
+	})
+}
