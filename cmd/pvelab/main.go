@@ -51,7 +51,7 @@ func main() {
 		os.Exit(exitStatus(exited))
 	case err != nil:
 		_, _ = fmt.Fprintln(os.Stderr, "pvelab:", err)
-		os.Exit(1)
+		os.Exit(failureStatus(err))
 	}
 }
 

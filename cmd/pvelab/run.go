@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -25,6 +26,8 @@ var (
 	tuningVariable = regexp.MustCompile(`^PROXMOX_(TIMEOUT_|LIMIT_|CHECK_KEYS$|REPORT_INHERITED_VALUES$)`)
 )
 
+var errCannotStart = errors.New("cannot start the command")
+
 // run starts a lab, runs the command after the flags or else a shell, and stops the lab. If the command
 // fails, the error is an [exec.ExitError].
 func run(ctx context.Context, args, environment []string, out, messages io.Writer) error {
@@ -40,14 +43,16 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 		for _, v := range variables {
 			environment = append(environment, v.name+"="+v.value)
 		}
+		stop := syscall.SIGTERM
 		if len(words) == 0 {
+			stop = syscall.SIGHUP // An interactive shell ignores SIGTERM.
 			words, environment = shell(os.Getenv("SHELL")), append(environment, "PS1=(pvelab) $ ", "ENV=", "BASH_ENV=")
 			_, _ = fmt.Fprintf(messages, "This shell uses a simulated Proxmox VE %s until you exit it. Watch it in a browser at %s/\n", options.Version, lab.URL())
 		}
 		// An interrupted command still needs the lab to clean up.
 		child := exec.CommandContext(context.WithoutCancel(ctx), words[0], words[1:]...) //nolint:gosec // The command that the user named.
 		child.Env, child.Stdin, child.Stdout, child.Stderr = environment, os.Stdin, out, messages
-		return runToEnd(child)
+		return runToEnd(child, stop)
 	})
 }
 
@@ -78,21 +83,21 @@ func shell(preferred string) []string {
 	}
 }
 
-// runToEnd runs a command, and passes SIGTERM on to it. The terminal itself sends it Ctrl-C, and a second
+// runToEnd runs a command, and sends it stop after a SIGTERM. The terminal itself sends it Ctrl-C, and a second
 // interrupt would make Terraform exit without saving its state.
-func runToEnd(child *exec.Cmd) error {
+func runToEnd(child *exec.Cmd, stop os.Signal) error {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
 	defer signal.Stop(signals)
 	if err := child.Start(); err != nil {
-		return fmt.Errorf("cannot start the command: %w", err)
+		return fmt.Errorf("%w: %w", errCannotStart, err)
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- child.Wait() }()
 	for {
 		select {
-		case received := <-signals:
-			_ = child.Process.Signal(received) // The command may just have ended.
+		case <-signals:
+			_ = child.Process.Signal(stop) // The command may just have ended.
 		case err := <-ended:
 			return err
 		}
@@ -106,4 +111,17 @@ func exitStatus(exited *exec.ExitError) int {
 		return signalBase + int(status.Signal())
 	}
 	return exited.ExitCode()
+}
+
+// failureStatus returns the status for an error of pvelab itself. For a command that cannot start, it is a shell's.
+func failureStatus(err error) int {
+	const notExecutable, notFound = 126, 127
+	switch {
+	case !errors.Is(err, errCannotStart):
+		return 1
+	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
+		return notFound
+	default:
+		return notExecutable
+	}
 }

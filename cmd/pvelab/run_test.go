@@ -51,10 +51,43 @@ func TestRunReturnsTheStatusDespiteAnInterrupt(t *testing.T) {
 	}
 }
 
-func TestRunNamesAMissingCommand(t *testing.T) {
+// asCommand makes the test binary run main, with the variable's lines as its arguments.
+const asCommand = "TEST_AS_PVELAB"
+
+func TestMain(m *testing.M) {
+	if arguments, ok := os.LookupEnv(asCommand); ok {
+		os.Args = append(os.Args[:1], strings.Split(arguments, "\n")...)
+		main()
+		return
+	}
+	m.Run()
+}
+
+func pvelabRun(ctx context.Context, words ...string) *exec.Cmd {
+	process := exec.CommandContext(ctx, os.Args[0])
+	process.Env = append(os.Environ(), "SHELL=/bin/sh", asCommand+"="+strings.Join(append([]string{"run", "--nodes=1", "--"}, words...), "\n"))
+	return process
+}
+
+func TestRunReportsACommandThatCannotStartLikeAShell(t *testing.T) {
 	t.Parallel()
-	if err := run(t.Context(), []string{"no-such-command"}, nil, io.Discard, io.Discard); !errors.Is(err, exec.ErrNotFound) {
-		t.Errorf("got %v, want that the command was not found", err)
+	for name, want := range map[string]int{"no-such-command": 127, "./no-such-command": 127, "./run.go": 126, t.TempDir(): 126} {
+		process := pvelabRun(t.Context(), name)
+		if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != want || !strings.Contains(string(out), name) {
+			t.Errorf("%s: got %v, want the status %d and the command's name: %s", name, err, want, out)
+		}
+	}
+}
+
+func TestSIGTERMHangsUpTheShellAndIsPassedToACommand(t *testing.T) {
+	t.Parallel()
+	const script = "trap 'exit 11' HUP; trap 'exit 12' TERM; kill -TERM $PPID; while kill -0 $PPID; do sleep 0.1; done\n"
+	for want, words := range map[int][]string{11: nil, 12: {"sh"}} {
+		process := pvelabRun(t.Context(), words...)
+		process.Stdin = strings.NewReader(script)
+		if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != want {
+			t.Errorf("%q: got %v, want the status %d: %s", words, err, want, out)
+		}
 	}
 }
 
