@@ -19,7 +19,8 @@ type knowledge struct {
 	aliases   map[string]*referent
 	// sensitive caches [module.mayBeSensitive].
 	sensitive map[hclsyntax.Expression]bool
-	sieves    sieves
+	// knownReaders caches [module.readers].
+	knownReaders *readers
 	// descriptions has the snippets whose files an output describes, and shownTexts what else a root output has.
 	descriptions map[string][]*resource
 	shownTexts   map[string]cargo

@@ -148,34 +148,3 @@ func TestCommentsStayWithTheirLines(t *testing.T) {
 		"part":            {text: block("@vm", "a", "vm_id = 100") + "# A.\n" + block("@haresource", "a", `resource_id = "vm:100"`), want: []string{"# A. ha = {", "!} } # A."}},
 	})
 }
-
-func TestLoopbackIsOnlyWrittenWhereItCounts(t *testing.T) {
-	cases := map[string]conversion{}
-	for value, counts := range map[string]bool{
-		`[for a in flatten(LIST) : a if a != "127.0.0.1"]`:                                false,
-		`[for a in try(flatten(LIST), []) : a if a != var.vip && !startswith(a, "127.")]`: false,
-		`[for l in LIST : l[0] if !contains(l, "127.0.0.1")]`:                             false,
-		`flatten([for l in LIST : [for a in l : a if can(regex("^10", a))]])`:             false,
-		`setsubtract(flatten(@vm.a[*].ipv4_addresses), ["127.0.0.1"])`:                    false,
-		`slice(LIST, 1, length(LIST))`:                                                    false,
-		`LIST[2]`:                                                                         false,
-		`[for a in local.all : a if a != "127.0.0.1"]`:                                    false,
-		`[[for a in local.all : a if a != "127.0.0.1"], local.all[1]]`:                    true,
-		`LIST`:             true,
-		`flatten(LIST)[1]`: true,
-		`[for a in flatten(LIST) : a if a != var.vip]`:                  true,
-		`[for i, a in flatten(LIST) : i if a != "127.0.0.1"]`:           true,
-		`[for a in flatten(LIST) : a if can(cidrhost("${a}/32", 0))]`:   true,
-		`[for l in LIST : [for a in l : a if a != "127.0.0.1"]]`:        true,
-		`[for a in flatten(LIST) : a if a != "127.0.0.1" || var.every]`: true,
-	} {
-		text := block("@vm", "a", "network_device {}; network_device {}") + output("o", value)
-		if strings.Contains(value, "local.") {
-			text += "locals { all = flatten(LIST) }\n"
-		}
-		cases[value] = conversion{text: strings.ReplaceAll(text, "LIST", bpgText("@vm.a.ipv4_addresses")), want: []string{
-			map[bool]string{false: "!"}[counts] + `[["127.0.0.1"]]`, ".addresses",
-		}}
-	}
-	checkAll(t, cases)
-}

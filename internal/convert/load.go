@@ -29,6 +29,8 @@ type config struct {
 	attributeNames map[string]bool
 	// skipped reports what was not read, and the marked comments of an earlier run.
 	skipped []Finding
+	// hasUnreadFiles is set if one of the configuration's files was skipped.
+	hasUnreadFiles bool
 }
 
 type module struct {
@@ -190,6 +192,7 @@ const unread = ": go through this one by hand"
 // skip reports a file that is not read. It is left to do if it mentions the provider or a module.
 func (m *module) skip(path, name, why string) error {
 	content, err := hclinput.Read(path)
+	m.hasUnreadFiles = true
 	relevant := bytes.Contains(content, []byte("proxmox")) || bytes.Contains(content, []byte(`"module"`))
 	m.skipped = append(m.skipped, Finding{File: name, Line: 1, Level: ToDoIf(relevant), Message: why + unread})
 	return err

@@ -11,122 +11,49 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"terraform-provider-proxmox/internal/convert/expr"
+	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
 // bpg's lists of a VM's interfaces start with the loopback interface, which this provider does not
 // report. A converted reference gets that element only where it may make a difference.
 
-// sieve is what the reader of a list does with it. The zero value needs all elements.
-type sieve struct {
-	discards func(element cty.Value) bool
-	// flattens is set if the same goes for the lists within the list.
-	flattens bool
-}
-
-func (s sieve) drops(element cty.Value) bool {
-	if s.flattens && !element.IsNull() && (element.Type().IsTupleType() || element.Type().IsListType()) {
-		return !slices.ContainsFunc(element.AsValueSlice(), func(inner cty.Value) bool { return !s.drops(inner) })
+// interfaces returns the form of such a list. rest is the path after it.
+func (s scope) interfaces(node hclsyntax.Expression, res *resource, read mapping.Read, rest []step) expr.Form {
+	switch needed := s.needsLoopback(node, res, read, rest); {
+	case needed && read.LoopbackNeedsAgent:
+		return "concat($has_agent ? [" + expr.Form(read.Loopback) + "] : [], " + read.To + ")"
+	case needed:
+		return "concat([" + expr.Form(read.Loopback) + "], " + read.To + ")"
+	case len(rest) > 0: // An index after a splat would apply to each element.
+		devices, attribute, _ := strings.Cut(string(read.To), "[*]")
+		return expr.Form("[for nic in " + devices + " : nic" + attribute + "]")
 	}
-	return s.discards != nil && s.discards(element)
+	return read.To
 }
 
-// sieves has the readers of a module's expressions, and those of its locals.
-type sieves struct {
-	of      map[hclsyntax.Expression]sieve
-	ofLocal map[string][]sieve
-}
-
-// discards reports whether all readers of an expression drop an element of its value.
-func (m *module) discards(node hclsyntax.Expression, element expr.Expr) bool {
-	if m.sieves.of == nil {
-		m.sieves = sieves{map[hclsyntax.Expression]sieve{}, map[string][]sieve{}}
-		for _, block := range m.blocks {
-			visitAttributes(block.Body, "", func(_ string, attribute *hclsyntax.Attribute) {
-				reader := sieve{}
-				if block.Type == "locals" {
-					reader = m.sieves.readersOf(attribute.Name)
-				}
-				m.sieves.visit(attribute.Expr, reader)
-			})
-		}
+func (s scope) needsLoopback(node hclsyntax.Expression, res *resource, read mapping.Read, rest []step) bool {
+	if found, ok := s.module.readers().lookupOf(node); ok {
+		searched, _ := longestRead(res.typ.Reads, []step{{name: found.searched}})
+		element, _ := searched.Loopback.Const()
+		return !found.misses(element)
 	}
-	value, _ := element.Const()
-	return m.sieves.of[node].drops(value)
-}
-
-// readersOf returns a sieve that drops what each reader of a local does.
-func (all sieves) readersOf(local string) sieve {
-	isAsked := false // For a cycle.
-	return sieve{discards: func(element cty.Value) bool {
-		if isAsked || len(all.ofLocal[local]) == 0 {
-			return false
-		}
-		isAsked = true
-		defer func() { isAsked = false }()
-		return !slices.ContainsFunc(all.ofLocal[local], func(reader sieve) bool { return !reader.drops(element) })
-	}}
-}
-
-func (all sieves) visit(node hclsyntax.Expression, reader sieve) {
-	if _, isSplat := node.(*hclsyntax.SplatExpr); !isSplat || reader.flattens {
-		all.of[node] = reader
-	}
-	if path := strings.Split(referenceText(node), "."); path[0] == "local" && len(path) > 1 {
-		if len(path) > 2 {
-			reader = sieve{}
-		}
-		all.ofLocal[path[1]] = append(all.ofLocal[path[1]], reader)
-	}
-	for _, child := range expr.Children(node) {
-		all.visit(child, reader.within(node, child))
-	}
-}
-
-// within returns the sieve of a child of the node that s reads.
-func (s sieve) within(node, child hclsyntax.Expression) sieve {
-	switch n := node.(type) {
-	case *hclsyntax.ParenthesesExpr, *hclsyntax.ConditionalExpr:
-		return s
-	case *hclsyntax.TupleConsExpr:
-		if s.flattens {
-			return s
-		}
-	case *hclsyntax.ForExpr:
-		if child == n.CollExpr && n.KeyVar == "" {
-			return sieve{discards: func(element cty.Value) bool { return s.skips(n, element) }}
-		}
-		if child == n.ValExpr && n.KeyExpr == nil && s.flattens {
-			return s
-		}
-	case *hclsyntax.FunctionCallExpr:
-		return s.withinCall(n, child)
-	}
-	return sieve{}
-}
-
-func (s sieve) withinCall(call *hclsyntax.FunctionCallExpr, argument hclsyntax.Expression) sieve {
-	switch {
-	case call.ExpandFinal:
-	case call.Name == "flatten":
-		return sieve{discards: s.drops, flattens: true}
-	case slices.Contains([]string{"try", "coalesce", "concat", "compact", "distinct", "sort", "tolist", "toset"}, call.Name):
-		return s
-	case call.Name == "setsubtract" && len(call.Args) == 2 && argument == call.Args[0]:
-		if others, constant := expr.Evaluate(call.Args[1], nil); constant && others.Type().IsTupleType() {
-			return sieve{discards: func(element cty.Value) bool { return slices.ContainsFunc(others.AsValueSlice(), element.RawEquals) }}
-		}
-	}
-	return sieve{}
-}
-
-// skips reports whether a loop filters an element out, or makes something of it that s drops.
-func (s sieve) skips(loop *hclsyntax.ForExpr, element cty.Value) bool {
-	ctx := &hcl.EvalContext{Functions: filterFunctions, Variables: map[string]cty.Value{loop.ValVar: element}}
-	if isFalse(loop.CondExpr, ctx) {
+	if len(rest) > 0 {
 		return true
 	}
-	value, isKnown := expr.Evaluate(loop.ValExpr, ctx)
-	return isKnown && callsOnlyFilters(loop.ValExpr) && loop.KeyExpr == nil && s.drops(value)
+	if s.module.readers().isTestedForElements(node) {
+		return !res.hasNetworkDevice()
+	}
+	var loopback extra
+	loopback.element, _ = read.Loopback.Const()
+	if _, isSplat := node.(*hclsyntax.SplatExpr); isSplat {
+		loopback = loopback.under(anyIndex)
+	}
+	return !s.module.discards(node, loopback)
+}
+
+// iteration returns the context in which a loop evaluates one element.
+func iteration(loop *hclsyntax.ForExpr, element cty.Value) *hcl.EvalContext {
+	return &hcl.EvalContext{Functions: filterFunctions, Variables: map[string]cty.Value{loop.ValVar: element}}
 }
 
 func isFalse(condition hclsyntax.Expression, ctx *hcl.EvalContext) bool {

@@ -78,8 +78,8 @@ func (s scope) read(node hclsyntax.Expression, res *resource, base expr.Expr, re
 	switch devices, isDevices := strings.CutPrefix(string(form), "for slot, nic in "); {
 	case isDevices && s.counted == node && len(rest) == 0:
 		form = expr.Form(devices)
-	case read.Loopback != "" && (len(rest) > 0 || !s.module.discards(node, read.Loopback)):
-		form = "concat([" + expr.Form(read.Loopback) + "], " + form + ")"
+	case read.Loopback != "":
+		form = s.interfaces(node, res, read, rest)
 	case read.Fields != nil:
 		form, rest = s.listOf(node, res, read, rest)
 	case read.Fails && s.hasFallback:
@@ -119,8 +119,7 @@ func (r *resource) hasAgent(base expr.Expr) expr.Expr {
 // interfaceOf handles an index into bpg's lists of interfaces that is beyond the VM's network
 // devices. It counts interfaces inside the guest, which this provider does not report.
 func (s scope) interfaceOf(node hclsyntax.Expression, res *resource, path []step) []step {
-	lists := []string{"ipv4_addresses", "ipv6_addresses", "mac_addresses", "network_interface_names"}
-	if len(path) < 2 || res.role() != mapping.Guest || !slices.Contains(lists, path[0].name) {
+	if len(path) < 2 || res.role() != mapping.Guest || !slices.Contains(interfaceLists, path[0].name) {
 		return path
 	}
 	devices := 0

@@ -12,7 +12,7 @@ const (
 	foundItself   = "the provider finds the template's node, and retries when that is safe"
 	oneTimeout    = "`timeouts` limits a whole create, update or delete"
 	noReboot      = "an update no longer reboots the guest, and changes that need a reboot stay pending: set reboot = \"auto\" to apply them"
-	onlyDevices   = "it lists the network devices, after the loopback interface unless that is filtered out; other interfaces inside the guest are not reported"
+	onlyDevices   = "it lists the network devices, after the loopback interface unless that makes no difference; other interfaces inside the guest are not reported"
 	configuredToo = ". Without an agent it has the configured addresses, and is not empty"
 )
 
@@ -81,8 +81,8 @@ var bpgVM = Type{
 		Read{From: "ipv4_addresses", To: `values($.addresses)[*].ipv4`, Loopback: `["127.0.0.1"]`, Note: onlyDevices + configuredToo},
 		Read{From: "ipv6_addresses", To: `values($.addresses)[*].ipv6`, Loopback: `["::1"]`, Note: onlyDevices + ", nor are link-local addresses" + configuredToo},
 		Read{
-			From: "mac_addresses", Note: "as with bpg, the loopback interface comes first if the agent is enabled; `addresses.net0.mac` is simpler",
-			To: `concat($has_agent ? ["00:00:00:00:00:00"] : [], values($.addresses)[*].mac)`,
+			From: "mac_addresses", Note: "as with bpg, the loopback interface comes first if the agent is enabled, unless that makes no difference; `addresses.net0.mac` is simpler",
+			To: `values($.addresses)[*].mac`, Loopback: `"00:00:00:00:00:00"`, LoopbackNeedsAgent: true,
 		},
 	),
 }

@@ -89,6 +89,8 @@ type Read struct {
 	Lacks []string
 	// Loopback, if set, is the element for the loopback interface, with which the old list started.
 	Loopback expr.Expr
+	// LoopbackNeedsAgent is set if the old list had that element only with an enabled agent.
+	LoopbackNeedsAgent bool
 	// Fails is set if the old reference is an error where the new one is null.
 	Fails bool
 	// Note is reported with each use.
