@@ -60,6 +60,7 @@ func TestBadInputIsAnError(t *testing.T) {
 	}{
 		"m/main.tf:2:":         {files: tree{"main.tf": vm + call, "m/main.tf": "locals {\n password = \"hunter2\n}"}},
 		`module "m"`:           {files: tree{"main.tf": vm + call}},
+		"m does not exist":     {files: tree{"main.tf": vm + call}},
 		"no .tf files":         {files: tree{"README.md": ""}},
 		"terraform state pull": {files: tree{"main.tf": vm}, state: `{"version": "hunter2"}`},
 		"only one required_":   {files: tree{"main.tf": vm + requiring("bpg/proxmox") + requiring("bpg/proxmox")}},

@@ -100,7 +100,7 @@ func CheckOptions(source string, schema keycheck.Schema) keycheck.Options {
 }
 
 func (c *config) loadModule(dir, name string) (*module, error) {
-	resolved, err := filepath.EvalSymlinks(dir)
+	resolved, err := hclinput.ModuleDir(dir)
 	if err != nil {
 		return nil, err
 	}

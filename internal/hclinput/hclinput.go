@@ -3,9 +3,12 @@
 package hclinput
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -17,6 +20,15 @@ const (
 	// MaxNesting limits the brackets, operators and template directives that enclose a token.
 	MaxNesting = 2000
 )
+
+// ModuleDir returns the path of a module's directory without symbolic links.
+func ModuleDir(dir string) (string, error) {
+	resolved, err := filepath.EvalSymlinks(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("the directory %s does not exist: correct the module's path, or check the directory out if it is in another repository", dir)
+	}
+	return resolved, err
+}
 
 // Read returns the content of a regular file of at most [MaxBytes].
 func Read(path string) ([]byte, error) {

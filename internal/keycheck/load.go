@@ -78,7 +78,7 @@ func Load(dir string, options Options) (*Config, error) {
 }
 
 func realPath(dir string) (string, error) {
-	actual, err := filepath.EvalSymlinks(dir)
+	actual, err := hclinput.ModuleDir(dir)
 	if err != nil || filepath.IsAbs(actual) {
 		return actual, err
 	}
@@ -112,7 +112,7 @@ func (c *Config) readManifest() {
 
 // loadModule reads a directory. The prefix has the names of the calls that lead to it.
 func (c *Config) loadModule(dir, prefix string) (*module, error) {
-	dir, err := filepath.EvalSymlinks(dir)
+	dir, err := hclinput.ModuleDir(dir)
 	if err != nil {
 		return nil, err
 	}
