@@ -53,13 +53,11 @@ func (c *Checker) CheckNodeOfNew(ctx context.Context) bool {
 // privileges. It returns false while the target is unknown.
 func (c *Checker) canMigrate(ctx context.Context) bool {
 	d, target := c.draft, c.draft.Plan.Node()
-	earlier := len(*d.Diags)
-	can := target != "" && tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), d.Diags) &&
-		c.can(ctx, tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)})
-	for i, each := range (*d.Diags)[earlier:] {
-		if each.Severity() == diag.SeverityError {
-			(*d.Diags)[earlier+i] = diag.NewAttributeErrorDiagnostic(settings.At("node"), each.Summary(), each.Detail()+"\n\n"+d.withoutMigration())
-		}
+	use := tfbase.Use{Capability: d.Kind.capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", d.Kind, target)}
+	var obstacles diag.Diagnostics
+	can := target != "" && tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && c.scoped(ctx, use).Check(ctx, c.Client, &obstacles)
+	for _, obstacle := range obstacles {
+		d.Diags.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+d.withoutMigration())
 	}
 	return can
 }
@@ -91,6 +89,10 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 	case apierrors.IsNotFound(err) && d.hasLeft(ctx):
 		changed := &ChangedError{[]string{"it is no longer on " + from}}
 		changed.report("migrate "+d.Kind.Describe(d.State), d.Diags)
+	case apierrors.IsUnavailable(err) && d.isOnOfflineNode(ctx):
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s to %s: its node %s is offline", d.Kind, target, from),
+			fmt.Sprintf("Only the node that has a guest can migrate it, even if its volumes are on a shared storage. Start %s, and plan again. "+
+				"To leave the guest where it is until then, %s.", from, d.howToStay()))
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
 	case refusal != "":
@@ -109,6 +111,12 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 func (d *Draft) announceMigration(target, how string) {
 	d.Diags.AddAttributeWarning(settings.At("node"), "The guest is migrated when this plan is applied",
 		fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. %s", d.Kind.title(), d.State.VMID(), d.State.Node(), target, how))
+}
+
+// isOnOfflineNode reports whether the cluster is known to have lost the node in the state.
+func (d *Draft) isOnOfflineNode(ctx context.Context) bool {
+	inventory, err := d.Client.View.Inventory(ctx)
+	return err == nil && slices.Contains(inventory.OfflineNodes, d.State.Node())
 }
 
 // hasLeft reports whether the node in the state says that it does not have the guest.

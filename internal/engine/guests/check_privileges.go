@@ -67,6 +67,11 @@ func (c *Checker) CanCreate(ctx context.Context) bool {
 // can rejects the plan if the token definitely lacks a privilege for use. The scope of use is added
 // to the plan's scope.
 func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
+	return c.scoped(ctx, use).Check(ctx, c.Client, c.draft.Diags)
+}
+
+// scoped returns a use with the guest's objects, which skips the privileges that were already checked.
+func (c *Checker) scoped(ctx context.Context, use tfbase.Use) tfbase.Use {
 	scope, spare := c.scope(ctx), use.Skip
 	maps.Copy(scope, use.Scope)
 	use.Scope = scope
@@ -74,7 +79,7 @@ func (c *Checker) can(ctx context.Context, use tfbase.Use) bool {
 		isSpared := spare != nil && spare(need)
 		return c.skipsNeed(need) || isSpared || !c.firstCheck(need, scope)
 	}
-	return use.Check(ctx, c.Client, c.draft.Diags)
+	return use
 }
 
 // skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists

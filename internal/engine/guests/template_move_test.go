@@ -166,6 +166,25 @@ func TestTemplateThatCannotGoBackCanStay(t *testing.T) {
 	})
 }
 
+func TestGuestCannotLeaveAnOfflineNode(t *testing.T) {
+	t.Parallel()
+	eachMovable(t, "shared-nfs", func(t *testing.T, m movable) {
+		leave := func(guest *protocol.Resource, config protocol.Object, first protocol.Verb) {
+			stays, moves := config.With(t, "node", "pve2"), config.With(t, "node", "pve3")
+			settleWith(t, guest, stays, first)
+			protocol.Must(t, m.lab.Faults().NodeOffline("pve2"))
+			m.lab.NextRun(t)
+			guest.Save(t, protocol.Step{Config: moves}).Planning.Errors().Single(t, "its node pve2 is offline", "Start pve2", `configure node = "pve2"`)
+			wantVerb(t, guest, protocol.Step{Config: stays}, protocol.NoOp)
+			protocol.Must(t, m.lab.Faults().NodeOnline("pve2"))
+			m.lab.NextRun(t)
+			settleWith(t, guest, moves, protocol.Update)
+		}
+		leave(m.Resource, m.config, protocol.Update)
+		leave(m.lab.Manage(t, m.cloneType), m.clone, protocol.Create)
+	})
+}
+
 func TestTemplateFollowsItsMigratedCloudInitDrive(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{
