@@ -2,6 +2,7 @@ package guests
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,10 +37,25 @@ func (e *ChangedError) report(action string, diags *diag.Diagnostics) {
 
 // reportOthers adds the errors that are joined with e in all, such as that of a restart after the refusal.
 func (e *ChangedError) reportOthers(action string, all error, diags *diag.Diagnostics) {
-	others := slices.DeleteFunc(strings.Split(all.Error(), "\n"), func(line string) bool { return strings.Contains(line, e.Error()) })
-	if len(others) > 0 {
-		diags.AddError("Cannot "+action+": another step failed too", strings.Join(others, "\n"))
+	if others := e.othersIn(all); others != nil {
+		diags.AddError("Cannot "+action+": another step failed too", others.Error())
 	}
+}
+
+// othersIn returns the parts of err that do not report the same changes as e, or nil.
+func (e *ChangedError) othersIn(err error) error {
+	var changed *ChangedError
+	if !errors.As(err, &changed) || !slices.Equal(changed.Changes, e.Changes) {
+		return err
+	}
+	var joined interface{ Unwrap() []error }
+	var others []error
+	if errors.As(err, &joined) {
+		for _, each := range joined.Unwrap() {
+			others = append(others, e.othersIn(each))
+		}
+	}
+	return errors.Join(others...)
 }
 
 func changedError(changes []string) error {
