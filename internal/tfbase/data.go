@@ -58,7 +58,8 @@ var managed runfacts.Set[string]
 // AnnounceManaged records that a resource of this run manages the object.
 func (d *ProviderData) AnnounceManaged(object string) { managed.Add(d.Facts, object) }
 
-// IsManaged reports whether a resource of this run manages the object.
+// IsManaged reports whether a resource has announced the object in this process. Unlike InState of a
+// plan's handover, it is false for an object that is merely in the state, as in `terraform destroy`.
 func (d *ProviderData) IsManaged(object string) bool { return managed.Has(d.Facts, object) }
 
 // Defaults are the provider's defaults. An empty string means no default.

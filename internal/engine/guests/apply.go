@@ -449,8 +449,8 @@ func (a *Apply) TakePermission() *proxmox.Owned {
 // writes returns the calls with which the apply has changed the guest, or may have.
 func (a *Apply) writes() proxmox.Writes { return a.journal.WritesTo(a.Guest.VMID) }
 
-// LastRead returns the guest's configuration at the apply's latest permission, or nil if there was none.
-func (a *Apply) LastRead() *guestconfig.Config { return a.journal.LastRead(a.Guest.VMID) }
+// lastRead returns the guest's configuration at the apply's latest permission, or nil if there was none.
+func (a *Apply) lastRead() *guestconfig.Config { return a.journal.LastRead(a.Guest.VMID) }
 
 // recordIdentity records the guest's node and fallback identity.
 func (a *Apply) recordIdentity(config *guestconfig.Config) {

@@ -160,8 +160,8 @@ func (a *Apply) AppliedPaths() settings.Applied {
 
 // recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (a *Apply) recordCreatedVolumes() {
-	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.LastRead() != nil {
-		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.LastRead()))...), true
+	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.lastRead() != nil {
+		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.lastRead()))...), true
 	}
 }
 

@@ -128,7 +128,7 @@ func (a *Apply) volumesOn(ctx context.Context, node string, config *guestconfig.
 
 // occupiedTargets returns the new targets that already have volumes with the guest's VMID.
 func (a *Apply) occupiedTargets(ctx context.Context, targets []string) []string {
-	config := a.LastRead()
+	config := a.lastRead()
 	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool {
 		return config == nil || target == a.Guest.Node || slices.Contains(replicas(a.State), target) || len(a.volumesOn(ctx, target, config)) == 0
 	})

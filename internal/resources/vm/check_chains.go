@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -23,14 +22,15 @@ func (d *vmDraft) warnOfChainsOnOldMachine(ctx context.Context, c *guests.Checke
 	if !machineBefore10.MatchString(machine) || !d.Differs("machine", "disks") {
 		return
 	}
-	storages, _ := c.Client.View.StorageConfigs(ctx) // The check is then left to PVE.
 	slots := slices.AppendSeq(slices.Collect(maps.Keys(vm.Disks())), maps.Keys(d.Config.Disks()))
 	for _, slot := range slices.Compact(slices.Sorted(slices.Values(slots))) {
 		name, format := d.plannedLocation(slot, vm.Disks()[slot])
-		isChained := func(s proxmox.StorageConfig) bool {
-			return s.Storage == name && bool(s.VolumeChains) && (format == "qcow2" || format == "" && s.Type == "lvm")
+		storage, _, err := c.Client.View.StorageConfig(ctx, name)
+		if err != nil {
+			return // The check is left to PVE.
 		}
-		if slices.ContainsFunc(storages, isChained) && !slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
+		isChained := bool(storage.VolumeChains) && (format == "qcow2" || format == "" && storage.Type == "lvm")
+		if isChained && !slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
 			d.Diags.AddAttributeWarning(settings.At("machine"), "Volume chains need machine version 10.0 or later",
 				fmt.Sprintf(`Proxmox VE would not start VM %q as %s, because %s is a qcow2 disk on storage %s. Raise the version in machine.type, or set format = "raw" for the disk.`,
 					d.Plan.Name(), machine, slot, name))

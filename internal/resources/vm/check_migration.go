@@ -109,21 +109,19 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 	if err != nil {
 		return "", err
 	}
-	configs, err := c.Client.View.StorageConfigs(ctx)
-	if err != nil {
-		return "", err
-	}
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
 		snapshots, storage := disk.SnapshotNames(), storageIn(storages, volume.Storage())
-		chained := slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == volume.Storage() && bool(s.VolumeChains) })
+		config, _, err := c.Client.View.StorageConfig(ctx, volume.Storage())
 		switch {
+		case err != nil:
+			return "", err
 		case codec.IsForeign(disk.VolID, d.State.VMID()):
 			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):
 			return fmt.Sprintf("the local ISO image %s is in the snapshots %s, which have to be deleted first", disk.VolID, snapshots), nil
-		case chained, !storage.CopiesSnapshots(volume.VolumeFormat()):
+		case bool(config.VolumeChains), !storage.CopiesSnapshots(volume.VolumeFormat()):
 			return fmt.Sprintf("Proxmox VE cannot copy the snapshots of %s (%s storage), so delete %s first", disk.VolID, storage.Type, snapshots), nil
 		case bool(migration.Running) && (!replicated || !bool(disk.Replicate)):
 			return fmt.Sprintf("the local volume %s has snapshots and is not replicated to the target node, so stop the VM, or delete %s first", disk.VolID, snapshots), nil
