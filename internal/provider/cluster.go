@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/resources/fenceaction"
 	"terraform-provider-proxmox/internal/server/clusters"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -91,4 +92,9 @@ func (c *connectedCluster) Check(ctx context.Context, recorded string, effort cl
 		explain.AddError(&diags, fmt.Sprintf("check that the provider is connected to the cluster %q", recorded), c.err)
 	}
 	return diags
+}
+
+// MayBeDownFor is true for the fence, which is there for a cluster that does not respond.
+func (*connectedCluster) MayBeDownFor(resourceType string) bool {
+	return resourceType == typeName+"_"+fenceaction.Name
 }

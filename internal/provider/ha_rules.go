@@ -11,12 +11,9 @@ import (
 
 // declareRules lets the plans of guests find the configuration's HA rules, which the CLI plans after them.
 // The files are read only once a guest needs a rule.
-func (p *proxmoxProvider) declareRules(facts *runfacts.Store, cliVersion string) {
-	if p.module == nil {
-		return
-	}
+func declareRules(facts *runfacts.Store, load func() (*keycheck.Config, error)) {
 	runfacts.Of[failover.Run](facts).Declared = sync.OnceValue(func() (rules []failover.DeclaredRule) {
-		config, err := keycheck.Load(p.module.dir, p.fileOptions(cliVersion))
+		config, err := load()
 		if err != nil { // A saved plan may be applied without the files, and may have any rule.
 			return []failover.DeclaredRule{{MayApplyTo: func(string, int) bool { return true }}}
 		}

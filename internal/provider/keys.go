@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -13,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/convert/mapping"
 	"terraform-provider-proxmox/internal/keycheck"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -29,6 +31,16 @@ type rootModule struct {
 	dir string
 	// server has the schemas as the CLI sees them, with decoys.
 	server tfprotov6.ProviderServer
+}
+
+// declareFromFiles lets plans find what only the configuration's files show. The first plan that asks reads them.
+func (p *proxmoxProvider) declareFromFiles(facts *runfacts.Store, cliVersion string) {
+	if p.module == nil {
+		return
+	}
+	load := sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(p.module.dir, p.fileOptions(cliVersion)) })
+	declareRules(facts, load)
+	declareRemovedBlocks(facts, load)
 }
 
 // warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other

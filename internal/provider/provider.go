@@ -91,9 +91,12 @@ func serveIn(ctx context.Context, dir string, p *proxmoxProvider) tfprotov6.Prov
 	return p.module.server
 }
 
+// typeName starts the name of each of the provider's types.
+const typeName = "proxmox"
+
 // Metadata sets the provider's version and its name, which prefixes all type names.
 func (p *proxmoxProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
-	resp.TypeName = "proxmox"
+	resp.TypeName = typeName
 	resp.Version = p.version
 }
 
@@ -147,8 +150,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Client, data.Facts = client, client.Facts
 	groups := runfacts.Of[rolling.Run](data.Facts)
 	groups.Transport, groups.DestroysAll = p.transport, p.destroysAll
-	p.declareRules(data.Facts, req.TerraformVersion)
-	p.declareRemovedBlocks(data.Facts, req.TerraformVersion)
+	p.declareFromFiles(data.Facts, req.TerraformVersion)
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)

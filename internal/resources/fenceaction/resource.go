@@ -32,8 +32,11 @@ const privateResumed = "resumed"
 // Resource is proxmox_fence_action.
 type Resource struct{ tfbase.ResourceBase }
 
+// Name is the resource's type without the provider's prefix.
+const Name = "fence_action"
+
 // New returns the resource.
-func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "fence_action"}} }
+func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: Name}} }
 
 // ValidateConfig rejects attributes that do not apply to the action.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {

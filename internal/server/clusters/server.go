@@ -26,9 +26,6 @@ import (
 // privateCluster has the resource's [Identity], with a space before any address.
 const privateCluster = "cluster"
 
-// fenceType is the resource that is there for a cluster that does not respond.
-const fenceType = "proxmox_fence_action"
-
 // Identity is what a resource knows of its cluster.
 type Identity struct {
 	// Name is the cluster's name, "standalone:<node>", or "" if it is not known.
@@ -57,6 +54,8 @@ type Cluster interface {
 	Check(ctx context.Context, recorded string, effort Effort) diag.Diagnostics
 	// Doubt returns a warning if it may be another one despite its name.
 	Doubt(recorded Identity) diag.Diagnostics
+	// MayBeDownFor reports whether a type of resource is applied even if the cluster does not respond.
+	MayBeDownFor(typeName string) bool
 }
 
 type server struct {
@@ -140,7 +139,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 // ApplyResourceChange applies a change that was planned for this cluster.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	recorded, effort := recordedIn(req.PlannedPrivate), Insist
-	if req.TypeName == fenceType {
+	if cluster := s.cluster.Load(); cluster != nil && (*cluster).MayBeDownFor(req.TypeName) {
 		effort = Retry
 	}
 	if refusal := s.check(ctx, recorded, effort); refusal != nil {
