@@ -136,3 +136,11 @@ func TestCloneCannotChangeHowAnInheritedVolumeWasCreated(t *testing.T) {
 	clone := protocol.Object{"name": "app", "vmid": 20000, "template": 9100, "power": "stopped", "efi_disk": protocol.Object{"pre_enrolled_keys": true}}
 	settleWith(t, lab.Manage(t, "proxmox_vm"), clone, protocol.Create).Single(t, "pre_enrolled_keys", "template 9100")
 }
+
+func TestChangeThatIsNotListedAsPendingAsksForAManualReboot(t *testing.T) {
+	t.Parallel()
+	vm := cloneLab(t).Manage(t, "proxmox_vm")
+	config := protocol.Object{"name": "app", "template": 9000, "reboot": "auto", "disks": protocol.Object{"scsi1": protocol.Object{"size_gib": 1, "serial": "one"}}}
+	settleWith(t, vm, config, protocol.Create)
+	settleWith(t, vm, config.With(t, "disks.scsi1.serial", "two"), protocol.Update).Single(t, "Reboot it from Proxmox VE.", "does not restart the guest")
+}

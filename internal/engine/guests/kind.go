@@ -5,7 +5,6 @@ package guests
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -88,7 +87,7 @@ func (k *Kind) AllSettings(values map[string]string) attr.Value {
 
 // Describe names the guest of a state for messages.
 func (k *Kind) Describe(state settings.Document) string {
-	return fmt.Sprintf("%s %d %q", k, state.VMID(), state.Text(k.NameAttribute))
+	return proxmox.NameGuest(k.Kind, state.VMID(), state.Text(k.NameAttribute), "")
 }
 
 // pendingAttributes returns the sorted names of the attributes whose change from prior to planned stays

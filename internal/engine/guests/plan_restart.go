@@ -82,8 +82,12 @@ func (d *Draft) PlanRestart(cloudInit ...string) {
 	}
 	detail := fmt.Sprintf("%s %d may be restarted: the reboot attribute allows that if a change cannot be applied to the running %s (%s).",
 		d.Kind.title(), d.State.VMID(), d.Kind, why)
-	if len(cloudInit) > 0 && !rebootsForCloudInit(d.Plan) {
-		detail += " Otherwise these are pending until its next boot: " + strings.Join(cloudInit, ", ") + "."
+	withoutRestart := d.Kind.pendingAttributes(d.Plan.Values, d.State.Values, settings.WaitsUnlisted)
+	if !rebootsForCloudInit(d.Plan) {
+		withoutRestart = append(withoutRestart, cloudInit...)
+	}
+	if len(withoutRestart) > 0 {
+		detail += " Otherwise these are pending until its next boot: " + strings.Join(withoutRestart, ", ") + "."
 	}
 	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("The %s may be restarted", d.Kind), detail)
 }
@@ -111,7 +115,15 @@ func (d *Draft) planPending(cloudInit []string) {
 			waiting = append(waiting, name)
 		}
 	}
-	d.Kind.warnPending(d.Diags, d.State.VMID(), waiting)
+	listed := d.Kind.pendingAttributes(planned, prior, func(l settings.Live) bool { return waits(l) && !settings.WaitsUnlisted(l) })
+	if len(listed)+len(cloudInit)+len(d.State.RebootRequired()) > 0 {
+		d.Kind.warnPending(d.Diags, d.State.VMID(), waiting)
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", d.Kind),
+		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE. "+
+			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
+			d.Kind.title(), d.State.VMID(), strings.Join(waiting, ", ")))
 }
 
 // warnPending warns about changes that are pending until the guest's next start. waiting has

@@ -11,6 +11,9 @@ import (
 // MayWait reports whether PVE may list a change as pending until the next start.
 func MayWait(l Live) bool { return l != Immediate && l != AtRestartUnlisted && l != AtCloudInit }
 
+// WaitsUnlisted reports whether a change takes effect at the next start, although PVE does not list it as pending.
+func WaitsUnlisted(l Live) bool { return l == AtRestartUnlisted }
+
 // WaitsForCloudInit reports whether a change takes effect only when cloud-init runs again.
 func WaitsForCloudInit(l Live) bool { return l == AtCloudInit }
 
