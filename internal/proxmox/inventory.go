@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -22,7 +23,9 @@ type Inventory struct {
 	nodes nodeStatuses
 	// indexes maps VMIDs to indexes in Guests.
 	indexes map[int]int
-	inUse   vmids.InUse
+	// named maps names to indexes in Guests.
+	named map[string][]int
+	inUse vmids.InUse
 	// pools are the pools that the token can see.
 	pools map[string]bool
 	// storages maps each available storage of a node to the content types that can be created on it.
@@ -37,6 +40,17 @@ func (i Inventory) Guest(vmid int) (_ Resource, listed bool) {
 		return i.Guests[place], true
 	}
 	return Resource{}, false
+}
+
+// Named iterates over the guests that are listed with a name.
+func (i Inventory) Named(name string) iter.Seq[Resource] {
+	return func(yield func(Resource) bool) {
+		for _, place := range i.named[name] {
+			if !yield(i.Guests[place]) {
+				return
+			}
+		}
+	}
 }
 
 // nodeStorage identifies a storage on one node.
@@ -58,7 +72,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 		return Inventory{}, err
 	}
 	found, nodes := Inventory{indexes: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
-	found.shared = map[string]bool{}
+	found.shared, found.named = map[string]bool{}, make(map[string][]int, len(resources))
 	for _, r := range resources {
 		switch r.Type {
 		case "pool":
@@ -78,6 +92,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 			}
 		case string(guestconfig.KindVM), string(guestconfig.KindContainer):
 			found.indexes[r.VMID] = len(found.Guests)
+			found.named[r.Name] = append(found.named[r.Name], len(found.Guests))
 			found.Guests = append(found.Guests, r)
 			found.inUse.Guests = append(found.inUse.Guests, r.VMID)
 		}

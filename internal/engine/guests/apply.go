@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -338,10 +337,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	warn(a.Diags, summary, heading, created.Warnings)
 	if len(created.SameName) > 0 {
 		a.hasNamesake = !a.State.Exists()
-		a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", a.Kind),
-			fmt.Sprintf("Another %s has the same name as %s %d. ", a.Kind, a.Kind, a.Guest.VMID)+
-				fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
-					"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(created.SameName, "; ")))
+		a.warnOfOtherNamesakes(created.SameName)
 	}
 	return err
 }

@@ -63,6 +63,8 @@ type Decision struct {
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM
 	// already has.
 	KeepsPassword bool
+	// Namesake is the guest with the same name that the plan has warned of, so that the apply does not.
+	Namesake string `json:",omitempty"`
 	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.
 	Nodes  []string
 	Memory int64
@@ -78,7 +80,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	d.Decided.NeedsRestart = policyOf(d.Plan).Group != "" && d.needsRestart()
 	d.Decided.Disconnects = policyOf(d.Plan).Group != "" && d.disconnects()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
-	d.Decided.Removed = d.removedPaths()
+	d.Decided.Removed, d.Decided.Namesake = d.removedPaths(), d.namesake
 	if d.updatesInPlace() {
 		d.Decided.Touches = d.touchedSlots()
 	}

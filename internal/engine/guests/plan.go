@@ -76,6 +76,8 @@ type Draft struct {
 	jobs proxmox.KnownJobs
 	// warnedOfFailover keeps the warning from being repeated for each node of a placement.
 	warnedOfFailover bool
+	// namesake is the guest with the same name that the plan has warned of, or "".
+	namesake string
 	// choice is set if the apply chooses the node that the guest migrates to.
 	choice *targetChoice
 }

@@ -196,7 +196,7 @@ func finishCreate(t *testing.T, target *acctest.Target, workspace *cli.Workspace
 	if node, err := target.Hand.Node(context.Background(), vmidIn(t, workspace)); err != nil || node != want {
 		t.Errorf("the container is on %s (%v), want %s", node, err, want)
 	}
-	if len(made) != 1 && !strings.Contains(output, "has the same name as") {
+	if len(made) != 1 && !strings.Contains(output, "has the same name") {
 		t.Errorf("got guests %v, want one container", made)
 	}
 	for _, guest := range made {

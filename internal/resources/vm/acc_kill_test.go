@@ -176,7 +176,7 @@ func killedCreate(t *testing.T, target *acctest.Target, name, configuration stri
 	lost := finishedButUnsaved(t, target, workspace, name)
 	output := recovers(t, target, workspace, name)
 	if lost != 0 {
-		wantInOutput(t, output, "warning", "has the same name as VM", strconv.Itoa(lost))
+		wantInOutput(t, output, "warning", "has the same name", strconv.Itoa(lost))
 		acctest.Must(t, target.Hand.Destroy(context.Background(), lost))
 	}
 	one := target.One(t, name).VMID

@@ -89,7 +89,7 @@ func TestAccTemplate_killed(t *testing.T) {
 			acctest.MustRun(t, workspace, applyArgs...)
 		}
 		if lost != 0 {
-			wantInOutput(t, output, "has the same name as", strconv.Itoa(lost))
+			wantInOutput(t, output, "has the same name", strconv.Itoa(lost))
 			acctest.Must(t, target.Hand.Destroy(ctx, lost))
 		}
 		if one := target.One(t, name).VMID; one != vmidOf(acctest.Resource(t, workspace, templateAddress)) {
