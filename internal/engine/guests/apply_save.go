@@ -72,7 +72,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 // saveUnread fills in unknown devices and addresses from the prior state, for a guest that was not
 // read again.
 func (a *Apply) saveUnread(state settings.Document) {
-	if planned := state.Devices(); planned != nil {
+	if planned := settings.Entries(state.Values["devices"]); planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, a.State.Devices()))
 	}
 	if planned := state.Addresses(); planned != nil {
@@ -204,7 +204,7 @@ func settleDevices(planned, actual map[string]attr.Value) map[string]attr.Value 
 		if !device.IsUnknown() {
 			continue
 		}
-		planned[slot] = types.StringValue("")
+		planned[slot] = settings.EmptySlot
 		if now, exists := actual[slot]; exists {
 			planned[slot] = now
 		}
@@ -229,7 +229,7 @@ func (k *Kind) report(state settings.Document, config *guestconfig.Config, cloud
 	for key, value := range k.outgoingDevices(config) {
 		devices[key] = types.StringValue(value)
 	}
-	if planned := state.Devices(); settle && planned != nil {
+	if planned := settings.Entries(state.Values["devices"]); settle && planned != nil {
 		state.Values["devices"] = types.MapValueMust(types.StringType, settleDevices(planned, devices))
 	}
 	pending := append(config.PendingKeys(), cloudInit...)

@@ -154,7 +154,8 @@ func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Do
 // planLeftovers plans an update that deletes the leftovers of an earlier apply.
 func (d *Draft) planLeftovers() {
 	if left := leftoversIn(d.Known); len(left) > 0 {
-		d.Plan.SetUnknown("devices", settings.AppliedName)
+		d.Plan.SetUnknown(settings.AppliedName)
+		d.SetSlotsUncertain()
 		d.PlanUnusedDeletion("which an earlier apply left behind", left...)
 	}
 }

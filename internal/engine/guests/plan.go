@@ -76,6 +76,8 @@ type Draft struct {
 	jobs proxmox.KnownJobs
 	// warnedOfFailover keeps the warning from being repeated for each node of a placement.
 	warnedOfFailover bool
+	// slots is what the plan knows of the slots that it cannot predict.
+	slots slotForecast
 	// namesake is the guest with the same name that the plan has warned of, or "".
 	namesake string
 	// choice is set if the apply chooses the node that the guest migrates to.
@@ -130,7 +132,7 @@ func (d *Draft) Unfinished() bool { return d.State.Exists() && !d.State.Provisio
 // PlanPlace plans the guest's node, pool, VMID, power and marker, and makes a first pass over the
 // settings, which the kind-specific steps depend on.
 func (d *Draft) PlanPlace(ctx context.Context) {
-	d.Plan = d.State.Clone()
+	d.Plan, d.slots = d.State.Clone(), slotForecast{}
 	if d.Creates() {
 		d.Plan.Values = d.Plan.Unknowns()
 	}

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
@@ -60,6 +62,25 @@ func (d *Draft) planAddresses() {
 	for _, family := range guestnet.Families {
 		d.Plan.Values[family+"_address"] = guestnet.FirstAddress(devices, family)
 	}
+}
+
+// planUnfinishedAddresses marks all addresses as unknown, but lists the network devices if it knows them.
+func (d *Draft) planUnfinishedAddresses() {
+	d.Plan.SetUnknown(addressAttributes...)
+	devices, dropped := d.State.Addresses(), d.Config.Values[guestschema.DropName]
+	if devices == nil || d.HasUnknown("network") || !settings.IsFullyKnown(dropped) {
+		return
+	}
+	gone := Removed("network", d.Applied, d.Config)
+	if d.Unfinished() && len(d.Applied) == 0 {
+		gone = d.Kind.dropped(d.Config, devicesIn(d.State))
+	}
+	maps.Copy(devices, d.Config.Network())
+	maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool { return slices.Contains(gone, slot) })
+	for slot := range devices {
+		devices[slot] = guestnet.UnknownElement
+	}
+	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)
 }
 
 // addressesMayChange reports whether a network device's addresses may change without a boot.

@@ -14,15 +14,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// planDevices plans "devices". It marks the whole map as unknown only if its slots cannot be predicted,
-// because the CLI displays that as if every device were removed.
+// planDevices plans "devices" for the changes of the configured devices.
 func (d *Draft) planDevices() {
 	d.planRemovedDevices()
 	for _, g := range d.Kind.Table.Groups {
+		if !g.InDevices || !d.Differs(g.Name) {
+			continue
+		}
+		if !d.knowsSlotsOf(g) {
+			d.SetSlotsUncertain()
+		}
 		switch {
-		case !g.InDevices || !d.Differs(g.Name):
-		case !d.knowsSlotsOf(g):
-			d.Plan.SetUnknown("devices")
+		case hasUnknownEntry(d.Plan.Values[g.Name]), slices.ContainsFunc(d.attachments(), settings.IsUnknown): // An entry may turn out to be null.
+			d.SetSlotsUnknown()
 		case g.Slots != nil:
 			d.SetDevicesUnknown(d.changedSlots(g)...)
 		case g.Device != "" && !d.Plan.Values[g.Name].IsNull():
@@ -35,8 +39,6 @@ func (d *Draft) planDevices() {
 func (d *Draft) knowsSlotsOf(g *settings.Group) bool {
 	planned, prior := d.Plan.Values[g.Name], d.State.Values[g.Name]
 	switch {
-	case hasUnknownEntry(planned): // It may turn out to be null.
-		return false
 	case g.Device != "":
 		return !planned.IsNull() || !g.NeverRemoved
 	case g.Slots == nil: // The settings of cloud-init leave its drive as it is.
@@ -72,17 +74,20 @@ func (d *Draft) changedSlots(g *settings.Group) (slots []string) {
 // planRemovedDevices takes the removed slots out of the planned devices, and adds the keys under which
 // their volumes stay.
 func (d *Draft) planRemovedDevices() {
-	devices := d.Plan.Devices()
+	devices, isCertain := d.plannedSlots(), true
 	if devices == nil || !d.Changes() {
 		return
 	}
 	for _, r := range d.removals() {
-		if r.undecided || !d.knowsTraceOf(r.slot) {
-			d.Plan.SetUnknown("devices")
+		if r.undecided {
+			d.SetSlotsUnknown()
 			return
 		}
 		delete(devices, r.slot)
 		switch {
+		case !d.knowsTraceOf(r.slot):
+			isCertain = false
+			d.forecastTraceOf(r)
 		case d.ownVolume(r.slot) == "":
 		case d.staysUntilReboot(r.slot):
 			devices[r.slot+untilReboot] = types.StringUnknown()
@@ -91,18 +96,23 @@ func (d *Draft) planRemovedDevices() {
 		}
 	}
 	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+	if !isCertain {
+		d.SetSlotsUncertain()
+	}
 }
 
-// planRecreatedDevices plans the devices of a container that is created again, which renames its volumes.
-// Only the configured slots are certain to return.
-func (d *Draft) planRecreatedDevices() {
-	slots := slices.Collect(maps.Keys(d.Plan.Devices()))
-	mayGo := func(slot string) bool { return slot != rootSlot && !d.Kind.configuresSlot(d.Config, slot) }
-	if d.ResumesReinstall || slices.ContainsFunc(slots, mayGo) {
-		d.Plan.SetUnknown("devices")
+// forecastTraceOf records all that the removal of a drive may leave behind.
+func (d *Draft) forecastTraceOf(r removal) {
+	isVM, isOwn := d.Kind.Kind == guestconfig.KindVM, d.ownVolume(r.slot) != ""
+	if d.recreates() && d.Decided.ReplacesVolumes {
 		return
 	}
-	d.SetDevicesUnknown(slots...)
+	if isOwn && (d.KeepsRunning() || d.HasUnknown("enforce_power")) {
+		d.MayFill(r.slot + untilReboot)
+	}
+	if !isVM || isOwn && !r.destroys {
+		d.slots.detachments++
+	}
 }
 
 // knowsTraceOf reports whether the plan knows what the removal of a slot leaves behind.
@@ -110,7 +120,7 @@ func (d *Draft) knowsTraceOf(slot string) bool {
 	switch {
 	case !guestconfig.IsDrive(slot):
 		return true
-	case d.RunsReinstall, slices.ContainsFunc(d.State.RebootRequired(), guestconfig.IsDrive), slices.ContainsFunc([]string{"power", "enforce_power", "reboot"}, d.HasUnknown):
+	case d.RunsReinstall, d.Unfinished(), slices.ContainsFunc(d.State.RebootRequired(), guestconfig.IsDrive), slices.ContainsFunc([]string{"power", "enforce_power", "reboot"}, d.HasUnknown):
 		return false
 	case d.ownVolume(slot) == "": // Only a container lists another guest's volume as unused.
 		return d.Kind.Kind == guestconfig.KindVM
@@ -132,7 +142,7 @@ func (d *Draft) staysUntilReboot(slot string) bool {
 // freeUnusedSlot returns the slot that PVE gives to the next detached volume.
 func freeUnusedSlot(devices map[string]attr.Value) string {
 	for i := 0; ; i++ {
-		if slot := "unused" + strconv.Itoa(i); devices[slot] == nil {
+		if slot := "unused" + strconv.Itoa(i); devices[slot] == nil || settings.EmptySlot.Equal(devices[slot]) {
 			return slot
 		}
 	}
@@ -150,14 +160,22 @@ func CloudInitDrive(devices map[string]attr.Value) string {
 
 // SetDevicesUnknown marks devices as unknown.
 func (d *Draft) SetDevicesUnknown(slots ...string) {
-	planned := d.Plan.Values["devices"]
-	if !settings.IsKnown(planned) {
+	devices := d.plannedSlots()
+	if devices == nil { // A guest that was never read has no entry to show as removed.
 		d.Plan.SetUnknown("devices")
 		return
 	}
-	devices := settings.Entries(planned)
 	for _, slot := range slots {
 		devices[slot] = types.StringUnknown()
 	}
 	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+}
+
+// MoveDevice plans that a device leaves its slot for another.
+func (d *Draft) MoveDevice(from, to string) {
+	if devices := d.plannedSlots(); devices != nil {
+		delete(devices, from)
+		devices[to] = types.StringUnknown()
+		d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+	}
 }

@@ -22,6 +22,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	d.planLeftovers()
 	if d.Unfinished() {
 		d.PlanUnfinished()
+		d.planDevices()
 		d.warnStopOfUnfinished()
 		return
 	}
@@ -44,11 +45,12 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	}
 }
 
-// PlanUnfinished marks all computed attributes as unknown, for an update that finishes the work of an
+// PlanUnfinished marks all computed values as unknown, for an update that finishes the work of an
 // earlier run.
 func (d *Draft) PlanUnfinished() {
-	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required", "devices")
-	d.Plan.SetUnknown(addressAttributes...)
+	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required")
+	d.SetSlotsUncertain()
+	d.planUnfinishedAddresses()
 }
 
 // warnStopOfUnfinished announces a stop that the plan cannot show, because the state has that power already.
@@ -74,7 +76,7 @@ func (d *Draft) planReinstalled() {
 	}
 	if d.Kind.Kind == guestconfig.KindContainer {
 		d.Plan.SetUnknown("provisioned")
-		d.planRecreatedDevices()
+		d.SetSlotsUncertain() // Its volumes get new names, and only the configured slots are certain to return.
 		return
 	}
 	if d.State.Status() != PowerStopped {

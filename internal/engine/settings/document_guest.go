@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"maps"
+
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
@@ -47,8 +49,15 @@ func (d Document) WaitFor() string { return d.Text("wait_for") }
 // RebootRequired returns the keys whose changes are pending until the guest's next start.
 func (d Document) RebootRequired() []string { return d.List("reboot_required") }
 
+// EmptySlot is the entry of "devices" for a slot that the plan listed, and that the apply found empty.
+var EmptySlot = types.StringValue("")
+
 // Devices returns the property strings of the guest's devices, by slot.
-func (d Document) Devices() map[string]attr.Value { return Entries(d.Values["devices"]) }
+func (d Document) Devices() map[string]attr.Value {
+	devices := Entries(d.Values["devices"])
+	maps.DeleteFunc(devices, func(_ string, device attr.Value) bool { return EmptySlot.Equal(device) })
+	return devices
+}
 
 // Disks returns a VM's disks, by slot.
 func (d Document) Disks() map[string]attr.Value { return Entries(d.Values["disks"]) }

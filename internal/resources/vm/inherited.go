@@ -32,13 +32,26 @@ func effectiveAttribute() schema.Attribute {
 func (d *vmDraft) Report() {
 	switch {
 	case d.Unfinished():
-		d.Plan.SetUnknown(effectiveName)
+		d.planUnfinishedEffective()
 	case d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name):
 		d.planEffective()
 	}
 	if d.Creates() && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["storage"]) {
 		d.Plan.SetUnknown("storage")
 	}
+}
+
+// planUnfinishedEffective marks each value of cloud_init_effective as unknown.
+func (d *vmDraft) planUnfinishedEffective() {
+	effective := settings.Fields(d.State.Values[effectiveName])
+	if effective == nil {
+		d.Plan.SetUnknown(effectiveName)
+		return
+	}
+	for name, value := range effective {
+		effective[name] = settings.UnknownLike(value)
+	}
+	d.Plan.Values[effectiveName] = effectiveGroup.Object(effective)
 }
 
 // planEffective plans what a change of cloud_init changes in cloud_init_effective. The CLI displays an

@@ -2,6 +2,8 @@ package vm
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -119,10 +121,9 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	if d.RunsReinstall && d.reinstalls.unfinished {
 		d.PlanUnfinished()
+		d.MayFill(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values[reinstallationName])))...)
 	}
-	if movesCloudInitDrive(d.Config, d.State) || hasUnknownDriveLocation(d.Config) {
-		d.Plan.SetUnknown("devices")
-	}
+	d.planDriveSlots()
 	d.planCloudInitDrive()
 	d.touchSeedDrive()
 	d.planBootOrder()

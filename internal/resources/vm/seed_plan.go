@@ -45,7 +45,7 @@ func (d *vmDraft) planSeedDevices() {
 	case slot != "":
 		d.SetDevicesUnknown(slot)
 	case hasSeedImage(d.State) || hasSeedImage(d.Plan):
-		d.Plan.SetUnknown("devices")
+		d.SetSlotsUncertain()
 		return
 	}
 	for other := range d.State.Devices() {

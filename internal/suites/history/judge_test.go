@@ -82,6 +82,7 @@ func (r *run) judgeUpdate(s said, before *guest) {
 	if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
 		r.checkStartable(s, before, after)
 		r.checkDevices(s, before, after)
+		r.checkShownRemovals(s, after)
 		r.checkSettings(s, before, after)
 		r.noteAdditions(s, before, after)
 	}

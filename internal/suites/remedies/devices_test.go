@@ -1,0 +1,115 @@
+package remedies
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// showsWhatStays applies an update. Its plan must list each device that the guest has afterwards, and its
+// state must have the device as a refresh finds it.
+func showsWhatStays(u *user) {
+	saved := u.plan()
+	u.must(u.finish(saved))
+	result, _ := u.managed.State["devices"].(object)
+	if next := u.managed.Save(u.t, protocol.Step{Config: u.config, NoRefresh: true}); next.Verb != protocol.NoOp {
+		u.t.Errorf("the next plan without a refresh is not empty: %s %s", next.Verb, next.Planning)
+	}
+	isSettled(u)
+	for _, name := range []string{"devices", "addresses", "mac_addresses", "cloud_init_effective"} {
+		planned, _ := saved.After[name].(object)
+		actual, _ := u.managed.State[name].(object)
+		for key, value := range actual {
+			if _, isListed := planned[key]; !isListed {
+				u.t.Errorf("%s is planned as %v, which lacks %s", name, saved.After[name], key)
+			}
+			if name == "devices" && result[key] != value {
+				u.t.Errorf("the apply has saved %s as %v, want %v", key, result[key], value)
+			}
+		}
+	}
+}
+
+// failsOnce runs an apply in which PVE rejects a call.
+func failsOnce(method, path string) action {
+	return func(u *user) {
+		u.lab.InjectFault(u.t, pvelab.Fault{Method: method, Path: path, Status: http.StatusBadRequest, Text: "refused"})
+		isTold("refused")(u)
+	}
+}
+
+func showWhatStays(t *testing.T, s subject, situations map[string]action) {
+	t.Helper()
+	server := protocol.New(t, provider.New("test")())
+	for name, situation := range situations {
+		t.Run(name, func(t *testing.T) { play(t, server, s, situation, showsWhatStays) })
+	}
+}
+
+func TestAnUpdateShowsNoFalseRemoval(t *testing.T) {
+	t.Parallel()
+	keepsSource := func(u *user) {
+		_, err := u.lab.Faults().AddStorageLock(pvelab.StorageLockFault{Op: pvelab.StorageFree, Times: -1})
+		protocol.Must(u.t, err)
+		u.finish(u.plan())
+		u.lab.Faults().Clear()
+	}
+	eachGuest(t, func(t *testing.T, g guest) {
+		unfinished := do(failsOnce(http.MethodPost, ".*/status/start"), untaint)
+		showWhatStays(t, g.subject, map[string]action{
+			"leftover":                   do(stopped, applied(g.disk, g.data), set(g.disk+".storage", "local-lvm"), keepsSource, planSays("left behind")),
+			"unfinished":                 do(unfinished, set(g.disk, g.data, "network.net1.bridge", "vmbr0")),
+			"unfinished, unknown value":  do(unfinished, set("on_boot", true), unknown("on_boot")),
+			"new beside a detached disk": do(stopped, applied(g.disk, g.data), omit(g.disk), apply, set(g.disk, g.data)),
+			"removal in a reinstall":     do(applied(g.disk, g.data, "reinstall.trigger", "1"), later, omit(g.disk), set("reinstall.trigger", "2")),
+		})
+	})
+}
+
+func TestAnUpdateOfAVMShowsNoFalseRemoval(t *testing.T) {
+	t.Parallel()
+	pending := do(applied("disks.sata1.size_gib", 1, "disks.sata2.size_gib", 1), later, omit("disks.sata1"), apply, omit("disks"))
+	seed, driveless := set("seed.storage", "local", "seed.user_data", "#cloud-config\n"), do(stopped, apply, configured(params{"delete": "ide2"}))
+	showWhatStays(t, vm, map[string]action{
+		"pending drive":             pending,
+		"pending drive and a stop":  do(pending, stopped),
+		"first seed":                do(driveless, seed),
+		"removed seed":              do(stopped, seed, apply, omit("seed")),
+		"moved seed":                do(stopped, seed, apply, set("seed.slot", "sata1")),
+		"seed in place of a CD-ROM": do(stopped, applied("cdrom.ide0.volume_id", installer), omit("cdrom"), seed, set("seed.slot", "ide0")),
+		"cloud-init after a seed":   do(stopped, seed, apply, omit("seed"), set("cloud_init.user", "one")),
+		"first cloud-init drive":    do(driveless, set("cloud_init.user", "one")),
+		"moved cloud-init drive":    do(stopped, apply, set("cloud_init.drive_slot", "sata1")),
+		"unknown drive storage":     do(stopped, apply, set("cloud_init.drive_storage", "local-zfs"), unknown("cloud_init.drive_storage")),
+	})
+}
+
+func TestAnUpdateOfAContainerShowsNoFalseRemoval(t *testing.T) {
+	t.Parallel()
+	mount := func(path string) object { return object{"size_gib": 1, "storage": "local-zfs", "path": path} }
+	unconfigured := do(stopped, applied("reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy"), configured(params{"mp3": "local-zfs:1,mp=/other"}))
+	again := set("reinstall.trigger", "2")
+	showWhatStays(t, container, map[string]action{
+		"pending mount point": do(applied("mount_points", object{"mp0": mount("/a"), "mp1": mount("/b")}), later, omit("mount_points.mp0"), apply, omit("mount_points")),
+		"reinstall":           do(unconfigured, again),
+		"possible reinstall":  do(unconfigured, again, unknown("reinstall.trigger")),
+		"no reinstall":        do(unconfigured, unknown("reinstall.trigger")),
+		"resumed reinstall":   do(unconfigured, again, failsOnce(http.MethodDelete, container.path)),
+	})
+}
+
+// A disk that is added between the plan and the apply cannot enter the state, because the plan lists the slots.
+func TestADiskThatTheStateLacksIsNotDestroyed(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		late := map[string]params{vm.resource: {"scsi5": "local-zfs:1"}, container.resource: {"mp5": "local-zfs:1,mp=/late"}}[g.resource]
+		story(t, g.subject, set("on_destroy.unknown_disks", "destroy"), failsOnce(http.MethodPost, ".*/status/start"), untaint, func(u *user) {
+			saved := u.plan()
+			configured(late)(u)
+			u.must(u.finish(saved))
+		}, remove, noRefresh, isTold("has changed since the plan"), apply)
+	})
+}
