@@ -27,17 +27,26 @@ func (k *Kind) sizePaths(d settings.Document) (paths path.Paths) {
 	return paths
 }
 
-// recordOutgrown records the sizes that volumes have outgrown: see [tfbase.Outgrown].
-func (f *Refresh) recordOutgrown(ctx context.Context, state settings.Document) {
+// RecordOutgrown records the sizes that volumes have outgrown: see [tfbase.Outgrown].
+func (f *Refresh) RecordOutgrown(ctx context.Context, state settings.Document) {
 	before, after := tfbase.LoadOutgrown(ctx, f.Private, f.Diags), tfbase.Outgrown{}
 	for _, at := range f.kind.sizePaths(state) {
 		prior, slot := settings.BytesOf(f.State.At(at)), f.kind.slotAt(at)
-		if codec.VolumeIn(settings.TextOf(f.State.Devices()[slot])) != codec.VolumeIn(f.Inspection.Config.Wanted(slot)) {
+		if f.hasOtherVolume(slot) {
 			prior = 0 // That was the size of another volume.
 		}
 		after[at.String()] = before.Refreshed(at, prior, settings.BytesOf(state.At(at)))
 	}
 	after.Save(ctx, f.Private, f.Diags)
+}
+
+// hasOtherVolume reports whether a slot's volume was exchanged since the last refresh. A move to another
+// storage, format or node renames a volume, which then counts as the same. A template's state names no volumes.
+func (f *Refresh) hasOtherVolume(slot string) bool {
+	before := codec.Disk{Volume: codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))}
+	after := codec.Disk{Volume: codec.VolumeIn(f.Inspection.Config.Wanted(slot))}
+	isMoved := before.Storage() != after.Storage() || before.VolumeFormat() != after.VolumeFormat() || f.State.Node() != f.Inspection.Node
+	return !f.kind.OnlyTemplates && before.Volume != after.Volume && (before.Volume == "" || !isMoved)
 }
 
 // fillKeepingOutgrown fills the plan as if ignore_changes listed the sizes that volumes have outgrown. A

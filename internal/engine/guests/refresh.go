@@ -156,7 +156,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))
 	f.nameUnnamed(state)
-	f.recordOutgrown(ctx, state)
+	f.RecordOutgrown(ctx, state)
 	if f.Inherited {
 		f.kind.inherit(state, config, settings.IsNull)
 	}

@@ -115,6 +115,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	state.Put(reader.Object(templateTable, "", state.Object()))
 	state.SetNode(inspection.Node)
 	f.ReadTemplatePlace(ctx, state)
+	f.RecordOutgrown(ctx, state)
 	if inspection.Ownership.Owned() {
 		state.Values["uid"] = types.StringValue(guest.UID)
 		guests.SaveIdentity(ctx, resp.Identity, state, diags)

@@ -82,3 +82,25 @@ func TestAGeneratedConfigurationOmitsTheAddressOfARemovedDevice(t *testing.T) {
 	generate := func(u *user) { u.config = u.managed.Generated(u.t) }
 	story(t, vm, create, imports("adopt:20000"), generate, apply, isSettled, has("cloud_init.interfaces.net0.ipv4.method", "dhcp"))
 }
+
+func TestAGrownAndMovedVolumeBlocksNothing(t *testing.T) {
+	t.Parallel()
+	moved := func(g guest) action {
+		if g.resource == container.resource {
+			return post("move_volume", params{"volume": g.slot, "storage": "local-lvm", "delete": 1})
+		}
+		return post("move_disk", params{"disk": g.slot, "storage": "local-lvm", "delete": 1})
+	}
+	eachGuest(t, func(t *testing.T, g guest) {
+		changed := do(stopped, applied(g.disk, g.data), grown(g.slot), moved(g))
+		story(t, g.subject, changed, destroy)
+		story(t, g.subject, changed, planSays("has grown"), ends, has("devices."+g.slot, "local-zfs:"), has("devices."+g.slot, "size=20G"))
+	})
+	base := subject{container.resource, "/nodes/pve1/lxc/9100", container.config}
+	t.Run("container template", func(t *testing.T) {
+		story(t, base, containerTemplate, applied("root_volume.size_gib", 2), grown("rootfs"), moved(guest{subject: base, slot: "rootfs"}), planSays("has grown"), destroy)
+	})
+	t.Run("template", func(t *testing.T) {
+		story(t, template, apply, grown("scsi0"), moved(guest{slot: "scsi0"}), planSays("has grown"), isSettled, destroy)
+	})
+}
