@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -229,8 +230,18 @@ func TestUnseenSharedDisksOfRemovedNodeAreNamed(t *testing.T) {
 		protocol.Must(t, lab.Faults().RemoveNode("pve3"))
 		protocol.Must(t, lab.Faults().DeleteNodeDirectory("pve3"))
 		lab.NextRun(t)
-		r.Save(t, step{Config: config}).Planning.Warnings().WantContains(t, "stay on their storage", "vm-20010-disk-0", "Choose another vmid")
+		warnings := r.Save(t, step{Config: config}).Planning.Warnings()
+		warnings.WantContains(t, "stay on their storage", "vm-20010-disk-0", "Choose another vmid", "delete each with `pvesm free`")
 		settle(t, r, protocol.Create, config.With(t, "vmid", 20011))
+
+		named := regexp.MustCompile(`shared-nfs:\S+`).FindAllString(warnings.String(), -1)
+		for _, volid := range slices.Compact(slices.Sorted(slices.Values(named))) {
+			do(t, lab, "DELETE", "/nodes/pve1/storage/shared-nfs/content/"+volid)
+		}
+		if left := fmt.Sprint(volumesOn(t, lab, "shared-nfs", "images"), volumesOn(t, lab, "shared-nfs", "rootdir")); strings.Contains(left, "20010") {
+			t.Errorf("the warning does not name all volumes of VMID 20010: %s", left)
+		}
+		settle(t, r, protocol.Replace, config)
 	})
 }
 

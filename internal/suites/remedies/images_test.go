@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -132,4 +133,31 @@ func TestReplacedImages(t *testing.T) {
 			u.t.Error("the VM still has the old image")
 		}
 	}, isSettled)
+}
+
+func TestAnImageThatIsInUse(t *testing.T) {
+	t.Parallel()
+	ejected := set("cdrom.ide0.volume_id", "none")
+	for name, ejects := range map[string]action{
+		"in Proxmox VE":        do(configured(params{"ide0": "none,media=cdrom"}), ejected),
+		"in the configuration": ejected,
+		"with its drive":       do(omit("cdrom"), set("reboot", "auto")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(t, image, source("a.iso", rawDisk()), applied("content", "iso"), func(u *user) {
+				guest, kept := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso")), u.config
+				do(remove, isTold("keep the image in the configuration for one apply"))(u)
+				u.config = kept
+				isSettled(u)
+				do(ejects, ends)(guest)
+			}, destroy, importIsTold("pve1/local:iso/a.iso", "a.iso"))
+		})
+	}
+}
+
+func TestAnImageAboveTheSizeLimit(t *testing.T) {
+	t.Parallel()
+	padded := func(u *user) { protocol.Must(u.t, os.Truncate(u.config["source_file"].(string), 1<<30+512)) }
+	story(t, image, source("a.tar", tarred(t, rawDisk(), "a.raw")), padded, set("compression", "tar", "file_name", "a.raw", "max_size_gib", 1),
+		isTold("raise max_size_gib"), set("max_size_gib", 2), ends)
 }
