@@ -58,7 +58,7 @@ func (m Model) imageIn(c Context, legacy bool) (Image, error) {
 	named := image
 	if login.Password != "" || len(c.NodeResolver.Servers) > 0 {
 		if login.Password != "" {
-			login.Password = "$6$version$" + m.PasswordWOVersion.String() // This looks like a hash, so it is not hashed again.
+			login.Password = m.passwordStandIn()
 		}
 		c.NodeResolver = seed.Resolver{}
 		if named, err = m.build(c, login, legacy); err != nil {
@@ -68,6 +68,9 @@ func (m Model) imageIn(c Context, legacy bool) (Image, error) {
 	image.Digest, err = named.SHA256()
 	return image, err
 }
+
+// passwordStandIn takes the password's place in the digest. It looks like a hash, so it is not hashed again.
+func (m Model) passwordStandIn() string { return "$6$version$" + m.PasswordWOVersion.String() }
 
 func (m Model) build(c Context, login seed.Login, legacy bool) (Image, error) {
 	image := Image{Legacy: legacy}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/tfbase/computed"
@@ -101,7 +102,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password(), alsoRequires(version(secret)), login{seed.Login{Password: given}}},
 		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
-			"hash. A value that begins with `$6$` is treated as already hashed. The guest gets a new password when `" + version(secret) + "` changes, unless its instance id stays the same.",
+			"hash. A value that begins with `$6$` is treated as already hashed. A new password reaches the guest only with a new instance id." + settings.WriteOnlyNote(version(secret)),
 	}
 	addVersion(attributes, secret)
 }
@@ -143,9 +144,8 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 func secretDoc(name string) string {
 	secret := name + "_wo"
 	return "Like `" + name + "`, but write-only. The state contains only hashes of the value, against which guesses can be tested: a " +
-		"short plain-text password in the value is not safe, but a password hash (`$6$…`) or a long random password is. The " +
-		"value is written again when `" + version(secret) +
-		"` changes, or with any other change of the seed."
+		"short plain-text password in the value is not safe, but a password hash (`$6$…`) or a long random password is." +
+		settings.WriteOnlyNote(version(secret)) + " The plan warns until you do, or until another change of the seed writes the value."
 }
 
 // version returns the name of the attribute that triggers a rewrite of a write-only one.

@@ -150,6 +150,7 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 // PlanSettings plans the settings of the table.
 func (d *Draft) PlanSettings() {
 	d.planTable(false)
+	d.planKeptRemovals()
 	d.checkHAPower()
 }
 

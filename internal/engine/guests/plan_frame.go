@@ -147,6 +147,7 @@ func (r *Resource) checkReplacement(ctx context.Context, d *Draft, req resource.
 // nodes that fit.
 func (r *Resource) checkChanges(ctx context.Context, d *Draft, planner Planner) []string {
 	planner.CheckSettings()
+	d.warnOfKeptRemovals()
 	if r.Ready() && d.updatesInPlace() && !r.checkInRange(d.State.VMID(), "update "+d.Kind.Describe(d.State), d.Diags) {
 		return nil
 	}

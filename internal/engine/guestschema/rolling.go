@@ -84,7 +84,7 @@ func rollingAttribute(kind string) schema.Attribute {
 			},
 			ClientKeyName: schema.StringAttribute{
 				Optional: true, Sensitive: true, WriteOnly: true, Validators: []validator.String{keyValidator{}, requires(ClientCertificateName)},
-				MarkdownDescription: "The private key of `ready_client_cert_pem`, in PEM. It is never stored, and is read in every apply, so it has no version.",
+				MarkdownDescription: "The private key of `ready_client_cert_pem`, in PEM. It is never stored, and is read in every apply, so it has no version." + settings.WriteOnlyNote(""),
 			},
 			rolling.BeforeCommand: commandAttribute("A program and its arguments, in ASCII, which a guest agent runs without a shell before the member goes down, such as a drain. " +
 				"If it does not exit with 0 within `timeouts.update`, the member stays up and the group halts. It accepts the placeholders of `ready_url`, and must be safe to repeat. " +

@@ -82,6 +82,8 @@ type Kind struct {
 	IsSame func(known settings.Document, found proxmox.Object) bool
 	// Gradual describes an attribute that reaches its value only some time after an update.
 	Gradual *Gradual
+	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.
+	ShownSecrets []string
 	// Decode converts an object of a response to the keys of the Settings.
 	Decode func(proxmox.Object)
 	// Reconcile completes an incomplete or ambiguous response from the known state or plan.

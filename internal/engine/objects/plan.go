@@ -25,6 +25,8 @@ const privateObjectID = "held"
 type decision struct {
 	// Configured tells the configured values from those that PVE filled in, which are not sent.
 	Configured settings.Shape `json:"configured"`
+	// Kept is what the apply records as [privateConfiguredKept].
+	Kept settings.Applied `json:"kept,omitempty"`
 }
 
 // ModifyPlan plans the configured attributes and no others. A plan without changes sends no
@@ -53,17 +55,18 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.Kind.Adjust(ctx, &change)
 	}
 	change.reapplies = r.planReapply(req, &change)
-	change.Plan.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
+	change.withKeptRemovals(ctx, req.Private).Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, forcingReplacement(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
 		if change.Deletes = len(resp.RequiresReplace) > 0; !change.Deletes {
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
+		r.warnOfUnsentSecrets(&change)
 		if r.Kind.Guests == nil || !r.IsReplaced(r.Kind.Guests(change.State)...) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
 	}
-	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config)}, change.Diags)
+	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config), Kept: r.Kind.Settings.KeptPaths(config)}, change.Diags)
 	prior, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
 	if change.State.Exists() {
 		prior = r.Kind.id(change.State)

@@ -87,6 +87,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
+	decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
 	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
@@ -142,6 +143,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		}
 		resp.State.RemoveResource(ctx)
 	default:
+		r.recordShownSecrets(state, found)
 		r.Data.AnnounceManaged(r.Kind.describe(state))
 		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
@@ -176,6 +178,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
+	if r.Kind.Settings.RestoreKept(plan, state) && plan.Equal(state) { // There is nothing to send.
+		decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
+		plan.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+		tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(plan), &resp.Diagnostics)
+		return
+	}
 	err := r.updateOrRestore(ctx, client, decided.Configured.Select(plan, writeOnly), plan, state)
 	if err != nil && (!apierrors.IsLostResponse(err) || !r.Kind.matchesPlan(ctx, client, plan)) {
 		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err)
@@ -186,6 +194,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return // The next plan shows the change again, and the next apply finishes it.
 	}
 	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
+	decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
 	r.Kind.saveProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)

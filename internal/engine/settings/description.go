@@ -52,3 +52,26 @@ func literal(value attr.Value) string {
 	}
 	return "`" + text + "`"
 }
+
+// WriteOnlyNote ends the description of a write-only attribute. trigger is the attribute whose change
+// makes a new value take effect, or "" if there is none.
+func WriteOnlyNote(trigger string) string {
+	const note = " Changing only this value causes no diff"
+	if trigger == "" {
+		return note + "."
+	}
+	return note + ": change `" + trigger + "` too."
+}
+
+// writeOnlyNote returns the [WriteOnlyNote] of one of the group's settings, or "" if it is not write-only.
+func (g *Group) writeOnlyNote(s *Setting) string {
+	if s.Source != Secret {
+		return ""
+	}
+	for i := range g.Settings {
+		if name := g.Settings[i].Name; name == s.Name+"_version" {
+			return WriteOnlyNote(name)
+		}
+	}
+	return WriteOnlyNote("")
+}

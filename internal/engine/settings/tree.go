@@ -172,8 +172,8 @@ func (s *Setting) keyIn(slotKey string) string {
 }
 
 // attribute returns the setting's schema.
-func (s *Setting) attribute() schema.Attribute {
-	return s.Form.Attribute(s.Description(), mode{
+func (s *Setting) attribute(parent *Group) schema.Attribute {
+	return s.Form.Attribute(s.Description()+parent.writeOnlyNote(s), mode{
 		required: s.Source == Required,
 		optional: s.Source != Required && s.Source != Reported,
 		computed: s.Source != Required && s.Source != Secret,
@@ -217,7 +217,7 @@ func (g *Group) Typ() attr.Type {
 func (g *Group) Attributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
-		attributes[g.Settings[i].Name] = g.Settings[i].attribute()
+		attributes[g.Settings[i].Name] = g.Settings[i].attribute(g)
 	}
 	for _, sub := range g.Groups {
 		attributes[sub.Name] = sub.attribute()
@@ -282,7 +282,7 @@ func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 func (g *Group) ComputedAttributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
-		attributes[g.Settings[i].Name] = g.Settings[i].attribute()
+		attributes[g.Settings[i].Name] = g.Settings[i].attribute(g)
 	}
 	for _, sub := range g.Groups {
 		attributes[sub.Name] = sub.computedAttribute()

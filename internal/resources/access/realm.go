@@ -18,7 +18,7 @@ var realm = objects.Kind{
 	Doc: "Manages an authentication realm: OpenID Connect, LDAP or Active Directory.\n\n" +
 		"Destroying it keeps its users, who can then no longer log in.",
 	List: "/access/domains", Item: "/access/domains/{realm}", Lookup: objects.ItemAlways, Updates: objects.WithDigest,
-	Types: []string{"openid", "ldap", "ad"},
+	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"},
 	Deletion: objects.Deletion{
 		Warn:    checkRealmDeletion,
 		Options: objects.Keys("acr-values audiences capath cert certkey group_classes group_dn group_name_attr prompt secure sslversion sync-defaults-options tfa user_classes"),

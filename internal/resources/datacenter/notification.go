@@ -74,8 +74,8 @@ var webhookSettings = []settings.Setting{
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
-		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. They are sent when " +
-			"the target is created and when `secrets_wo_version` changes. Sending `{}` deletes all secrets of the target.",
+		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. " +
+			"Sending `{}` deletes all secrets of the target.",
 	},
 	{Name: "secrets_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `secrets_wo` again."},
 }

@@ -50,7 +50,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"command": schema.ListAttribute{Required: true, ElementType: types.StringType, Validators: commandValidators(), MarkdownDescription: docCommand},
 			"input": schema.StringAttribute{
 				Optional: true, WriteOnly: true, Sensitive: true,
-				MarkdownDescription: docInput + " So changing it does not run the command again: change `triggers` too. If the command prints it, it is in `stdout`. " +
+				MarkdownDescription: docInput + " Changing only this value causes no diff: to run the command again, change `triggers` too. If the command prints it, it is in `stdout`. " +
 					"Write-only attributes need Terraform or OpenTofu 1.11.",
 			},
 			"triggers": schema.MapAttribute{

@@ -49,8 +49,8 @@ var acmeAccount = objects.Kind{
 				"later change has no effect on the account.",
 		},
 		{Name: "eab_kid_wo", Key: "eab-kid", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The key id for external account binding (EAB), which links " +
-			"the ACME account to an account that you already have at the certificate authority. Write-only."},
-		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only."},
+			"the ACME account to an account that you already have at the certificate authority. Write-only: it is sent only at creation."},
+		{Name: "eab_hmac_key_wo", Key: "eab-hmac-key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{}, Doc: "The HMAC key for external account binding. Write-only: it is sent only at creation."},
 	}},
 }
 
@@ -127,9 +127,9 @@ var acmePlugin = objects.Kind{
 	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
 		"A plugin named `standalone` always exists.",
 	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Updates: objects.WithDigest, Types: []string{"dns", "standalone"},
-	Decode:      func(plugin proxmox.Object) { plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"]) },
+	Decode:      decodePlugin,
 	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
-	Encode:      encodePlugin,
+	Encode:      encodePlugin, ShownSecrets: []string{"data"},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}}, Doc: "The plugin's name."},
@@ -147,7 +147,7 @@ var acmePlugin = objects.Kind{
 					},
 					{
 						Name: "data_wo", Key: "data", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.Assignments()}},
-						Doc: "The credentials for the DNS API, one `KEY=value` in each line, such as `CF_Token=…`. Write-only: it is not stored in the state or the plan. It is sent with a new plugin and when `data_wo_version` changes. " +
+						Doc: "The credentials for the DNS API, one `KEY=value` in each line, such as `CF_Token=…`. Write-only: it is not stored in the state or the plan. " +
 							"Proxmox VE shows it to everyone with `Sys.Modify` on `/`.",
 					},
 					{Name: "data_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `data_wo` again."},
@@ -163,6 +163,14 @@ var acmePlugin = objects.Kind{
 }
 
 var pluginNode = settings.Matching(`[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`, "a set of names of nodes")
+
+// decodePlugin finds the plugin's name, and accepts its credentials as text or in base64.
+func decodePlugin(plugin proxmox.Object) {
+	plugin["id"] = cmp.Or(plugin["plugin"], plugin["id"])
+	if text, err := base64.StdEncoding.DecodeString(plugin["data"]); err == nil && strings.Contains(string(text), "=") {
+		plugin["data"] = string(text)
+	}
+}
 
 // encodePlugin encodes the credentials in base64, as PVE expects them, and with LF line endings.
 func encodePlugin(_ context.Context, req objects.Request) error {

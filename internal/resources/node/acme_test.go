@@ -57,7 +57,7 @@ func TestACMEAccountIsNotReplacedForItsDefaultsOrTerms(t *testing.T) {
 		if plan, diagnostics := account.Plan(t, config); plan == nil || len(plan.Replace) != 0 {
 			t.Fatalf("%v forces a replacement: %s", change, diagnostics)
 		}
-		if said := account.Run(t, protocol.Step{Config: config}).Diagnostics().Without("does not change an existing ACME account"); len(said) > 0 {
+		if said := account.Run(t, protocol.Step{Config: config}).Diagnostics().Without("does not change an existing ACME account").Without("keeps its value"); len(said) > 0 {
 			t.Fatal(said)
 		}
 		account.WantSettled(t, protocol.Step{Config: config})

@@ -54,8 +54,7 @@ var certificate = objects.Kind{
 						"without the private key. Required."},
 					{
 						Name: "private_key_wo", Key: "key", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.PrivateKey()}},
-						Doc: "The private key in PEM format, without a passphrase. Write-only: it is not stored in the state or the " +
-							"plan. It is sent at creation and when `private_key_wo_version` changes.",
+						Doc: "The private key in PEM format, without a passphrase. Write-only: it is not stored in the state or the plan.",
 					},
 					{Name: "private_key_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `private_key_wo` again, for example when " +
 						"the certificate has a new key."},

@@ -87,11 +87,13 @@ func (d *draft) planNode(data *tfbase.ProviderData) {
 // changed image gets a new name.
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
-	planned, err := seedconfig.Draft{
+	image := seedconfig.Draft{
 		Config: d.config.seed(), State: d.state.seed(), Exists: there, HadInstanceID: d.wasGiven,
 		Moved:   !d.plan.Node.Equal(d.state.Node) || !d.plan.Storage.Equal(d.state.Storage),
 		Context: &seedconfig.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
-	}.Plan(ctx)
+	}
+	image.WarnOfUnsentFiles(ctx, d.state.VolumeID.ValueString(), d.diags)
+	planned, err := image.Plan(ctx)
 	if err != nil {
 		d.diags.AddError("Cannot build the seed image", err.Error())
 	}

@@ -21,6 +21,7 @@ func TestVolumeChainsOnLVM(t *testing.T) {
 	if saved := object.Run(t, protocol.Step{Config: thick(true)}); len(saved.Forcing) > 0 {
 		t.Errorf("%v forces replacement", saved.Forcing)
 	}
+	object.Run(t, protocol.Step{Config: thick(nil)}).Planning.Single(t, "stays true")
 	objecttest.WantSettled(t, lab, object, thick(nil))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "thick:1"}))
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/snapshot", byhand.Params{"snapname": "first"}))

@@ -1,7 +1,9 @@
 package vm
 
 import (
+	"context"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -10,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // warnOfEditsWithoutEffect names the edits that an update records, although they do not change what the VM has.
@@ -34,19 +37,47 @@ func (d *vmDraft) warnOfEditsWithoutEffect() {
 	}
 }
 
-// warnOfKeptMachineVersion warns that a machine type without a version does not unpin a VM. The plan shows
-// no change then. An imported Windows VM is exempt, because PVE has pinned it.
-func (d *vmDraft) warnOfKeptMachineVersion() {
-	wanted, planned := settings.Fields(d.Config.Values["machine"])["type"], settings.Fields(d.Plan.Values["machine"])["type"]
-	if !settings.IsKnown(wanted) || wanted.Equal(planned) || len(d.Replaces) > 0 {
+// warnOfUnsentSeed warns of write-only files that have changed, if the VM keeps its seed's image.
+func (d *vmDraft) warnOfUnsentSeed(ctx context.Context) {
+	if d.seedDraft != nil && len(d.Replaces) == 0 && settings.IsKnown(d.Plan.Seed()["volume_id"]) {
+		d.seedDraft.WarnOfUnsentFiles(ctx, "the seed of "+kind.Describe(d.State), d.Diags)
+	}
+}
+
+// privateNamedMachine marks an imported VM that was applied with a machine version in its configuration.
+const privateNamedMachine = "named_machine"
+
+// trackNamedMachine loads [privateNamedMachine], and sets it for the apply to save.
+func (p vmPlanner) trackNamedMachine(ctx context.Context) {
+	if !hasUnknownSource(p.State) {
 		return
 	}
-	at, isPinnedByPVE := settings.At("machine").AtName("type"), hasUnknownSource(d.State) && startcheck.IsWindows(d.State.Text("os_type"))
-	if d.Applied.Has(at) && !isPinnedByPVE {
-		d.Diags.AddAttributeWarning(at, "The VM keeps its pinned machine version",
-			fmt.Sprintf("%s has the machine type %s, and %s matches any version. Configure that version or a newer one. "+
-				"To follow each upgrade of QEMU instead, set the machine's version to Latest in Proxmox VE.", d.Kind.Describe(d.State), planned, wanted))
+	p.namedMachine, _ = tfbase.GetPrivate[bool](ctx, p.req.Private, privateNamedMachine, p.Diags)
+	if hasVersion := strings.Contains(settings.TextOf(machineTypeIn(p.Config)), "."); hasVersion {
+		tfbase.SetPrivate(ctx, p.resp.Private, privateNamedMachine, true, p.Diags)
 	}
+}
+
+func machineTypeIn(d settings.Document) attr.Value {
+	return settings.Fields(d.Values["machine"])["type"]
+}
+
+// warnOfKeptMachineVersion warns that a machine type without a version does not unpin a VM. The plan shows
+// no change then. PVE pins every Windows VM, so an imported one is exempt until its configuration names a version.
+func (d *vmDraft) warnOfKeptMachineVersion() {
+	at, wanted, planned := settings.At("machine").AtName("type"), machineTypeIn(d.Config), machineTypeIn(d.Plan)
+	if !settings.IsKnown(wanted) || wanted.Equal(planned) || len(d.Replaces) > 0 || !d.Applied.Has(at) {
+		return
+	}
+	alternative := "To follow each upgrade of QEMU instead, set the machine's version to Latest in Proxmox VE."
+	if startcheck.IsWindows(d.State.Text("os_type")) {
+		if hasUnknownSource(d.State) && !d.namedMachine {
+			return
+		}
+		alternative = "Proxmox VE always runs Windows with a fixed version."
+	}
+	d.Diags.AddAttributeWarning(at, "The VM keeps its pinned machine version",
+		fmt.Sprintf("%s has the machine type %s, and %s matches any version. Configure that version or a newer one. %s", d.Kind.Describe(d.State), planned, wanted, alternative))
 }
 
 // warnOfInheritedVolumes warns of settings that count only when a volume is created, if a new VM copies that

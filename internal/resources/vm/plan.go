@@ -15,12 +15,17 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // vmDraft is a VM's plan under construction.
 type vmDraft struct {
 	*guests.Draft
 	seed seedPrivate
+	// seedDraft is what the seed was planned from, or nil.
+	seedDraft *seedconfig.Draft
+	// namedMachine is the value of [privateNamedMachine].
+	namedMachine bool
 	// cloned is a new clone's template, and migration an existing VM's migration, as Resolve read them.
 	cloned    templateQuery
 	migration migrationQuery
@@ -62,6 +67,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 
 func (p vmPlanner) Fill(ctx context.Context) {
 	p.trackSystem(ctx, p.req, p.resp)
+	p.trackNamedMachine(ctx)
 	p.fill(ctx)
 	p.recordAttaches(ctx, p.resp)
 	if len(p.Replaces) == 0 {
@@ -78,7 +84,10 @@ func (p vmPlanner) Resolve(ctx context.Context) {
 	}
 }
 
-func (p vmPlanner) CheckRun(ctx context.Context) { p.checkHeldInRun(ctx, p.resource.Data) }
+func (p vmPlanner) CheckRun(ctx context.Context) {
+	p.checkHeldInRun(ctx, p.resource.Data)
+	p.warnOfUnsentSeed(ctx)
+}
 
 func (p vmPlanner) CheckSettings() {
 	p.checkLinkedStorage()

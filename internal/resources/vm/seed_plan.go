@@ -89,10 +89,11 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	}
 	isSecretOrPinned := given.UsesSecrets() || pinned
 	keepsContext := c != nil && isSecretOrPinned && !d.Differs("name")
-	planned, err := seedconfig.Draft{
+	d.seedDraft = &seedconfig.Draft{
 		Config: given.Model, State: prior.Model, Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
 		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || keepsContext,
-	}.Plan(ctx)
+	}
+	planned, err := d.seedDraft.Plan(ctx)
 	if err != nil {
 		d.Diags.AddAttributeError(settings.At("seed"), "Cannot build the seed", err.Error())
 		return

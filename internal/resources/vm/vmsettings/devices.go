@@ -122,7 +122,7 @@ var CloudInitGroup = &settings.Group{
 		{
 			Name: "password_wo", Live: settings.AtCloudInit, Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password()}},
-			Doc: "The user's password. Write-only: it is never stored in the state or plan. It is set when the VM is created and when `password_wo_version` changes. " +
+			Doc: "The user's password. Write-only: it is never stored in the state or plan. " +
 				"If an imported VM already has a password, adding this attribute does not overwrite it. If you remove the attribute, the next change of `cloud_init`, such as of `password_wo_version`, deletes the password.",
 		},
 		{

@@ -1,0 +1,62 @@
+package seedconfig
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// WarnOfUnsentFiles warns if the plan keeps an image although its write-only files would give another
+// digest. The digest does not tell which file has changed, and does not depend on the password. seed
+// names the seed within a sentence.
+func (d Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.Diagnostics) {
+	if !d.Exists || d.Moved {
+		return
+	}
+	versions := d.Config.fileVersions()
+	if len(versions) == 0 || !d.same() {
+		return
+	}
+	d.Config.InstanceID = d.State.InstanceID // An image that was moved has kept its ID.
+	if !d.Config.PasswordWOVersion.IsNull() {
+		d.Config.PasswordWO = types.StringValue(d.Config.passwordStandIn())
+	}
+	image, err := d.image(ctx)
+	if err == nil && (image.Digest == "" || image.Digest == d.State.SHA256.ValueString()) {
+		return
+	}
+	detail := fmt.Sprintf("The configuration gives another image than %s, which stays as it is. To write the new image, change %s. "+
+		"If the value differs in every run, as a short-lived token does, list the write-only attribute in lifecycle { ignore_changes }.", seed, strings.Join(versions, " or "))
+	if d.Context.HostName != "" {
+		detail += " The image also differs if the VM got another name or MAC address outside Terraform."
+	}
+	// The CLI would print the line of the configuration for a warning about the attribute.
+	diags.AddWarning("A write-only value of a seed has changed without its version", detail)
+}
+
+// fileVersions returns the names of the versions of the write-only files, or none if ignore_changes hides a file.
+func (m Model) fileVersions() (names []string) {
+	for _, file := range []struct {
+		name           string
+		value, version attr.Value
+	}{
+		{"user_data_wo", m.UserDataWO, m.UserDataWOVersion},
+		{"vendor_data_wo", m.VendorDataWO, m.VendorDataWOVersion},
+		{"meta_data_wo", m.MetaDataWO, m.MetaDataWOVersion},
+		{"network_config_wo", m.NetworkConfigWO, m.NetworkConfigWOVersion},
+		{"files_wo", m.Extra.FilesWO, m.Extra.FilesWOVersion},
+	} {
+		switch {
+		case file.version.IsNull():
+		case file.value.IsNull():
+			return nil
+		default:
+			names = append(names, version(file.name))
+		}
+	}
+	return names
+}
