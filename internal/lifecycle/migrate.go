@@ -64,7 +64,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("cannot migrate to %s%s: %w", target, migrationAdvice(ctx, c, own.Config(), err), err)
+			return migrationError(ctx, c, own.Config(), target, err)
 		}
 		return nil
 	})
@@ -84,12 +84,24 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	return before, err
 }
 
-// migrationAdvice returns the way out if a migration has failed on a cloud-init drive, whose volume a rollback
-// does not restore, or on a volume that only snapshots refer to, or else "". The log names only the volume.
+// migrationError explains a failed task. That also fails if the guest has moved, but a copied volume was not deleted.
+func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, target string, cause error) error {
+	if left := apierrors.LeftByMigration(cause); len(left) > 0 {
+		return fmt.Errorf("it was migrated to %s, but the old copies of %s remain on %s. Delete them with `pvesm free` on %[3]s, not on %[1]s, and apply again: %[4]w",
+			target, strings.Join(left, ", "), config.Node, cause)
+	}
+	return fmt.Errorf("cannot migrate to %s%s: %w", target, migrationAdvice(ctx, c, config, cause), cause)
+}
+
+// migrationAdvice returns the way out if a migration has failed on a lock, on a cloud-init drive, whose volume a
+// rollback does not restore, or on a volume that only snapshots refer to, or else "". The log names only the volume.
 func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) {
 		return ""
+	}
+	if apierrors.LogsLockTimeout(failed) { // It is not retried, because each attempt copies the volumes and restarts a container.
+		return " while another task holds a lock (apply again when that task has ended)"
 	}
 	refusals := slices.DeleteFunc(slices.Clone(failed.LogTail), func(line string) bool { return !strings.Contains(line, "can't migrate local") })
 	if len(refusals) == 0 {

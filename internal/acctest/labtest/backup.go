@@ -62,11 +62,14 @@ func (b Backup) Hold(t testing.TB, lab *pvelab.Lab) *HeldBackup {
 	return held
 }
 
+// Release lets the backup go on.
+func (h *HeldBackup) Release() { h.lab.Faults().Release(h.fault) }
+
 // Finish lets the backup complete, and fails the test if the backup fails.
 func (h *HeldBackup) Finish(t testing.TB) {
 	t.Helper()
 
-	h.lab.Faults().Release(h.fault)
+	h.Release()
 	if err := h.wait(); err != nil {
 		t.Fatalf("the backup failed: %v", err)
 	}
@@ -82,6 +85,6 @@ func (h *HeldBackup) ReleaseWhenAwaited(t testing.TB) {
 		for ctx.Err() == nil && lists() < before+awaited {
 			time.Sleep(5 * time.Millisecond)
 		}
-		h.lab.Faults().Release(h.fault)
+		h.Release()
 	}()
 }

@@ -95,6 +95,8 @@ var (
 	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
 	textHAError = regexp.MustCompile(`service '([^']*)' in error state`)
+	// textCopyLeft captures a volume that a migration has copied, and failed to delete on the source node.
+	textCopyLeft = regexp.MustCompile(`removing local copy of '([^']+)' failed`)
 	// The transferred data does not match the expected checksum.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
@@ -158,6 +160,23 @@ func IsLocked(err error) bool { return matchesAny(reasons(err), textLocked) || I
 
 // IsLockTimeout reports whether a call or task timed out waiting for a lock. It may be retried.
 func IsLockTimeout(err error) bool { return matchesAny(reasons(err), textLockTimeout) }
+
+// LogsLockTimeout is [IsLockTimeout] for a task that names the cause only in its log, as a migration does.
+func LogsLockTimeout(err error) bool { return matchesAny(texts(err), textLockTimeout) }
+
+// LeftByMigration returns the volumes that remain on the source node of a migration that has moved its guest.
+func LeftByMigration(err error) (volids []string) {
+	var task *TaskError
+	if !errors.As(err, &task) || task.ExitStatus != "migration problems" {
+		return nil
+	}
+	for _, line := range task.LogTail {
+		if found := textCopyLeft.FindStringSubmatch(line); found != nil {
+			volids = append(volids, found[1])
+		}
+	}
+	return volids
+}
 
 // IsPermission reports whether PVE rejected a call because a privilege is missing or only root may
 // make it.
