@@ -29,3 +29,19 @@ func TestDecodedValuesAreRightAndLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidObjectsAreNotDecoded(t *testing.T) {
+	t.Parallel()
+	typ := tftypes.Object{AttributeTypes: map[string]tftypes.Type{"a": tftypes.String, "b": tftypes.String}}
+	for name, encoded := range map[string]string{
+		"a missing attribute":  "\x81\xa1a\xc0",
+		"an unknown attribute": "\x82\xa1a\xc0\xa1c\xc0",
+		"a wrong type":         "\x82\xa1a\xc0\xa1b\xc3",
+		"a truncated object":   "\x82\xa1a\xc0",
+		"a list":               "\x92\xc0\xc0",
+	} {
+		if _, err := new(decoded).decode(typ, &tfprotov6.DynamicValue{MsgPack: []byte(encoded)}); err == nil {
+			t.Errorf("%s was accepted", name)
+		}
+	}
+}

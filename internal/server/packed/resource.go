@@ -205,7 +205,7 @@ func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	if unpacked.Raw.IsNull() {
 		return tfsdk.State{Schema: old.Schema, Raw: tftypes.NewValue(packedType, nil)}
 	}
-	content, err := tfprotov6.NewDynamicValue(unpacked.Raw.Type(), unpacked.Raw)
+	content, err := marshal(unpacked.Raw)
 	if err != nil {
 		diags.AddError("Cannot encode the resource's data", "This is a bug in the provider: "+err.Error())
 		return old

@@ -1,0 +1,52 @@
+package packed
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+	"github.com/vmihailenco/msgpack/v5"
+)
+
+// marshal is like [tfprotov6.NewDynamicValue], which sorts the attributes of each object and builds
+// two paths for each, even if it is null, as most of a guest's are.
+func marshal(value tftypes.Value) (tfprotov6.DynamicValue, error) {
+	var encoded bytes.Buffer
+	err := marshalValue(msgpack.NewEncoder(&encoded), value.Type(), value)
+	return tfprotov6.DynamicValue{MsgPack: encoded.Bytes()}, err
+}
+
+func marshalValue(to *msgpack.Encoder, typ tftypes.Type, value tftypes.Value) error {
+	if value.IsNull() && !tftypes.DynamicPseudoType.Is(typ) { // A dynamic null may carry a type.
+		return to.EncodeNil()
+	}
+	if value.IsKnown() {
+		switch typ := typ.(type) {
+		case tftypes.Object:
+			return marshalMembers(to, value, func(name string) tftypes.Type { return typ.AttributeTypes[name] })
+		case tftypes.Map:
+			return marshalMembers(to, value, func(string) tftypes.Type { return typ.ElementType })
+		}
+	}
+	encoded, err := tfprotov6.NewDynamicValue(typ, value)
+	if err != nil {
+		return err
+	}
+	return msgpack.RawMessage(encoded.MsgPack).EncodeMsgpack(to)
+}
+
+func marshalMembers(to *msgpack.Encoder, value tftypes.Value, typeOf func(name string) tftypes.Type) error {
+	var members map[string]tftypes.Value
+	if err := value.As(&members); err != nil {
+		return err
+	}
+	_ = to.EncodeMapLen(len(members)) // Writing to a buffer never fails.
+	for name, member := range members {
+		_ = to.EncodeString(name)
+		if err := marshalValue(to, typeOf(name), member); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
