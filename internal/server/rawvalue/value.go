@@ -55,13 +55,18 @@ func (e Value) IsList() bool {
 	return len(e) > 0 && (msgpcode.IsFixedArray(e[0]) || e[0] == msgpcode.Array16 || e[0] == msgpcode.Array32)
 }
 
+// isMap reports whether a value is a map or an object.
+func (e Value) isMap() bool {
+	return len(e) > 0 && (msgpcode.IsFixedMap(e[0]) || e[0] == msgpcode.Map16 || e[0] == msgpcode.Map32)
+}
+
 // IsEmpty reports whether a value is null or the empty string.
 func (e Value) IsEmpty() bool { return e.IsNull() || e[0] == msgpcode.FixedStrLow }
 
 // Members splits an object, a map or a list. It returns nil for any other value, and for invalid
 // input, which the framework then reports.
 func (e Value) Members() []Member {
-	if e.IsNull() || e.IsUnknown() {
+	if !e.IsList() && !e.isMap() {
 		return nil
 	}
 	reader, decoder := bytes.NewReader(e), msgpack.GetDecoder()

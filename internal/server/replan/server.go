@@ -121,7 +121,7 @@ func (s *Server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 
 // undecided is the fact that a plan with unknown values kept the resource that has a prior state.
 func (s *Server) undecided(typeName string, prior *tfprotov6.DynamicValue) string {
-	return fmt.Sprintf("%s %s %s", *s.endpoint.Load(), typeName, canonical(prior))
+	return fmt.Sprintf("%s %s %s", *s.endpoint.Load(), typeName, canonical(rawvalue.Of(prior)))
 }
 
 // takeUndecided removes the notes of that fact, and reports whether any command, and this one, left it.

@@ -2,8 +2,8 @@ package replan
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/vmihailenco/msgpack/v5"
@@ -71,14 +71,18 @@ func isNewTemplate(value rawvalue.Value) bool {
 }
 
 // canonical returns a known value in an encoding that does not depend on the order of its keys.
-func canonical(value *tfprotov6.DynamicValue) []byte {
-	var decoded any
-	if err := msgpack.Unmarshal(value.MsgPack, &decoded); err != nil {
-		return value.MsgPack
+// It omits null attributes.
+func canonical(value rawvalue.Value) rawvalue.Value {
+	members := value.Members()
+	if members == nil {
+		return value
 	}
-	sorted, err := json.Marshal(decoded)
-	if err != nil {
-		return value.MsgPack
+	if !value.IsList() {
+		members = slices.DeleteFunc(members, func(each rawvalue.Member) bool { return each.Value.IsNull() })
+		slices.SortFunc(members, func(a, b rawvalue.Member) int { return strings.Compare(a.Key, b.Key) })
 	}
-	return sorted
+	for i, each := range members {
+		members[i].Value = canonical(each.Value)
+	}
+	return rawvalue.Join(members, value.IsList())
 }
