@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// logLevelVariable sets the level of the provider's own log.
+const logLevelVariable = "TF_LOG_PROVIDER_PROXMOX"
+
 // DisableUnusedLogging turns logging off unless one of the TF_LOG variables is set. The plugin framework
 // writes several JSON messages per attribute, which the CLI otherwise decodes and drops, at the
 // cost of a quarter of a plan's CPU time.
@@ -15,5 +18,5 @@ func DisableUnusedLogging() error {
 			return nil
 		}
 	}
-	return errors.Join(os.Setenv("TF_LOG_SDK", "off"), os.Setenv("TF_LOG_PROVIDER_PROXMOX", "off"))
+	return errors.Join(os.Setenv("TF_LOG_SDK", "off"), os.Setenv(logLevelVariable, "off"))
 }

@@ -128,7 +128,10 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	options := settings.options(&resp.Diagnostics)
 	overlap := settings.dropOverlappingTemplateRange(&options)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
-	options.Log, options.Transport = tfbase.Log, p.transport
+	options.Transport = p.transport
+	if level, _ := p.env(logLevelVariable); level != "off" { // Describing a request takes time even if the log drops it.
+		options.Log = tfbase.Log
+	}
 	options.Clock, options.CommandPID, options.Notes = p.clock, p.commandPID, notes.StoreOf(ctx)
 	options.VMIDNotes = newVMIDNotes(options.Connection, options.Notes)
 
