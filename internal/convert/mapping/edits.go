@@ -70,21 +70,22 @@ func (e edits) rows(groups ...[]Row) []Row {
 	all := rows(groups...)
 	for edit, paths := range e {
 		for path := range strings.FieldsSeq(paths) {
-			all = withEdit(all, path, edit)
+			setEdit(all, path, edit)
 		}
 	}
 	return all
 }
 
-func withEdit(all []Row, path string, edit Edit) []Row {
+func setEdit(all []Row, path string, edit Edit) {
 	name, rest, isNested := strings.Cut(path, ".")
-	all, found := slices.Clone(all), false // Types share rows.
+	found := false
 	for i, row := range all {
 		if _, matches := row.Match(name); !matches {
 			continue
 		}
 		if found = true; isNested {
-			all[i].Rows = withEdit(row.Rows, rest, edit)
+			all[i].Rows = slices.Clone(row.Rows) // Types share rows.
+			setEdit(all[i].Rows, rest, edit)
 		} else {
 			all[i].Edit = edit
 		}
@@ -92,5 +93,4 @@ func withEdit(all []Row, path string, edit Edit) []Row {
 	if !found {
 		panic("no row for " + path)
 	}
-	return all
 }
