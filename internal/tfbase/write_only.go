@@ -53,6 +53,9 @@ func (w WriteOnly) collect(ctx context.Context, at path.Path, attributes map[str
 
 // At returns the value at a path, and whether it is set.
 func (w WriteOnly) At(at path.Path) (attr.Value, bool) {
+	if len(w.values) == 0 {
+		return nil, false // Most resources, for which printing each path would be wasted.
+	}
 	value, isSet := w.values[at.String()]
 	return value, isSet
 }

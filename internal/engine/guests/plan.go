@@ -238,6 +238,14 @@ func (d *Draft) PlannedSettings() map[string]attr.Value {
 	return settings.Fields(p.Object(d.Kind.Table, path.Empty(), d.Config.Object(), d.Actual))
 }
 
+// PlannedGroup is like [Draft.PlannedSettings] for the settings in one object of the table.
+func (d *Draft) PlannedGroup(name string) map[string]attr.Value {
+	groups := d.Kind.Table.Groups
+	g := groups[slices.IndexFunc(groups, func(g *settings.Group) bool { return g.Name == name })]
+	p := settings.Planner{Applied: d.Applied, Whole: true}
+	return settings.Fields(p.Group(g, settings.At(name), d.Config.Values[name], settings.Field(d.Actual, name)))
+}
+
 func (d *Draft) planPower() {
 	switch config := d.Config.Values["power"]; {
 	case !settings.IsNull(config):

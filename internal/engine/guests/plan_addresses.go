@@ -26,14 +26,15 @@ func (d *Draft) planAddresses() {
 		delete(devices, slot)
 	}
 	starts := d.changesPower() || d.reinstallChangesPower()
+	state := d.listedState()
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
-		reconfigured := d.changesCloudInitOf(slot)
+		reconfigured := d.changesCloudInitOf(state, slot)
 		changesAtBoot := reconfigured || d.addressIsPending(slot) || d.changesNetworkConfig()
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
-		case starts, d.addressesMayChange(slot), changesAtBoot && !d.isNotRestarted():
+		case starts, d.addressesMayChange(state, slot), changesAtBoot && !d.isNotRestarted():
 		case d.RunsReinstall && d.State.Status() != PowerStopped:
 			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
 		case reconfigured, d.RunsReinstall:
@@ -84,13 +85,13 @@ func (d *Draft) planUnfinishedAddresses() {
 }
 
 // addressesMayChange reports whether a network device's addresses may change without a boot.
-func (d *Draft) addressesMayChange(slot string) bool {
-	return !slices.EqualFunc(d.Kind.AddressInputs(d.Plan, slot), d.Kind.AddressInputs(d.listedState(), slot), settings.IsSame)
+func (d *Draft) addressesMayChange(state settings.Document, slot string) bool {
+	return !slices.EqualFunc(d.Kind.AddressInputs(d.Plan, slot), d.Kind.AddressInputs(state, slot), settings.IsSame)
 }
 
 // changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
-func (d *Draft) changesCloudInitOf(slot string) bool {
-	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(d.listedState(), slot), settings.IsSame)
+func (d *Draft) changesCloudInitOf(state settings.Document, slot string) bool {
+	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(state, slot), settings.IsSame)
 }
 
 // changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.

@@ -81,9 +81,7 @@ func (d *Draft) forgetImported() {
 func (d *Draft) listedState() settings.Document {
 	listed := d.Kind.configuredPaths(d.Plan)
 	maps.Copy(listed, d.Applied)
-	state := d.State.Clone()
-	state.Put(d.Kind.Table.WithoutUnlisted(path.Empty(), listed, state.Object()))
-	return state
+	return d.Kind.Table.WithoutUnlisted(listed, d.State)
 }
 
 // reportForgotten warns about values that the plan shows as removed, but that only leave the state.

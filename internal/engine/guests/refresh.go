@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -154,7 +153,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.forgetDetachedSources(state)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
-	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(path.Empty(), applied, f.State.Object())))
+	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(applied, f.State).Object()))
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
 	if f.Inherited {

@@ -23,7 +23,23 @@ const volumeMark = "volume:"
 type Applied map[string]bool
 
 // Has reports whether the path was applied.
-func (a Applied) Has(at path.Path) bool { return a[at.String()] }
+func (a Applied) Has(at path.Path) bool { return len(a) > 0 && a[at.String()] }
+
+// namesIn returns the applied attributes of the object at a path. Printing the path of each of its
+// settings for [Applied.Has] takes much longer.
+func (a Applied) namesIn(at path.Path) []string {
+	prefix := at.String()
+	if prefix != "" {
+		prefix += "."
+	}
+	var names []string
+	for each, isApplied := range a {
+		if name, inside := strings.CutPrefix(each, prefix); inside && isApplied && !strings.ContainsAny(name, ".[") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
 
 // Take makes a path applied if it is in from, and otherwise removes it.
 func (a Applied) Take(from Applied, at string) {

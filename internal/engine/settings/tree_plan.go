@@ -29,9 +29,9 @@ type Planner struct {
 	MayKeep *path.Paths
 }
 
-// group plans a group from its configured value and its state. Either may be nil if the parent is
+// Group plans a group from its configured value and its state. Either may be nil if the parent is
 // absent.
-func (p Planner) group(g *Group, at path.Path, config, state attr.Value) attr.Value {
+func (p Planner) Group(g *Group, at path.Path, config, state attr.Value) attr.Value {
 	switch {
 	case config != nil && config.IsUnknown():
 		return g.unknown()
@@ -140,7 +140,7 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 		planned[s.Name] = p.setting(s, at.AtName(s.Name), given[s.Name], prior[s.Name])
 	}
 	for _, sub := range g.Groups {
-		planned[sub.Name] = p.group(sub, at.AtName(sub.Name), given[sub.Name], prior[sub.Name])
+		planned[sub.Name] = p.Group(sub, at.AtName(sub.Name), given[sub.Name], prior[sub.Name])
 	}
 	if g.Arrange != nil {
 		g.Arrange(given, planned, prior)

@@ -77,10 +77,11 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 
 // Object writes one object of a group.
 func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned attr.Value) {
-	given, wanted := Fields(config), Fields(planned)
+	given, wanted, applied := sharedFields(config), sharedFields(planned), w.Applied.namesIn(at)
 	for i := range g.Settings {
-		s := &g.Settings[i]
-		w.setting(s, at.AtName(s.Name), slotKey, given[s.Name], wanted[s.Name])
+		if s := &g.Settings[i]; !IsNull(given[s.Name]) || slices.Contains(applied, s.Name) {
+			w.setting(s, at.AtName(s.Name), slotKey, given[s.Name], wanted[s.Name])
+		}
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil && sub.Device == "" {

@@ -44,28 +44,39 @@ func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Val
 	return found
 }
 
-// WithoutUnlisted removes from the maps in an object of the group the slots that listed lacks. A
-// map in which it lists no slot stays whole.
-func (g *Group) WithoutUnlisted(at path.Path, listed Applied, object attr.Value) attr.Value {
-	fields, changed := Fields(object), false
+// WithoutUnlisted returns a state without the slots of the group that listed lacks. A map in which
+// it lists no slot stays whole.
+func (g *Group) WithoutUnlisted(listed Applied, state Document) Document {
+	state = state.Clone()
+	maps.Copy(state.Values, g.dropUnlisted(path.Empty(), listed, state.Object()))
+	return state
+}
+
+// dropUnlisted returns the new values of those attributes of an object that lose a slot.
+func (g *Group) dropUnlisted(at path.Path, listed Applied, object attr.Value) map[string]attr.Value {
+	changed := map[string]attr.Value{}
 	for _, sub := range g.Groups {
-		here, value := at.AtName(sub.Name), fields[sub.Name]
+		value := Field(object, sub.Name)
 		if !IsKnown(value) {
 			continue
 		}
+		here := at.AtName(sub.Name)
 		if sub.Slots == nil {
-			fields[sub.Name] = sub.WithoutUnlisted(here, listed, value)
-		} else if slots := listed.Slots(here); len(slots) > 0 {
-			entries := Entries(value)
-			maps.DeleteFunc(entries, func(slot string, _ attr.Value) bool { return !slices.Contains(slots, slot) })
-			fields[sub.Name] = sub.Mapping(entries)
+			if inner := sub.dropUnlisted(here, listed, value); len(inner) > 0 {
+				fields := Fields(value)
+				maps.Copy(fields, inner)
+				changed[sub.Name] = withMembers(value, fields)
+			}
+			continue
 		}
-		changed = changed || !fields[sub.Name].Equal(value)
+		slots, entries := listed.Slots(here), Entries(value)
+		count := len(entries)
+		maps.DeleteFunc(entries, func(slot string, _ attr.Value) bool { return !slices.Contains(slots, slot) })
+		if len(slots) > 0 && len(entries) < count {
+			changed[sub.Name] = sub.Mapping(entries)
+		}
 	}
-	if !changed {
-		return object
-	}
-	return withMembers(object, fields)
+	return changed
 }
 
 // IsComputed reports whether a plan can keep the group's value while it is not configured.

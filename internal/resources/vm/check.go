@@ -115,7 +115,7 @@ func (d *vmDraft) checkWait() {
 	if !guests.Waits(d.Plan) {
 		return
 	}
-	enabled := settings.Fields(d.PlannedSettings()["agent"])["enabled"]
+	enabled := d.PlannedGroup("agent")["enabled"]
 	if settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
 		d.Diags.AddAttributeError(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for.")
 	}

@@ -43,7 +43,7 @@ func (d *vmDraft) checkCPUCount(ctx context.Context, c *guests.Checker) {
 	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || d.Plan.Power() == guests.PowerStopped {
 		return
 	}
-	cpu := settings.Fields(d.PlannedSettings()["cpu"])
+	cpu := d.PlannedGroup("cpu")
 	count := max(integerOf(cpu["cores"]), 1) * max(integerOf(cpu["sockets"]), 1)
 	if most := int64(nodes[i].MaxCPU); count > most {
 		d.Diags.AddAttributeError(settings.At("cpu"), fmt.Sprintf("Too many vCPUs: node %s has %d processors, not %d", c.Node, most, count), "PVE does not start a VM with more vCPUs "+
