@@ -79,6 +79,8 @@ type group struct {
 	unmanaged map[int]bool
 	// departing is the set of members that this run has begun to destroy, or to stop for good.
 	departing map[int]bool
+	// dropped is the set of the names of those that are not deposed, and so leave without a successor.
+	dropped map[string]bool
 	// starting has, for each member that this run started without checking it, when it has to be ready.
 	starting map[int]time.Time
 	// outside has the members that were last found unavailable without having a turn.
@@ -113,7 +115,12 @@ func (r *Run) Join(client *proxmox.Client, policy Policy, guest proxmox.Guest, d
 func (r *Run) Depart(policy Policy, guest proxmox.Guest) (done func()) {
 	g := r.groupNamed(policy.Group)
 	m := &Member{Policy: policy, group: g, guest: guest, name: proxmox.NameGuest(guest.GuestKind(), guest.VMID, policy.Name, "")}
-	g.update(func() { g.active[guest.VMID], g.departing[guest.VMID] = m, true })
+	g.update(func() {
+		if isDeposed := g.departing[guest.VMID]; !isDeposed {
+			g.dropped[policy.Name] = true
+		}
+		g.active[guest.VMID], g.departing[guest.VMID] = m, true
+	})
 	return m.Leave
 }
 
@@ -125,7 +132,7 @@ func (r *Run) groupNamed(name string) *group {
 	}
 	if r.groups[name] == nil {
 		r.groups[name] = &group{
-			deciding: make(chan struct{}, 1), changed: make(chan struct{}),
+			deciding: make(chan struct{}, 1), changed: make(chan struct{}), dropped: map[string]bool{},
 			active: map[int]*Member{}, joined: map[int]Checks{}, ready: map[int]bool{}, served: map[int]proxmox.Guest{},
 			ill: map[int]Obstacle{}, unmanaged: map[int]bool{}, departing: map[int]bool{}, starting: map[int]time.Time{},
 		}

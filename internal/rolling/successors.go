@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -16,26 +17,72 @@ const (
 	reasonOwnChecks    = "only its own update can run its checks. Give it the tag tf-rolling-not-ready in Proxmox VE, and the next apply runs them"
 )
 
-// Deposed is a member that another has replaced with create_before_destroy, in this run or an earlier one.
+// Deposed is a guest that another has replaced with create_before_destroy, in this run or an earlier one.
 type Deposed struct {
+	run    *Run
 	policy Policy
 	client *proxmox.Client
 	group  *group
 	guest  proxmox.Guest
+	// isOutsider is set if the group is not its own, but that of a guest with its name.
+	isOutsider bool
 }
 
-// Depose registers a member that is to be destroyed, so that no other mistakes it for a successor.
+// Depose registers a guest that is to be destroyed, so that no other mistakes it for a successor. Its group
+// may be "".
 func (r *Run) Depose(client *proxmox.Client, policy Policy, guest proxmox.Guest) *Deposed {
 	g := r.groupNamed(policy.Group)
 	g.update(func() { g.departing[guest.VMID] = true })
 	policy.Checks.transport = r.Transport
-	return &Deposed{policy: policy, client: client, group: g, guest: guest}
+	return &Deposed{run: r, policy: policy, client: client, group: g, guest: guest}
 }
 
 // UnreadySuccessors returns the members that may have replaced this one and are not ready, sorted by VMID.
 // With onlyTagged, it looks only at those that are tagged as not ready. It waits while this run may still
 // update or destroy them.
-func (d *Deposed) UnreadySuccessors(ctx context.Context, onlyTagged bool) (unready []Obstacle, _ error) {
+func (d *Deposed) UnreadySuccessors(ctx context.Context, onlyTagged bool) ([]Obstacle, error) {
+	groups, err := d.groupsOfNamesakes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range groups {
+		outsider := *d
+		outsider.policy.Group, outsider.group, outsider.isOutsider = name, d.run.groupNamed(name), true
+		if unready, err := outsider.unreadyInGroup(ctx, onlyTagged); err != nil || len(unready) > 0 {
+			return unready, err
+		}
+	}
+	if d.policy.Group == "" {
+		return nil, nil
+	}
+	return d.unreadyInGroup(ctx, onlyTagged)
+}
+
+// groupsOfNamesakes returns the groups that a successor of the same name may have joined. There are none if
+// the guest is gone, or has a namesake in its own group. It uses the cached list.
+func (d *Deposed) groupsOfNamesakes(ctx context.Context) (groups []string, _ error) {
+	resources, err := d.client.View.Guests(ctx)
+	self := slices.IndexFunc(resources, func(r proxmox.Resource) bool { return r.VMID == d.guest.VMID })
+	if err != nil || self < 0 {
+		return nil, err
+	}
+	for i, other := range resources {
+		isAlike := other.Name == d.policy.Name && other.Type == resources[self].Type && other.Template == resources[self].Template
+		if i == self || !isAlike || !d.client.VMIDRange().Contains(other.VMID) {
+			continue
+		}
+		_, tags := records.SplitTags(other.Tags)
+		if tags.Group == d.policy.Group {
+			return nil, nil
+		}
+		if tags.Group != "" {
+			groups = append(groups, tags.Group)
+		}
+	}
+	return groups, nil
+}
+
+func (d *Deposed) unreadyInGroup(ctx context.Context, onlyTagged bool) (unready []Obstacle, _ error) {
 	clock := d.client.Clock
 	for end := clock.Now().Add(grace); ; {
 		wasUpdating := d.group.isUpdating()
@@ -56,9 +103,10 @@ func (d *Deposed) UnreadySuccessors(ctx context.Context, onlyTagged bool) (unrea
 	}
 }
 
-// candidates returns the members of the same kind that stay: those with the same name, or else all.
+// candidates returns the members of the same kind that stay: those with the same name, or else all, unless
+// the run removes the one with the same name.
 func (d *Deposed) candidates(listed map[int]listing) []listing {
-	if _, exists := listed[d.guest.VMID]; !exists {
+	if _, exists := listed[d.guest.VMID]; !exists && !d.isOutsider {
 		return nil
 	}
 	d.group.mu.Lock()
@@ -73,7 +121,7 @@ func (d *Deposed) candidates(listed map[int]listing) []listing {
 			others = append(others, other)
 		}
 	}
-	if len(namesakes) > 0 {
+	if len(namesakes) > 0 || d.isOutsider || d.group.dropped[d.policy.Name] {
 		return namesakes
 	}
 	return others
@@ -113,7 +161,7 @@ func (d *Deposed) whyNotReady(ctx context.Context, other listing) string {
 		return err.Error()
 	case complete:
 		g.update(func() { g.ready[vmid] = true })
-	case other.bareName != d.policy.Name: // A successor of the same name is checked when it is created.
+	case other.bareName != d.policy.Name || d.isOutsider: // A successor of the same name and group is checked when it is created.
 		return reasonOwnChecks
 	}
 	return ""

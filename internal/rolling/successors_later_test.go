@@ -2,6 +2,7 @@ package rolling_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"sync"
 	"testing"
@@ -16,15 +17,22 @@ type renamedFleet struct {
 	lab           *protocol.Lab
 	resource, url string
 	current, old  []*protocol.Resource
+	// edit changes the configuration of the generation "old" or "new".
+	edit func(generation string, i int, config object)
 	// broken is the set of names whose ready_url fails.
 	broken sync.Map
 }
 
 func withRenamedFleet(t *testing.T, name string, size int, test func(*testing.T, *renamedFleet)) {
 	t.Helper()
+	withEditedFleet(t, name, size, func(string, int, object) {}, test)
+}
+
+func withEditedFleet(t *testing.T, name string, size int, edit func(string, int, object), test func(*testing.T, *renamedFleet)) {
+	t.Helper()
 	for _, resource := range []string{vmType, containerType} {
 		onFakeClock(t, resource+" "+name, func(t *testing.T) {
-			f := &renamedFleet{lab: newLab(t), resource: resource}
+			f := &renamedFleet{lab: newLab(t), resource: resource, edit: edit}
 			f.url = f.lab.Serve(t, func(w http.ResponseWriter, r *http.Request) {
 				if _, isBroken := f.broken.Load(r.URL.Query().Get("name")); isBroken {
 					w.WriteHeader(http.StatusServiceUnavailable)
@@ -40,12 +48,31 @@ func withRenamedFleet(t *testing.T, name string, size int, test func(*testing.T,
 
 func (f *renamedFleet) config(generation string, i int) object {
 	policy := object{"group": "web", "ready_url": f.url, "ready_timeout": "3s", "allow_replace": true}
-	return merged(guestNamed(f.resource, fmt.Sprint(generation, i)), object{"rolling_update": policy})
+	config := merged(guestNamed(f.resource, fmt.Sprint(generation, i)), object{"rolling_update": policy})
+	f.edit(generation, i, config)
+	return config
+}
+
+// keepName gives the old members the names of the new ones.
+func keepName(_ string, i int, config object) {
+	for _, key := range []string{"name", "hostname"} {
+		if config[key] != nil {
+			config[key] = fmt.Sprint("new", i)
+		}
+	}
 }
 
 func (f *renamedFleet) path(vmid int, rest string) string {
 	kind := map[string]string{vmType: "qemu", containerType: "lxc"}[f.resource]
 	return fmt.Sprintf("/nodes/pve1/%s/%d/%s", kind, vmid, rest)
+}
+
+func (f *renamedFleet) tagNotReady(t *testing.T, vmid int) {
+	t.Helper()
+	var config struct{ Tags string }
+	path := f.path(vmid, "config")
+	protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodGet, path, nil, &config))
+	protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodPut, path, byhand.Params{"tags": config.Tags + ";tf-rolling-not-ready"}, nil))
 }
 
 // createSuccessors is an apply up to the destroys of the old members.
@@ -148,16 +175,71 @@ func TestOldMembersStayInALaterRun(t *testing.T) {
 		f.url += "&strict"
 		f.createSuccessors(t)
 		f.wantKept(t, f.applyAgain(t, false), "Give it the tag tf-rolling-not-ready")
-		var config struct{ Tags string }
-		path := f.path(firstVMID+1, "config")
-		protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodGet, path, nil, &config))
-		protocol.Must(t, f.lab.Hand.Call(t.Context(), http.MethodPut, path, byhand.Params{"tags": config.Tags + ";tf-rolling-not-ready"}, nil))
+		f.tagNotReady(t, firstVMID+1)
 		f.wantFinished(t, f.applyAgain(t, false))
 	})
 }
 
+func TestOldGuestStaysIfItsSuccessorJoinsAGroup(t *testing.T) {
+	t.Parallel()
+	for name, former := range map[string]object{"first group": {"rolling_update": nil}, "other group": {"rolling_update": object{"group": "former"}}} {
+		joins := func(generation string, _ int, config object) {
+			if generation == "old" {
+				maps.Copy(config, former)
+			}
+		}
+		withEditedFleet(t, name+" and another name", 1, joins, func(t *testing.T, f *renamedFleet) {
+			f.broken.Store("new0", true)
+			f.createSuccessors(t)
+			f.wantKept(t, f.destroyOld(t), "status 503")
+			f.broken.Clear()
+			f.wantFinished(t, f.applyAgain(t, false))
+		})
+		joinsByName := func(generation string, i int, config object) {
+			joins(generation, i, config)
+			keepName(generation, i, config)
+		}
+		withEditedFleet(t, name, 1, joinsByName, func(t *testing.T, f *renamedFleet) {
+			f.broken.Store("new0", true)
+			f.createSuccessors(t)
+			f.wantKept(t, f.destroyOld(t), "status 503")
+			f.wantKept(t, f.applyAgain(t, true), "apply without -refresh=false")
+			f.broken.Clear()
+			f.wantFinished(t, f.applyAgain(t, false))
+		})
+		withEditedFleet(t, name+" before the checks", 1, joinsByName, func(t *testing.T, f *renamedFleet) {
+			f.createSuccessors(t)
+			f.wantKept(t, f.applyAgain(t, false), "Give it the tag tf-rolling-not-ready")
+			f.tagNotReady(t, firstVMID+1)
+			f.wantFinished(t, f.applyAgain(t, false))
+		})
+	}
+}
+
 func TestOldMembersAreNotKeptInVain(t *testing.T) {
 	t.Parallel()
+	firstHasNoGroup := func(_ string, i int, config object) {
+		if i == 0 {
+			delete(config, "rolling_update")
+		}
+	}
+	withEditedFleet(t, "a new member is unrelated", 2, firstHasNoGroup, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new1", true)
+		f.createSuccessors(t)
+		if problems := f.old[0].Apply(t, nil).Errors(); f.old[0].State != nil {
+			t.Fatalf("the old guest is left: %s", problems)
+		}
+	})
+	withEditedFleet(t, "the fleet is scaled down", 2, keepName, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new0", true)
+		f.broken.Store("new1", true)
+		f.createSuccessors(t)
+		plan := f.current[1].Save(t, protocol.Step{})
+		f.lab.Restart(t)
+		plan.Apply(t)
+		f.destroyOld(t).Single(t, keptForSuccessor, "new0")
+		wantNoStop(t, f.lab.Lab, firstVMID)
+	})
 	withRenamedFleet(t, "broken ones go one by one", 2, func(t *testing.T, f *renamedFleet) {
 		f.broken.Store("old0", true)
 		f.broken.Store("old1", true)

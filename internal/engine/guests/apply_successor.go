@@ -46,7 +46,7 @@ type newcomer struct {
 	unfinished error
 	// check waits for the checks of a member that has not passed them yet, or is nil.
 	check func(context.Context) error
-	// isPaired is set once a deposed member counts it as its successor.
+	// isPaired is set once a deposed guest counts it as its successor.
 	isPaired atomic.Bool
 }
 
@@ -118,12 +118,13 @@ func (a *Apply) lateCheck() func(context.Context) error {
 }
 
 // successorsOf returns the newcomers that may replace a deposed guest: those with its name, or else those
-// in its group, or else all that are unfinished and, for a member, those of other groups.
-func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []*newcomer {
+// in its group, or else all that are unfinished or unchecked. A guest without a group that is paired with a
+// finished newcomer without one does not wait for unchecked members, whose service may be installed later.
+func (all *newcomers) successorsOf(kind *Kind, old settings.Document) (_ []*newcomer, isPaired bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.byVMID, old.VMID())
-	var byName, byGroup, others []*newcomer
+	var byName, byGroup, unfinished, unchecked, ungrouped []*newcomer
 	name, group := old.Text(kind.NameAttribute), policyOf(old).Group
 	for _, vmid := range slices.Sorted(maps.Keys(all.byVMID)) {
 		switch n := all.byVMID[vmid]; {
@@ -132,17 +133,28 @@ func (all *newcomers) successorsOf(kind *Kind, old settings.Document) []*newcome
 			byName = append(byName, n)
 		case n.group == group && group != "":
 			byGroup = append(byGroup, n)
-		case n.unfinished != nil, n.check != nil && group != "":
-			others = append(others, n)
+		case n.unfinished != nil:
+			unfinished = append(unfinished, n)
+		case n.check != nil:
+			unchecked = append(unchecked, n)
+		case n.group == "":
+			ungrouped = append(ungrouped, n)
 		}
 	}
 	switch {
 	case len(byName) > 0:
-		return byName
+		return byName, false
 	case len(byGroup) > 0:
-		return byGroup
+		return byGroup, false
+	case group == "" && pairWithOne(ungrouped):
+		return unfinished, true
 	}
-	return others
+	return append(unfinished, unchecked...), false
+}
+
+// pairWithOne takes a newcomer that no other deposed guest counts as its successor, if there is one.
+func pairWithOne(ready []*newcomer) bool {
+	return slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
 }
 
 // checkSuccessor rejects the destroy of a deposed guest whose successor is not ready.
@@ -152,7 +164,7 @@ func (r *Resource) checkSuccessor(ctx context.Context, d *Deletion) {
 		return
 	}
 	member := d.depose()
-	successors := runfacts.Of[newcomers](r.Data.Facts).successorsOf(r.Kind, d.State)
+	successors, isPaired := runfacts.Of[newcomers](r.Data.Facts).successorsOf(r.Kind, d.State)
 	isByName := len(successors) > 0 && successors[0].name == d.State.Text(r.Kind.NameAttribute)
 
 	unready, doubt := unreadyAmong(ctx, successors), ""
@@ -160,11 +172,11 @@ func (r *Resource) checkSuccessor(ctx context.Context, d *Deletion) {
 	case isByName:
 	case len(unready) > 0:
 		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
-	case member != nil:
+	default:
 		var err error
-		unready, err = d.unreadyInGroup(ctx, member, successors)
+		unready, err = d.unreadyInGroup(ctx, member, successors, isPaired)
 		explain.AddError(d.Diags, "check the successor of "+who, err)
-		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again. " +
+		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again, with a -parallelism above their number. " +
 			"If none of them is the successor, repair them, or destroy the old guest in Proxmox VE."
 	}
 	if len(unready) == 0 {
@@ -192,12 +204,9 @@ func unreadyAmong(ctx context.Context, successors []*newcomer) (unready []rollin
 	return unready
 }
 
-// depose tells the guest's rolling update group that it is deposed. It returns nil if there is no group.
+// depose tells the guest's rolling update group, if it has one, that it is deposed.
 func (d *Deletion) depose() *rolling.Deposed {
 	policy := policyOf(d.State)
-	if policy.Group == "" {
-		return nil
-	}
 	policy.Name = d.State.Text(d.kind.NameAttribute)
 	policy.Checks.Wait = func(ctx context.Context, config *guestconfig.Config) (bool, error) {
 		return d.kind.Awaited(ctx, d.Client, config, settings.Document{}, policy.Checks.WaitFor)
@@ -208,15 +217,14 @@ func (d *Deletion) depose() *rolling.Deposed {
 // unreadyInGroup returns the members that may have replaced the guest in an earlier run, and are not ready.
 // Each ready newcomer of the group stands in for one deposed member, which then waits only for members that
 // are tagged as not ready: the others may be broken ones that this run has yet to replace.
-func (d *Deletion) unreadyInGroup(ctx context.Context, member *rolling.Deposed, ready []*newcomer) ([]rolling.Obstacle, error) {
+func (d *Deletion) unreadyInGroup(ctx context.Context, member *rolling.Deposed, ready []*newcomer, isPaired bool) ([]rolling.Obstacle, error) {
 	if len(ready) == 0 || ready[0].group != policyOf(d.State).Group {
-		return member.UnreadySuccessors(ctx, false)
+		return member.UnreadySuccessors(ctx, isPaired)
 	}
 	if hasFailed := !d.State.Provisioned() || settings.IsFalse(rollingFields(d.State)["ready"]); hasFailed {
 		return nil, nil // It does not serve, so the group loses nothing with it.
 	}
-	isPaired := slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
-	return member.UnreadySuccessors(ctx, isPaired)
+	return member.UnreadySuccessors(ctx, pairWithOne(ready))
 }
 
 // predecessorAdvice returns advice for the error of a new guest that may replace another.
