@@ -129,7 +129,11 @@ func (w *writer) spellings(s *settings.Setting, at string) []any {
 	case settings.TextList:
 		return lists(items(sample, nil, at))
 	case settings.TextSet:
-		return lists(items(sample, f.Words, at))
+		sets := lists(items(sample, f.Words, at))
+		for i, set := range sets {
+			sets[i] = slices.Compact(set.([]any)) // The CLI never sends an element of a set twice.
+		}
+		return sets
 	}
 	panic("no spellings for the form of " + at)
 }
