@@ -24,8 +24,10 @@ type Deposed struct {
 	client *proxmox.Client
 	group  *group
 	guest  proxmox.Guest
-	// isOutsider is set if the group is not its own, but that of a guest with its name.
+	// isOutsider is set if the group is not its own, but one that its successor may have joined.
 	isOutsider bool
+	// onlyNamesakes is set if that group was found by a guest with its name.
+	onlyNamesakes bool
 }
 
 // Depose registers a guest that is to be destroyed, so that no other mistakes it for a successor. Its group
@@ -38,48 +40,56 @@ func (r *Run) Depose(client *proxmox.Client, policy Policy, guest proxmox.Guest)
 }
 
 // UnreadySuccessors returns the members that may have replaced this one and are not ready, sorted by VMID.
-// With onlyTagged, it looks only at those that are tagged as not ready. It waits while this run may still
-// update or destroy them.
-func (d *Deposed) UnreadySuccessors(ctx context.Context, onlyTagged bool) ([]Obstacle, error) {
-	groups, err := d.groupsOfNamesakes(ctx)
+// isPaired is set if a ready guest of this run may be the successor: only related members that are tagged as
+// not ready count then. It waits while this run may still update or destroy them.
+func (d *Deposed) UnreadySuccessors(ctx context.Context, isPaired bool) ([]Obstacle, error) {
+	groups, byName, err := d.otherGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
+	if isPaired && !byName {
+		groups = nil
+	}
 	for _, name := range groups {
 		outsider := *d
-		outsider.policy.Group, outsider.group, outsider.isOutsider = name, d.run.groupNamed(name), true
-		if unready, err := outsider.unreadyInGroup(ctx, onlyTagged); err != nil || len(unready) > 0 {
+		outsider.policy.Group, outsider.group, outsider.isOutsider, outsider.onlyNamesakes = name, d.run.groupNamed(name), true, byName
+		if unready, err := outsider.unreadyInGroup(ctx, isPaired || !byName); err != nil || len(unready) > 0 {
 			return unready, err
 		}
 	}
 	if d.policy.Group == "" {
 		return nil, nil
 	}
-	return d.unreadyInGroup(ctx, onlyTagged)
+	return d.unreadyInGroup(ctx, isPaired)
 }
 
-// groupsOfNamesakes returns the groups that a successor of the same name may have joined. There are none if
-// the guest is gone, or has a namesake in its own group. It uses the cached list.
-func (d *Deposed) groupsOfNamesakes(ctx context.Context) (groups []string, _ error) {
+// otherGroups returns the other groups that the successor may have joined: those of the guests with the same
+// name, or else those with a member that is tagged as not ready. There are none if the guest is gone, or has a
+// namesake in its own group. It uses the cached list.
+func (d *Deposed) otherGroups(ctx context.Context) (groups []string, byName bool, _ error) {
 	resources, err := d.client.View.Guests(ctx)
 	self := slices.IndexFunc(resources, func(r proxmox.Resource) bool { return r.VMID == d.guest.VMID })
 	if err != nil || self < 0 {
-		return nil, err
+		return nil, false, err
 	}
+	ofNamesakes, halted := map[string]bool{}, map[string]bool{}
 	for i, other := range resources {
-		isAlike := other.Name == d.policy.Name && other.Type == resources[self].Type && other.Template == resources[self].Template
-		if i == self || !isAlike || !d.client.VMIDRange().Contains(other.VMID) {
-			continue
-		}
-		_, tags := records.SplitTags(other.Tags)
-		if tags.Group == d.policy.Group {
-			return nil, nil
-		}
-		if tags.Group != "" {
-			groups = append(groups, tags.Group)
+		isAlike := other.Type == resources[self].Type && other.Template == resources[self].Template
+		switch _, tags := records.SplitTags(other.Tags); {
+		case i == self || !isAlike || !d.client.VMIDRange().Contains(other.VMID):
+		case other.Name == d.policy.Name:
+			ofNamesakes[tags.Group] = true
+		case tags.NotReady && tags.Group != d.policy.Group:
+			halted[tags.Group] = true
 		}
 	}
-	return groups, nil
+	switch {
+	case ofNamesakes[d.policy.Group]:
+		return nil, true, nil
+	case len(ofNamesakes) > 0:
+		return slices.Sorted(maps.Keys(ofNamesakes)), true, nil
+	}
+	return slices.Sorted(maps.Keys(halted)), false, nil
 }
 
 func (d *Deposed) unreadyInGroup(ctx context.Context, onlyTagged bool) (unready []Obstacle, _ error) {
@@ -121,7 +131,7 @@ func (d *Deposed) candidates(listed map[int]listing) []listing {
 			others = append(others, other)
 		}
 	}
-	if len(namesakes) > 0 || d.isOutsider || d.group.dropped[d.policy.Name] {
+	if len(namesakes) > 0 || d.onlyNamesakes || d.group.dropped[d.policy.Name] {
 		return namesakes
 	}
 	return others

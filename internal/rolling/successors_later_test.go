@@ -192,6 +192,7 @@ func TestOldGuestStaysIfItsSuccessorJoinsAGroup(t *testing.T) {
 			f.broken.Store("new0", true)
 			f.createSuccessors(t)
 			f.wantKept(t, f.destroyOld(t), "status 503")
+			f.wantKept(t, f.applyAgain(t, true), "apply without -refresh=false")
 			f.broken.Clear()
 			f.wantFinished(t, f.applyAgain(t, false))
 		})
