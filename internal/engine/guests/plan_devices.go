@@ -25,7 +25,7 @@ func (d *Draft) planDevices() {
 			d.SetSlotsUncertain()
 		}
 		switch {
-		case hasUnknownEntry(d.Plan.Values[g.Name]), slices.ContainsFunc(d.attachments(), settings.IsUnknown): // An entry may turn out to be null.
+		case hasUnknownEntry(d.Plan.Values[g.Name]): // An entry may turn out to be null.
 			d.SetSlotsUnknown()
 		case g.Slots != nil:
 			d.SetDevicesUnknown(d.changedSlots(g)...)
@@ -74,21 +74,18 @@ func (d *Draft) changedSlots(g *settings.Group) (slots []string) {
 // planRemovedDevices takes the removed slots out of the planned devices, and adds the keys under which
 // their volumes stay.
 func (d *Draft) planRemovedDevices() {
-	devices, isCertain := d.plannedSlots(), true
+	devices := d.plannedSlots()
 	if devices == nil || !d.Changes() {
 		return
 	}
 	for _, r := range d.removals() {
-		if r.undecided {
+		if r.undecided || !d.knowsTraceOf(r) {
 			d.SetSlotsUnknown()
 			return
 		}
 		delete(devices, r.slot)
 		switch {
-		case !d.knowsTraceOf(r.slot):
-			isCertain = false
-			d.forecastTraceOf(r)
-		case d.ownVolume(r.slot) == "":
+		case d.ownVolume(r.slot) == "", d.recreates():
 		case d.staysUntilReboot(r.slot):
 			devices[r.slot+untilReboot] = types.StringUnknown()
 		case !r.destroys || d.unmountsLater():
@@ -96,42 +93,37 @@ func (d *Draft) planRemovedDevices() {
 		}
 	}
 	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
-	if !isCertain {
-		d.SetSlotsUncertain()
-	}
-}
-
-// forecastTraceOf records all that the removal of a drive may leave behind.
-func (d *Draft) forecastTraceOf(r removal) {
-	isVM, isOwn := d.Kind.Kind == guestconfig.KindVM, d.ownVolume(r.slot) != ""
-	if d.recreates() && d.Decided.ReplacesVolumes {
-		return
-	}
-	if isOwn && (d.KeepsRunning() || d.HasUnknown("enforce_power")) {
-		d.MayFill(r.slot + untilReboot)
-	}
-	if !isVM || isOwn && !r.destroys {
-		d.slots.detachments++
-	}
 }
 
 // knowsTraceOf reports whether the plan knows what the removal of a slot leaves behind.
-func (d *Draft) knowsTraceOf(slot string) bool {
+func (d *Draft) knowsTraceOf(r removal) bool {
+	slot := r.slot
 	switch {
 	case !guestconfig.IsDrive(slot):
 		return true
-	case d.RunsReinstall, d.Unfinished(), slices.ContainsFunc(d.State.RebootRequired(), guestconfig.IsDrive), slices.ContainsFunc([]string{"power", "enforce_power", "reboot"}, d.HasUnknown):
+	case d.recreates():
+		return d.Decided.ReplacesVolumes
+	case slices.Contains(d.State.RebootRequired(), slot):
 		return false
 	case d.ownVolume(slot) == "": // Only a container lists another guest's volume as unused.
 		return d.Kind.Kind == guestconfig.KindVM
+	case d.Unfinished(), d.hasUnknownPower():
+		return false
+	case d.RunsReinstall && (!d.Decided.ReplacesVolumes || !r.destroys): // The old disks take unused slots for a while.
+		return false
 	}
 	return !d.isAlsoElsewhere(slot) && settings.IsSame(d.Plan.Values["hotplug"], d.State.Values["hotplug"])
+}
+
+// hasUnknownPower reports whether an unknown value decides if the guest is stopped or rebooted.
+func (d *Draft) hasUnknownPower() bool {
+	return slices.ContainsFunc([]string{"power", "enforce_power", "reboot"}, d.HasUnknown)
 }
 
 // staysUntilReboot reports whether the removal of a volume is still pending after the update. The plan that the
 // apply repeats must agree, so a hotplug setting that is not in the state counts as PVE's default.
 func (d *Draft) staysUntilReboot(slot string) bool {
-	if !d.KeepsRunning() || d.Kind.Restarts(d.Plan, d.State) {
+	if !d.KeepsRunning() || d.RunsReinstall || d.Kind.Restarts(d.Plan, d.State) {
 		return false
 	}
 	hotplug := d.State.Values["hotplug"]

@@ -76,7 +76,7 @@ func (d *Draft) planReinstalled() {
 	}
 	if d.Kind.Kind == guestconfig.KindContainer {
 		d.Plan.SetUnknown("provisioned")
-		d.SetSlotsUncertain() // Its volumes get new names, and only the configured slots are certain to return.
+		d.SetSlotsUncertain() // Its volumes get new names.
 		return
 	}
 	if d.State.Status() != PowerStopped {

@@ -3,25 +3,27 @@ package guests
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // The CLI displays an unknown map as if every entry were removed, and holds the apply to the keys of a
-// known one. So a plan that cannot predict the guest's slots lists each slot that it may have, with an
-// unknown value. One that turns out empty is "" until the next refresh: see [settleDevices].
+// known one. So a plan lists exactly the slots that the guest will have, and leaves the whole map unknown if
+// it cannot. A listed slot that turns out empty would be "" until the next refresh: see [settleDevices].
 
-// slotForecast is what a plan knows of slots that it cannot predict.
+// slotForecast is what a plan knows of the slots that no configured device accounts for.
 type slotForecast struct {
-	// isUncertain is set if any device may change or disappear.
+	// isUncertain is set if any device may change.
 	isUncertain bool
-	// possible are the slots that may then get a device, and detachments counts the volumes that may become unused.
-	possible    []string
-	detachments int
+	// possible are the slots that then get a device, if they have none.
+	possible []string
 }
 
 // SetSlotsUncertain marks each device as unknown, for an update that may also fill or empty slots.
@@ -33,8 +35,7 @@ func (d *Draft) SetSlotsUncertain() {
 // MayFill adds slots that may get a device. They are planned only after [Draft.SetSlotsUncertain].
 func (d *Draft) MayFill(slots ...string) { d.slots.possible = append(d.slots.possible, slots...) }
 
-// SetSlotsUnknown marks all of "devices" as unknown, because its keys depend on an unknown value of the
-// configuration. The plan that the apply repeats could not otherwise have other keys.
+// SetSlotsUnknown marks all of "devices" as unknown, because its keys cannot be predicted.
 func (d *Draft) SetSlotsUnknown() { d.Plan.SetUnknown("devices") }
 
 // plannedSlots returns the planned devices with the empty entries of the prior state, or nil if they are not known.
@@ -44,25 +45,50 @@ func (d *Draft) plannedSlots() map[string]attr.Value {
 
 // planUncertainSlots completes the keys of "devices", after all other steps have planned theirs.
 func (d *Draft) planUncertainSlots() {
-	if !d.slots.isUncertain || d.plannedSlots() == nil {
+	if !d.slots.isUncertain && len(d.outgoing()) == 0 || d.plannedSlots() == nil || !d.Changes() {
 		return
 	}
 	devices := d.plannedSlots()
+	if !d.fillSlots(devices) || !d.vacateSlots(devices) {
+		d.SetSlotsUnknown()
+		return
+	}
+	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+}
+
+// fillSlots adds the slots that get a device, and reports whether they are predictable.
+func (d *Draft) fillSlots(devices map[string]attr.Value) bool {
+	if !d.slots.isUncertain {
+		return true
+	}
 	certain := len(devices)
 	for _, slot := range slices.Concat(d.slots.possible, d.slotsToFinish()) {
 		devices[slot] = types.StringUnknown()
 	}
-	for range d.slots.detachments + len(d.outgoing()) {
-		devices[freeUnusedSlot(devices)] = types.StringUnknown()
+	return len(devices) == certain || d.Config.IsFullyKnown() // Otherwise the repeated plan may be certain, and add none.
+}
+
+// vacateSlots deletes the slots that lose their device, and reports whether they are predictable.
+func (d *Draft) vacateSlots(devices map[string]attr.Value) bool {
+	resumes := d.Unfinished() && d.Kind.Kind == guestconfig.KindContainer && (d.ResumesReinstall || !settings.IsNull(d.Config.Values["reinstall"]))
+	switch {
+	case d.mayStillDrop():
+		return false
+	case d.recreates(), resumes: // The new container gets only the configured volumes.
+		before := len(devices)
+		maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool {
+			isVolume := guestconfig.IsMount(slot) || isDetached(slot) || strings.HasSuffix(slot, untilReboot)
+			return isVolume && slot != rootSlot && !d.Kind.configuresSlot(d.Config, slot)
+		})
+		return len(devices) == before || d.Decided.ReplacesVolumes && !resumes
 	}
-	if len(devices) > certain && !d.Config.IsFullyKnown() { // The repeated plan may be certain, and add none.
-		d.SetSlotsUnknown()
-		return
-	}
-	for _, slot := range d.vacatedUnusedSlots() {
-		delete(devices, slot)
-	}
-	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+	return d.vacateOutgoing(devices) && d.vacateUnused(devices)
+}
+
+// mayStillDrop reports whether an unfinished guest may have devices that drop_inherited has yet to remove.
+func (d *Draft) mayStillDrop() bool {
+	return d.Unfinished() && len(d.Applied) == 0 &&
+		(!settings.IsFullyKnown(d.Config.Values[guestschema.DropName]) || len(d.Kind.dropped(d.Config, devicesIn(d.State))) > 0)
 }
 
 // slotsToFinish returns the slots that an unfinished guest may still lack: the configured ones, and those
@@ -87,29 +113,58 @@ func (d *Draft) slotsToFinish() []string {
 	return slots
 }
 
-// vacatedUnusedSlots returns the slots of the unused volumes that the update deletes as leftovers or
-// attaches, unless a volume that it detaches may take their place.
-func (d *Draft) vacatedUnusedSlots() (slots []string) {
-	if len(d.removals()) > 0 || len(d.outgoing()) > 0 {
-		return nil
-	}
-	volids := leftoversIn(d.Known)
-	for _, volid := range d.attachments() {
-		volids = append(volids, settings.TextOf(volid))
-	}
-	for slot, device := range devicesIn(d.State) {
-		if isDetached(slot) && slices.Contains(volids, codec.VolumeIn(device)) {
-			slots = append(slots, slot)
+// vacateOutgoing plans the end of pending removals, and reports whether it is predictable. The state does not
+// tell whether that of a VM deletes its volume.
+func (d *Draft) vacateOutgoing(devices map[string]attr.Value) bool {
+	for slot := range d.outgoing() {
+		isRefilled := d.Device(slot) == "" && devices[slot] != nil
+		switch {
+		case isRefilled, d.hasUnknownPower(), d.Moves(), d.RunsReinstall:
+			return false
+		case d.KeepsRunning() && !d.Decided.Restarts:
+		case d.Kind.Kind == guestconfig.KindVM, d.State.Status() == PowerStopped:
+			return false
+		default:
+			delete(devices, slot+untilReboot)
+			devices[freeUnusedSlot(devices)] = types.StringUnknown()
 		}
 	}
-	return slots
+	return true
 }
 
-// attachments returns the attach attribute of each new disk.
-func (d *Draft) attachments() (volids []attr.Value) {
+// vacateUnused deletes the slots of the unused volumes that the update attaches, or deletes as leftovers.
+// It reports false if a volume that the update detaches may take such a slot.
+func (d *Draft) vacateUnused(devices map[string]attr.Value) bool {
+	volids, isPredictable := leftoversIn(d.Known), true
+	detaches := len(d.outgoing()) > 0 || slices.ContainsFunc(d.removals(), func(r removal) bool { return d.ownVolume(r.slot) != "" })
+	for slot, volid := range d.attachments() {
+		volids = append(volids, settings.TextOf(volid))
+		isPredictable = isPredictable && !volid.IsUnknown() && d.Device(slot) == ""
+	}
+	for slot, device := range devicesIn(d.State) {
+		isVacated := slices.Contains(volids, codec.VolumeIn(device))
+		switch {
+		case !isDetached(slot):
+		case !isPredictable, isVacated && detaches:
+			return false
+		case isVacated:
+			delete(devices, slot)
+		}
+	}
+	return true
+}
+
+// attachments returns the existing volumes that the update may put into slots, by slot.
+func (d *Draft) attachments() map[string]attr.Value {
+	volids := map[string]attr.Value{}
 	for slot, disk := range d.Elements("disks") {
-		if d.Device(slot) == "" {
-			volids = append(volids, disk["attach"])
+		if !settings.IsNull(disk["attach"]) && d.Device(slot) == "" {
+			volids[slot] = disk["attach"]
+		}
+	}
+	for slot, mount := range d.Elements("mount_points") {
+		if volid := mount["volume"]; !settings.IsNull(volid) && (volid.IsUnknown() || settings.TextOf(volid) != codec.VolumeIn(d.Device(slot))) {
+			volids[slot] = volid
 		}
 	}
 	return volids

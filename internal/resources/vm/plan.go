@@ -2,8 +2,6 @@ package vm
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -130,7 +128,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	if d.RunsReinstall && d.reinstalls.unfinished {
 		d.PlanUnfinished()
-		d.MayFill(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values[reinstallationName])))...)
+		d.planResumedSlots()
 	}
 	d.planDriveSlots()
 	d.planCloudInitDrive()

@@ -2,6 +2,7 @@ package remedies
 
 import (
 	"net/http"
+	"reflect"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -9,28 +10,44 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// showsWhatStays applies an update. Its plan must list each device that the guest has afterwards, and its
-// state must have the device as a refresh finds it.
-func showsWhatStays(u *user) {
+// savesTheDevices applies an update, and returns its plan. A refresh must not change the devices.
+func savesTheDevices(u *user) *protocol.Saved {
 	saved := u.plan()
 	u.must(u.finish(saved))
-	result, _ := u.managed.State["devices"].(object)
+	result := u.managed.State["devices"]
 	if next := u.managed.Save(u.t, protocol.Step{Config: u.config, NoRefresh: true}); next.Verb != protocol.NoOp {
 		u.t.Errorf("the next plan without a refresh is not empty: %s %s", next.Verb, next.Planning)
 	}
 	isSettled(u)
+	refreshOnly(u)
+	if actual := u.managed.State["devices"]; !reflect.DeepEqual(result, actual) {
+		u.t.Errorf("the apply has saved the devices\n%v, want\n%v", result, actual)
+	}
+	return saved
+}
+
+// showsWhatStays also wants the plan to list each device that the guest has afterwards.
+func showsWhatStays(u *user) {
+	saved := savesTheDevices(u)
 	for _, name := range []string{"devices", "addresses", "mac_addresses", "cloud_init_effective"} {
 		planned, _ := saved.After[name].(object)
 		actual, _ := u.managed.State[name].(object)
-		for key, value := range actual {
+		for key := range actual {
 			if _, isListed := planned[key]; !isListed {
 				u.t.Errorf("%s is planned as %v, which lacks %s", name, saved.After[name], key)
 			}
-			if name == "devices" && result[key] != value {
-				u.t.Errorf("the apply has saved %s as %v, want %v", key, result[key], value)
-			}
 		}
 	}
+}
+
+// attachesUnused configures the volume in unused0 in another slot.
+func attachesUnused(u *user) {
+	volid := u.managed.State.At(u.t, "devices")["unused0"]
+	if u.resource == vm.resource {
+		set("disks.sata3.attach", volid)(u)
+		return
+	}
+	set("mount_points.mp3", object{"volume": volid, "path": "/again"})(u)
 }
 
 // failsOnce runs an apply in which PVE rejects a call.
@@ -49,6 +66,14 @@ func showWhatStays(t *testing.T, s subject, situations map[string]action) {
 	}
 }
 
+// saveTheDevices plays situations whose slots the plan cannot predict.
+func saveTheDevices(t *testing.T, s subject, situations map[string]action) {
+	t.Helper()
+	for name, situation := range situations {
+		t.Run(name, func(t *testing.T) { story(t, s, situation, func(u *user) { savesTheDevices(u) }) })
+	}
+}
+
 func TestAnUpdateShowsNoFalseRemoval(t *testing.T) {
 	t.Parallel()
 	keepsSource := func(u *user) {
@@ -64,7 +89,9 @@ func TestAnUpdateShowsNoFalseRemoval(t *testing.T) {
 			"unfinished":                 do(unfinished, set(g.disk, g.data, "network.net1.bridge", "vmbr0")),
 			"unfinished, unknown value":  do(unfinished, set("on_boot", true), unknown("on_boot")),
 			"new beside a detached disk": do(stopped, applied(g.disk, g.data), omit(g.disk), apply, set(g.disk, g.data)),
-			"removal in a reinstall":     do(applied(g.disk, g.data, "reinstall.trigger", "1"), later, omit(g.disk), set("reinstall.trigger", "2")),
+			"attached":                   do(stopped, applied(g.disk, g.data), omit(g.disk), apply, attachesUnused),
+			"attached while running":     do(stopped, applied(g.disk, g.data), omit(g.disk), apply, applied("power", "running"), later, attachesUnused),
+			"deletion in a reinstall":    do(applied(g.disk, g.data, g.disk+".on_removal", "destroy", "reinstall.trigger", "1"), later, omit(g.disk), set("reinstall.trigger", "2")),
 		})
 	})
 }
@@ -74,16 +101,23 @@ func TestAnUpdateOfAVMShowsNoFalseRemoval(t *testing.T) {
 	pending := do(applied("disks.sata1.size_gib", 1, "disks.sata2.size_gib", 1), later, omit("disks.sata1"), apply, omit("disks"))
 	seed, driveless := set("seed.storage", "local", "seed.user_data", "#cloud-config\n"), do(stopped, apply, configured(params{"delete": "ide2"}))
 	showWhatStays(t, vm, map[string]action{
-		"pending drive":             pending,
-		"pending drive and a stop":  do(pending, stopped),
-		"first seed":                do(driveless, seed),
-		"removed seed":              do(stopped, seed, apply, omit("seed")),
-		"moved seed":                do(stopped, seed, apply, set("seed.slot", "sata1")),
-		"seed in place of a CD-ROM": do(stopped, applied("cdrom.ide0.volume_id", installer), omit("cdrom"), seed, set("seed.slot", "ide0")),
-		"cloud-init after a seed":   do(stopped, seed, apply, omit("seed"), set("cloud_init.user", "one")),
-		"first cloud-init drive":    do(driveless, set("cloud_init.user", "one")),
-		"moved cloud-init drive":    do(stopped, apply, set("cloud_init.drive_slot", "sata1")),
-		"unknown drive storage":     do(stopped, apply, set("cloud_init.drive_storage", "local-zfs"), unknown("cloud_init.drive_storage")),
+		"pending drive":                pending,
+		"second seed":                  do(stopped, seed, apply, omit("seed"), apply, seed),
+		"seed beside a removed CD-ROM": do(driveless, applied("cdrom.ide2.volume_id", installer), omit("cdrom"), seed),
+		"first seed":                   do(driveless, seed),
+		"removed seed":                 do(stopped, seed, apply, omit("seed")),
+		"moved seed":                   do(stopped, seed, apply, set("seed.slot", "sata1")),
+		"seed in place of a CD-ROM":    do(stopped, applied("cdrom.ide0.volume_id", installer), omit("cdrom"), seed, set("seed.slot", "ide0")),
+		"cloud-init after a seed":      do(stopped, seed, apply, omit("seed"), set("cloud_init.user", "one")),
+		"first cloud-init drive":       do(driveless, set("cloud_init.user", "one")),
+		"moved cloud-init drive":       do(stopped, apply, set("cloud_init.drive_slot", "sata1")),
+		"unknown drive storage":        do(stopped, apply, set("cloud_init.drive_storage", "local-zfs"), unknown("cloud_init.drive_storage")),
+	})
+	saveTheDevices(t, vm, map[string]action{
+		"pending drive and a stop": do(pending, stopped),
+		"removals in a reinstall":  do(applied("disks.scsi1.size_gib", 1, "disks.scsi2.size_gib", 1, "reinstall.trigger", "1"), later, omit("disks"), set("reinstall.trigger", "2")),
+		"attached and detached":    do(stopped, pending, attachesUnused),
+		"resumed reinstall":        do(applied("reinstall.trigger", "1"), later, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/start")),
 	})
 }
 
@@ -91,13 +125,20 @@ func TestAnUpdateOfAContainerShowsNoFalseRemoval(t *testing.T) {
 	t.Parallel()
 	mount := func(path string) object { return object{"size_gib": 1, "storage": "local-zfs", "path": path} }
 	unconfigured := do(stopped, applied("reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy"), configured(params{"mp3": "local-zfs:1,mp=/other"}))
+	outgoing := do(applied("mount_points.mp0", mount("/a"), "reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy"), later, omit("mount_points"), apply)
 	again := set("reinstall.trigger", "2")
 	showWhatStays(t, container, map[string]action{
-		"pending mount point": do(applied("mount_points", object{"mp0": mount("/a"), "mp1": mount("/b")}), later, omit("mount_points.mp0"), apply, omit("mount_points")),
-		"reinstall":           do(unconfigured, again),
-		"possible reinstall":  do(unconfigured, again, unknown("reinstall.trigger")),
-		"no reinstall":        do(unconfigured, unknown("reinstall.trigger")),
-		"resumed reinstall":   do(unconfigured, again, failsOnce(http.MethodDelete, container.path)),
+		"pending mount point":              do(applied("mount_points", object{"mp0": mount("/a"), "mp1": mount("/b")}), later, omit("mount_points.mp0"), apply, omit("mount_points")),
+		"reinstall":                        do(unconfigured, again),
+		"removal in a reinstall":           do(applied("mount_points.mp0", mount("/a"), "reinstall.trigger", "1"), later, omit("mount_points"), again),
+		"finished removal":                 do(outgoing, set("reboot", "auto")),
+		"reinstall with a pending removal": do(outgoing, again),
+	})
+	saveTheDevices(t, container, map[string]action{
+		"possible reinstall":     do(unconfigured, again, unknown("reinstall.trigger")),
+		"no reinstall":           do(unconfigured, unknown("reinstall.trigger")),
+		"resumed reinstall":      do(unconfigured, again, failsOnce(http.MethodDelete, container.path)),
+		"deletion beside a move": do(applied("mount_points.mp0", mount("/a"), "mount_points.mp0.on_removal", "destroy", "reboot", "auto"), later, omit("mount_points"), set("root_volume.storage", "local-lvm")),
 	})
 }
 
