@@ -130,9 +130,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			}
 		}
 	}
+	isOnlyLeft := strings.Contains(errors, "it was migrated to") // The operator ignores that, so that later runs meet the old copies.
 	for _, v := range w.now.orphans() {
 		// The task's error has a path or a name, and not the volume's ID.
-		isInTheWay := strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
+		isInTheWay := !isOnlyLeft && strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
 		if limit := w.excusable[placeOf(v)]; isInTheWay && (limit != "" || w.accounted[placeOf(v)]) {
 			if limit != "" {
 				w.counts[limit]++

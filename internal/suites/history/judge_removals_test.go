@@ -29,21 +29,41 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	}
 }
 
-// hasVolumesInTransit reports whether an update removes a drive, or finds one that is unused, outgoing or
-// part of an unfinished operation.
+// hasVolumesInTransit reports whether an update resumes an operation, finds a pending removal, or removes a
+// drive whose trace depends on the guest's other volumes or changes.
 func hasVolumesInTransit(s said, after *guest) bool {
+	has := func(is func(slot string) bool) bool {
+		return slices.ContainsFunc(keys(members(s.Before, "devices")), is)
+	}
+	resumes := s.Before["provisioned"] != true || s.After["marked"] == protocol.Unknown
+	if resumes || has(func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") }) {
+		return true
+	}
+	reinstallsOrStops := s.After["provisioned"] == protocol.Unknown || fmt.Sprint(s.Before["reinstallation"]) != fmt.Sprint(s.After["reinstallation"])
+	mayBePending := fmt.Sprint(s.Before["reboot_required"]) != "[]" || fmt.Sprint(s.Before["hotplug"]) != fmt.Sprint(s.After["hotplug"])
+	hasUnused := has(func(slot string) bool { return strings.HasPrefix(slot, "unused") })
+	removes := dropsADrive(s) || has(func(slot string) bool { return after.config[slot] == "" && !strings.HasPrefix(slot, "net") })
+	return removes && (reinstallsOrStops || mayBePending || hasUnused || hasAVolumeTwice(s))
+}
+
+func hasAVolumeTwice(s said) bool {
+	seen := map[string]bool{}
+	for _, device := range members(s.Before, "devices") {
+		volid, _, _ := strings.Cut(fmt.Sprint(device), ",")
+		if seen[volid] {
+			return true
+		}
+		seen[volid] = strings.Contains(volid, "-disk-")
+	}
+	return false
+}
+
+// dropsADrive reports whether a drive leaves the configuration.
+func dropsADrive(s said) bool {
 	for _, name := range []string{"disks", "mount_points", "cdrom"} {
 		if slices.ContainsFunc(keys(members(s.Before, name)), func(slot string) bool { return members(s.After, name)[slot] == nil }) {
 			return true
 		}
 	}
-	for _, name := range []string{"efi_disk", "tpm"} {
-		if s.Before[name] != nil && s.After[name] == nil {
-			return true
-		}
-	}
-	resumes := s.Before["provisioned"] != true || s.After["marked"] == protocol.Unknown
-	return resumes || slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool {
-		return strings.HasPrefix(slot, "unused") || after.config[slot] == "" && !strings.HasPrefix(slot, "net")
-	})
+	return slices.ContainsFunc([]string{"efi_disk", "tpm"}, func(name string) bool { return s.Before[name] != nil && s.After[name] == nil })
 }

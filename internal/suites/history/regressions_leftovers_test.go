@@ -30,7 +30,7 @@ func TestMigrationOfAReplicatedVMLeavesItsCloudInitDrive(t *testing.T) {
 	}})
 }
 
-func TestSourceOfAMigrationIsNamedBeforeItBlocksAFixedVMID(t *testing.T) {
+func TestSourceOfAMigrationIsInTheWayOfAFixedVMID(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
 		{
 			Edits: []edit{
@@ -41,7 +41,7 @@ func TestSourceOfAMigrationIsNamedBeforeItBlocksAFixedVMID(t *testing.T) {
 			Troubles: []trouble{{Is: freeLocked}},
 			Want:     failed + "Cannot create VM",
 		},
-	}})
+	}, Obstacles: []outcome{failed + "Cannot create VM: a volume of an earlier guest has its VMID"}})
 }
 
 func TestNewVolumeAfterADestroyThatFailedHalfway(t *testing.T) {
