@@ -39,8 +39,9 @@ func hasVolumesInTransit(s said, after *guest) bool {
 	if resumes || has(func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") }) {
 		return true
 	}
-	reinstallsOrStops := s.After["provisioned"] == protocol.Unknown || fmt.Sprint(s.Before["reinstallation"]) != fmt.Sprint(s.After["reinstallation"])
-	mayBePending := fmt.Sprint(s.Before["reboot_required"]) != "[]" || fmt.Sprint(s.Before["hotplug"]) != fmt.Sprint(s.After["hotplug"])
+	differs := func(name string) bool { return fmt.Sprint(s.Before[name]) != fmt.Sprint(s.After[name]) }
+	reinstallsOrStops := s.After["provisioned"] == protocol.Unknown || slices.ContainsFunc([]string{"reinstall", "reinstallation", "template"}, differs)
+	mayBePending := fmt.Sprint(s.Before["reboot_required"]) != "[]" || differs("hotplug")
 	hasUnused := has(func(slot string) bool { return strings.HasPrefix(slot, "unused") })
 	removes := dropsADrive(s) || has(func(slot string) bool { return after.config[slot] == "" && !strings.HasPrefix(slot, "net") })
 	return removes && (reinstallsOrStops || mayBePending || hasUnused || hasAVolumeTwice(s))
