@@ -149,6 +149,9 @@ func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Conf
 	if errors.Is(err, errNoGuest) && c.MayBePlannedTemplate(vmid) {
 		return nil, false // The apply finds the template, or reports that it is missing.
 	}
+	if errors.Is(err, errUnfinishedTemplate) && d.AwaitsTemplate("template") {
+		return nil, false // The apply finishes the template, and then repeats this plan.
+	}
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("use VM %d as a template", vmid), err)
 		return nil, false
@@ -157,6 +160,8 @@ func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Conf
 }
 
 var errNoGuest = errors.New("there is no guest")
+
+var errUnfinishedTemplate = errors.New("its creation is not finished: if it is a proxmox_template, refer to its vmid attribute, and apply again")
 
 var errTemplateNotFound = errors.New("template is 0, which stands for a template that was not found, and can neither create nor reinstall a VM: " +
 	"create the template that the data source proxmox_template looks for, or choose another one")
@@ -189,10 +194,13 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guest
 		return nil, fmt.Errorf("guest %d is a container, not a VM template", vmid)
 	case listed:
 		config, err := client.View.VMConfig(ctx, guest.Node, vmid)
-		if err == nil && !config.Template() {
-			err = fmt.Errorf("VM %d %q is not a template: convert it in Proxmox VE, or choose another template", vmid, config.Get("name"))
+		if err != nil || config.Template() {
+			return config, err
 		}
-		return config, err
+		if marker, _ := config.Marker(); marker.Creating {
+			return config, fmt.Errorf("VM %d is not a template, and %w", vmid, errUnfinishedTemplate)
+		}
+		return config, fmt.Errorf("VM %d %q is not a template: convert it in Proxmox VE, or choose another template", vmid, config.Get("name"))
 	}
 	free, err := client.Cluster.VMIDFree(ctx, vmid)
 	if err != nil {

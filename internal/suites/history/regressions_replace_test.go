@@ -248,3 +248,14 @@ func TestReplacementWithoutRefreshAfterADriftedOne(t *testing.T) {
 		},
 	}})
 }
+
+func TestNewCloneDoesNotBlockItsUnfinishedTemplate(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{{
+		Edits: []edit{
+			{Of: "proxmox_template.t", Value: `{"name":"t","disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}}}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":"${proxmox_template.t.vmid}"}`},
+		},
+		Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+		Want:     failed + "Cannot use VM as a template",
+	}}})
+}
