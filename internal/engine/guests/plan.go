@@ -187,7 +187,7 @@ func (d *Draft) configuresMore() bool {
 // writesMarker reports whether the update writes the marker to an unmarked guest.
 func (d *Draft) writesMarker() bool {
 	lost := d.State.Exists() && !settings.IsNull(d.State.Values["marked"]) && !settings.IsTrue(d.State.Values["marked"])
-	return lost && (d.Adopting != "" || settings.IsTrue(d.Plan.Values["restore_marker"]))
+	return lost && (d.Adopting != "" || settings.IsTrue(d.Config.Values["restore_marker"]))
 }
 
 func (d *Draft) planMarker() {
@@ -202,9 +202,30 @@ func (d *Draft) planMarker() {
 
 // OnlyImported reports whether an imported guest matches its configuration, apart from what PVE
 // cannot report: the template and the provider-side settings. Those cause no diff; the next real
-// change records them.
+// change records them. The exceptions are in [Draft.needsRecording].
 func (d *Draft) OnlyImported() bool {
-	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes() && !slices.ContainsFunc(d.Known, isLeftover)
+	return d.Imported && d.State.Exists() && d.State.Provisioned() && !d.Changes() && !slices.ContainsFunc(d.Known, isLeftover) && !d.needsRecording()
+}
+
+// needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait
+// for the next change. The CLI accepts the state's value in place of a configured attribute only if it is
+// not null. And a destroy has no configuration, so it reads from the state what it may do.
+func (d *Draft) needsRecording() bool {
+	isMissing := func(name string) bool {
+		return !settings.IsNull(d.Config.Values[name]) && settings.IsNull(d.State.Values[name])
+	}
+	for i := range d.Kind.Table.Settings {
+		if s := &d.Kind.Table.Settings[i]; s.Source == settings.Local && isMissing(s.Name) {
+			return true
+		}
+	}
+	for name, value := range settings.Fields(d.Config.Values["on_destroy"]) {
+		if !settings.IsNull(value) && !value.Equal(settings.Field(d.State.Values["on_destroy"], name)) {
+			return true
+		}
+	}
+	forbidsForce := settings.IsFalse(settings.Field(d.Config.Values["stop"], "force"))
+	return forbidsForce || isMissing(linkedClone)
 }
 
 // mayBeOnlyImported reports whether [Draft.OnlyImported] depends on values that are unknown.

@@ -123,7 +123,7 @@ func (d *containerDraft) checkWaitHasAddress() {
 
 // checkCreateOnly warns about changes to settings that only apply at creation.
 func (d *containerDraft) checkCreateOnly() {
-	isFirstRecorded := settings.IsNull(d.State.Values["ssh_keys"]) && d.Adopting != "" // Proxmox VE does not report the keys.
+	isFirstRecorded := settings.IsNull(d.State.Values["ssh_keys"]) && (d.Imported || d.Adopting != "") // Proxmox VE does not report the keys.
 	if d.Creates() || d.RunsReinstall || len(d.Replaces) > 0 || isFirstRecorded || !d.Differs("ssh_keys") {
 		return
 	}

@@ -85,9 +85,20 @@ func (d *vmDraft) checkCloudInitDrive() {
 	}
 	d.checkDriveSlot(d.Device(slot))
 	if movesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.VMID()),
-			fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", driveInState(d.State).slot, driveInState(d.State).storage))
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.VMID()), d.howToMoveDrive())
 	}
+}
+
+// warnOfUnmovedDrive warns that the plan of an imported VM is empty, although its drive is configured elsewhere.
+func (d *vmDraft) warnOfUnmovedDrive() {
+	if movesCloudInitDrive(d.Config, d.State) {
+		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive of a running VM is not moved", d.howToMoveDrive())
+	}
+}
+
+func (d *vmDraft) howToMoveDrive() string {
+	drive := driveInState(d.State)
+	return fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", drive.slot, drive.storage)
 }
 
 // checkDriveSlot rejects any device other than the cloud-init drive that the VM or its template has

@@ -110,7 +110,9 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planSeed(ctx)
 	d.PlanRestore(knowsTemplate(d.State))
 	recordsReinstall := d.reinstalls.unfinished || d.addsReinstall()
-	if d.OnlyImported() && !recordsReinstall {
+	movesDrive := d.Imported && movesCloudInitDrive(d.Config, d.State) && !d.keepsRunning()
+	if d.OnlyImported() && !recordsReinstall && !movesDrive {
+		d.warnOfUnmovedDrive()
 		return
 	}
 	d.PlanSettings()
