@@ -174,13 +174,18 @@ func (cr *creation) work(t *task) error {
 		cr.undo(t)
 		return fmt.Errorf("unable to create VM %d - %w", cr.vmid, err)
 	}
+	cr.autostart(t)
+	return nil
+}
+
+// autostart starts a created or restored VM, if the call asked for that.
+func (cr *creation) autostart(t *task) {
 	if cr.start {
 		t.logf("Execute autostart")
 		t.lab.locked(func() {
 			t.lab.startTask(cr.c, cr.c.node, "qmstart", strconv.Itoa(cr.vmid), startWorker(cr.vmid, cr.c.node))
 		})
 	}
-	return nil
 }
 
 // importTime returns how long copying the import-from sources takes. It is called from a task,

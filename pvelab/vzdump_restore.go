@@ -26,7 +26,7 @@ func (cr *creation) findArchive(volid string) (err error) {
 // restore is the worker that restores a VM. During extraction, the VM's configuration contains only
 // its memory: no lock, name or description. After a failure, the VM remains in that state.
 func (cr *creation) restore(t *task) error {
-	return t.withLockFor(cr.vmid, false, createTimeout, func() error {
+	err := t.withLockFor(cr.vmid, false, createTimeout, func() error {
 		err := cr.unpack(t)
 		if err == nil || errors.Is(err, errTaskLost) {
 			return err
@@ -35,6 +35,10 @@ func (cr *creation) restore(t *task) error {
 		t.lab.locked(func() { delete(cr.c.lab.guests[cr.vmid].conf, "lock") })
 		return interrupted(err)
 	})
+	if err == nil {
+		cr.autostart(t)
+	}
+	return err
 }
 
 func (cr *creation) unpack(t *task) error {
