@@ -71,7 +71,7 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 		// The CLI refreshes and plans the resources that refer to the guest only after the guest.
 		diags.AddWarning("A replaced guest keeps only the firewall, ACL entries, HA rules and backup jobs that this plan restores", who+":\n"+Bullets(lost)+"\n\n"+restoredIf+condition)
 	default:
-		diags.AddWarning("A guest has a firewall, ACL entries, HA rules or backup jobs, which are deleted with it", who+":\n"+Bullets(lost)+condition)
+		diags.AddWarning("A destroyed guest loses its firewall, ACL entries, and place in HA rules and backup jobs", who+":\n"+Bullets(lost)+condition)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }

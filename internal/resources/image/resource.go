@@ -152,7 +152,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case err != nil && !apierrors.IsNotFound(err):
 		explain.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
-		resp.Diagnostics.AddWarning("An image no longer exists", volid+" no longer exists. The next apply downloads or uploads it again.")
+		resp.Diagnostics.AddWarning("An image no longer exists", volid+" no longer exists. If it is still configured, the next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.wasListed():
 		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)

@@ -269,7 +269,13 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 // with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	warnOfVolumes(ctx, c, "Deleting a storage that guests use", "No data on the storage is deleted. Without the storage, destroying the guests cannot delete their volumes."+inuse.MoveGuestsFirst(c), func(proxmox.Volume) bool { return true })
+	summary, outcome := "Deleting a storage that guests use", "Without the storage, destroying the guests cannot delete their volumes."+inuse.MoveGuestsFirst(c)
+	if c.IsRecreated() {
+		summary = "Replacing a storage that guests use"
+		outcome = "None is copied either: the guests find their volumes again only if the new storage has them under the same names, " +
+			"as when only the server's address changes. Otherwise add a second storage, and move the disks there first."
+	}
+	warnOfVolumes(ctx, c, summary, "No data on the storage is deleted. "+outcome, func(proxmox.Volume) bool { return true })
 	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)

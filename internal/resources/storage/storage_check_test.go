@@ -66,7 +66,7 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 
 	goes := []string{"These guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
 	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, goes...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "Replacing a storage", "None is copied")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "create_before_destroy")...)
 
 	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
