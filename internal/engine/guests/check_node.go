@@ -92,7 +92,8 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 	case apierrors.IsUnavailable(err) && d.isOnOfflineNode(ctx):
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s to %s: its node %s is offline", d.Kind, target, from),
 			fmt.Sprintf("Only the node that has a guest can migrate it, even if its volumes are on a shared storage. Start %s, and plan again. "+
-				"To leave the guest where it is until then, %s.", from, d.howToStay()))
+				"To leave the guest where it is until then, %s.\n\nIf the node is off for good, run `pvecm delnode %[1]s` on another node. "+
+				"The next plan then tells how to recover its guests, or to create them again.", from, d.howToStay()))
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", d.Kind, from, target), err)
 	case refusal != "":

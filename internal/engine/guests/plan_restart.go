@@ -103,7 +103,7 @@ func (d *Draft) planPending(cloudInit []string) {
 		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
 		waits = settings.WaitsWithout(settings.ItemsOf(prior["hotplug"]))
 	}
-	added := slices.Concat(d.Kind.pendingAttributes(planned, prior, waits), cloudInit)
+	added := slices.Concat(d.withoutReverted(d.Kind.pendingAttributes(planned, prior, waits), waits), cloudInit)
 	// A failed change may have left the guest without that network device, which every plan reports.
 	awaitsNetwork := slices.ContainsFunc(d.State.RebootRequired(), guestconfig.NetworkSlots.Has)
 	if addsPending := d.Changes() && len(added) > 0; !addsPending && !awaitsNetwork {
@@ -124,6 +124,20 @@ func (d *Draft) planPending(cloudInit []string) {
 		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE. "+
 			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
 			d.Kind.title(), d.State.VMID(), strings.Join(waiting, ", ")))
+}
+
+// withoutReverted drops the attributes whose change only takes a pending one back, so that the guest
+// already runs with the planned value.
+func (d *Draft) withoutReverted(names []string, waits func(settings.Live) bool) []string {
+	if d.Actual == nil || len(d.State.RebootRequired()) == 0 {
+		return names
+	}
+	config, seen := d.Client.View.CachedConfig(d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if !seen {
+		return names
+	}
+	differing := d.Kind.pendingAttributes(d.PlannedSettings(), settings.Fields(d.Kind.AllSettings(config.Current)), waits)
+	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(differing, name) })
 }
 
 // warnPending warns about changes that are pending until the guest's next start. waiting has

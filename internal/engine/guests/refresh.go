@@ -109,7 +109,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		}
 		diags.AddWarning("A guest cannot be reached",
 			who+" cannot be reached. "+
-				problem.Error()+"\n\nIts last known state is kept.")
+				problem.Error()+"\n\nIts last known state is kept. If its node does not return, see the guide \"When a node fails or is retired\".")
 	default:
 		explain.AddError(diags, "read "+who, problem)
 	}

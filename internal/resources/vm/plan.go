@@ -91,6 +91,7 @@ func (p vmPlanner) CheckSettings() {
 	p.checkLinkedStorage()
 	p.checkSettings()
 	p.warnOfEditsWithoutEffect()
+	p.warnOfDetachedDisks()
 }
 
 func (d *vmDraft) Needs() (privileges.Scope, map[string]path.Path) { return d.scope(), d.storages() }

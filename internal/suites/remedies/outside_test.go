@@ -1,0 +1,47 @@
+package remedies
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+const emptyDiskWarning = "gets a new disk in place of one that may be detached"
+
+func TestADiskWasDetachedOutsideTerraform(t *testing.T) {
+	t.Parallel()
+	const volid = "local-zfs:vm-20000-disk-0"
+	withDisk := set("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"})
+	story(t, vm, withDisk, apply, configured(params{"delete": "scsi1"}), planSays(emptyDiskWarning, volid),
+		configured(params{"scsi1": volid}), isNotTold(emptyDiskWarning), ends, has("devices.scsi1", volid),
+		omit("disks"), apply, withDisk, isNotTold(emptyDiskWarning))
+}
+
+func TestARestoreLacksADisk(t *testing.T) {
+	t.Parallel()
+	const volid = "local-zfs:vm-20000-disk-0"
+	story(t, vm, backedUp, func(u *user) {
+		restore := post("/nodes/pve1/qemu", params{"vmid": 20000, "archive": u.config["restore_from"], "force": 1, "start": 1})
+		do(omit("restore_from"), applied("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"}), restore)(u)
+	}, later, has("status", "running"), planSays(emptyDiskWarning, volid),
+		set("disks.scsi1", object{"attach": volid}), isNotTold(emptyDiskWarning), ends, has("devices.scsi1", volid))
+}
+
+func TestRevertingAPendingChangeNeedsNoReboot(t *testing.T) {
+	t.Parallel()
+	const warning = "Changes are pending"
+	story(t, vm, applied("memory.mib", 1024), later, configured(params{"memory": 2048}),
+		set("memory.mib", 4096), planSays(warning), set("memory.mib", 1024), isNotTold(warning), ends, has("reboot_required", "[]"))
+}
+
+func TestANodeDoesNotReturn(t *testing.T) {
+	t.Parallel()
+	const advice = "pvecm delnode pve3"
+	dies := func(u *user) { protocol.Must(u.t, u.lab.Faults().NodeOffline("pve3")) }
+	isRemoved := func(u *user) { protocol.Must(u.t, u.lab.Faults().RemoveNode("pve3")) }
+	losesDirectory := func(u *user) { protocol.Must(u.t, u.lab.Faults().DeleteNodeDirectory("pve3")) }
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, applied("node", "pve3"), dies, later, set("node", "pve2"), planSays(advice), replace, planSays(advice),
+			isRemoved, later, planSays("delete /etc/pve/nodes/pve3"), losesDirectory, later, ends, has("node", "pve2"))
+	})
+}
