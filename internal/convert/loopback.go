@@ -2,6 +2,7 @@ package convert
 
 import (
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
@@ -60,8 +61,33 @@ func isFalse(condition hclsyntax.Expression, ctx *hcl.EvalContext) bool {
 	if both, ok := expr.Unwrap(condition).(*hclsyntax.BinaryOpExpr); ok && both.Op == hclsyntax.OpLogicalAnd {
 		return isFalse(both.LHS, ctx) || isFalse(both.RHS, ctx)
 	}
+	if equal, ok := expr.Unwrap(condition).(*hclsyntax.BinaryOpExpr); ok && equal.Op == hclsyntax.OpEqual &&
+		(isOtherSubnet(equal.LHS, equal.RHS, ctx) || isOtherSubnet(equal.RHS, equal.LHS, ctx)) {
+		return true
+	}
 	value, isKnown := expr.Evaluate(condition, ctx)
 	return isKnown && callsOnlyFilters(condition) && value.RawEquals(cty.False)
+}
+
+// isOtherSubnet recognizes the sides of `cidrhost("${address}/24", 1) == var.gateway` for a loopback
+// address. A subnet that a variable selects is assumed not to be that of the loopback interface.
+func isOtherSubnet(own, wanted hclsyntax.Expression, ctx *hcl.EvalContext) bool {
+	call, isCall := expr.Unwrap(own).(*hclsyntax.FunctionCallExpr)
+	if !isCall || call.Name != "cidrhost" && call.Name != "cidrsubnet" || len(call.Args) == 0 {
+		return false
+	}
+	prefix, isTemplate := call.Args[0].(*hclsyntax.TemplateExpr)
+	if !isTemplate || len(prefix.Parts) == 0 {
+		return false
+	}
+	if address, isKnown := expr.Evaluate(prefix.Parts[0], ctx); !isKnown || !address.RawEquals(cty.StringVal("127.0.0.1")) && !address.RawEquals(cty.StringVal("::1")) {
+		return false
+	}
+	if variables := wanted.Variables(); len(variables) > 0 {
+		return !slices.ContainsFunc(variables, func(each hcl.Traversal) bool { return each.RootName() != "var" && each.RootName() != "local" })
+	}
+	constant, _, _ := strings.Cut(textOf(wanted), "/")
+	return net.ParseIP(constant).IsPrivate()
 }
 
 // callsOnlyFilters rules out an unknown function, whose error can and try would hide.
