@@ -26,7 +26,7 @@ type translation struct {
 	target string
 	// stored are the block's values in the state, for a block that is not one of several.
 	stored []stateObject
-	// atPosition are those of a block that is one of several, if its position is constant.
+	// atPosition are those of a block that is one of several, if its position or its disk's slot is constant.
 	atPosition []stateObject
 	// name and number are what the last pattern with "#" matched.
 	name, number   string
@@ -196,6 +196,9 @@ func (t translation) apply(rows []mapping.Row, out *node) {
 			t.blocks(row, out)
 			continue
 		}
+		if row.Early != nil && t.isEarly() {
+			row = *row.Early
+		}
 		matched := false
 		for _, each := range t.body.items {
 			number, ok := row.Match(each.name)
@@ -281,6 +284,7 @@ func (t translation) drop(row mapping.Row) {
 		t.drops = map[*item]string{}
 	}
 	t.drops[t.own] = t.path + t.own.name + ": dropped: " + row.Dropped
+	t.file.liftComments(t.own)
 	t.compareEdit(row)
 }
 

@@ -230,6 +230,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 	if row.If != "" {
 		if result.condition = t.Fill(row.If); result.condition == expr.False {
 			t.Note("dropped: it is not enabled")
+			t.file.liftComments(block)
 			block.content = nil
 			return result
 		}
@@ -244,6 +245,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 		t.slot = result.key
 		if slot, isConstant := t.slot.Text(); isConstant {
 			t.target += "[" + string(expr.String(slot)) + "]"
+			t.atPosition = append(t.atPosition, disksAt(stored, t.slot)...)
 		}
 	}
 	for _, name := range row.Others() {
@@ -275,12 +277,12 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 		case once:
 			target = target.at(position, string(key))
 			target.add(result.tree)
+			target.comments = append(target.comments, block.takeComments()...)
 		case result.over == "":
-			target.merged = append(target.merged, expr.If(result.condition, "{ "+key+" = "+result.tree.render()+" }", "{}"))
+			target.merge(block.takeComments(), expr.If(result.condition, "{ "+key+" = "+result.tree.render()+" }", "{}"))
 		default:
-			target.merged = append(target.merged, "{\n"+result.head()+result.key.Branch()+" => "+result.tree.render()+result.filter()+"\n}")
+			target.merge(block.takeComments(), "{\n"+result.head()+result.key.Branch()+" => "+result.tree.render()+result.filter()+"\n}")
 		}
-		target.comments, block.comments = append(target.comments, block.comments...), nil
 		return
 	}
 	if result.tree.isEmpty() {
@@ -299,14 +301,15 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 	for _, key := range whole.keys {
 		child := whole.children[key]
 		target, value := out.at(position, key), result.valueOf(key, child)
-		target.comments = append(target.comments, child.comments...)
 		switch {
 		case !child.isObject():
 			target.set(value, false)
+			target.comments = append(target.comments, child.comments...)
 		case slices.Contains(deviceMaps, key):
-			target.merged = append(target.merged, value)
+			target.merge(child.commentsAbove(), value)
 		default:
-			target.merged, target.present = append(target.merged, value), append(target.present, result.occurs())
+			target.merge(child.commentsAbove(), value)
+			target.present = append(target.present, result.occurs())
 		}
 	}
 }

@@ -58,6 +58,15 @@ func (t translation) keepComments(out *node) {
 	}
 }
 
+// liftComments gives a block that is dropped the comments inside it.
+func (f *file) liftComments(dropped *item) {
+	for _, comment := range f.commentsBetween(dropped.at.Start.Byte, dropped.at.End.Byte) {
+		if dropped.value == nil && !slices.Contains(dropped.comments, comment) {
+			dropped.comments = append(dropped.comments, comment)
+		}
+	}
+}
+
 // withoutLine returns the comments of a line that is gone, and says which it was.
 func withoutLine(comments []string, name string) []string {
 	return append(comments, "# ("+strings.Join(strings.Fields(name), "")+" is not needed here.)")

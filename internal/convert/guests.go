@@ -42,8 +42,12 @@ func (t translation) finishGuest(res *resource, tree *node) {
 			wait = t.Fill(`$1 == true ? "addresses" : null`, enabled.value)
 		case tree.find("agent") != nil:
 			wait = t.Fill(`$1 == true ? "addresses" : null`, tree.find("agent").render().Attribute("enabled"))
+		case res.inheritsAgent():
 		default:
 			wait = expr.Null
+			if t.cloned != expr.False {
+				t.report.add(t.at, Differs, `an apply no longer waits for the addresses of a new clone: if its template enables the guest agent, set wait_for = "addresses"`)
+			}
 		}
 		if !wait.IsNull() {
 			tree.at(last, "wait_for").set(wait, false)
@@ -68,6 +72,19 @@ func (t translation) finishGuest(res *resource, tree *node) {
 		tree.remove("on_boot")
 		tree.remove("power")
 	}
+}
+
+// inheritsAgent reports whether the state shows that all of bpg's VMs have their template's guest agent.
+// Without an agent, bpg records no addresses.
+func (r *resource) inheritsAgent() bool {
+	stored := r.stored()
+	for _, each := range stored {
+		var addresses [][]string
+		if len(each.blocks("agent")) > 0 || json.Unmarshal(each["ipv4_addresses"], &addresses) != nil || len(addresses) == 0 {
+			return false
+		}
+	}
+	return len(stored) > 0
 }
 
 // inherit makes a clone's attributes null where the old provider left it those of its template.
@@ -121,7 +138,9 @@ func (t translation) dropInherited(res *resource, tree *node) {
 	switch {
 	case res.provider == mapping.BPG:
 		condition = expr.If(t.cloned, t.has("network_device"), expr.False)
-	case !t.isRecent("ciupgrade"): // Older versions of Telmate/proxmox remove no device.
+	case t.isEarly(): // Older versions of Telmate/proxmox remove no device.
+		t.report.add(t.at, Differs, "a new clone keeps its template's display, boot order and storage of the cloud-init drive, which Telmate 2.9 reset: "+
+			"set vga, boot_order or cloud_init.drive_storage for other values")
 		return
 	default:
 		devices += `, "cdrom", "serial", "usb", "pci"`
@@ -149,7 +168,7 @@ func (t translation) writeBootOrder(tree *node) {
 		switch {
 		case devices == nil:
 		case !devices.isLiteral() || slices.ContainsFunc(devices.keys, isComputedKey):
-			t.report.note(t.at, "boot_order: bpg's default is not written out, because the devices are computed")
+			t.report.add(t.at, Differs, "boot_order: bpg's default is not written out, because the devices are computed: a new VM gets the default of Proxmox VE")
 			return
 		case len(candidates) == 1:
 			order = append(order, devices.keys...)

@@ -76,10 +76,10 @@ func (i instances) merge(one *node) *node {
 			for _, key := range child.keys {
 				entry := child.children[key]
 				target.comments = append(target.comments, entry.comments...)
-				target.merged = append(target.merged, i.entries(key, entry.render()))
+				target.merge(nil, i.entries(key, entry.render()))
 			}
 		case child.isObject():
-			target.merged, target.present = []expr.Expr{expr.If(i.condition, child.render(), expr.Null)}, []expr.Expr{i.condition}
+			target.merged, target.present = []mergedObject{{value: expr.If(i.condition, child.render(), expr.Null)}}, []expr.Expr{i.condition}
 		default:
 			target.value = expr.If(i.condition, child.render(), expr.Null)
 		}

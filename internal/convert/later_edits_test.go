@@ -148,3 +148,19 @@ func TestCommentsStayWithTheirLines(t *testing.T) {
 		"part":            {text: block("@vm", "a", "vm_id = 100") + "# A.\n" + block("@haresource", "a", `resource_id = "vm:100"`), want: []string{"# A. ha = {", "!} } # A."}},
 	})
 }
+
+func TestCommentsStayWithTheirBlocks(t *testing.T) {
+	const devices = `dynamic "network_device" {; for_each = var.a; content {}; }`
+	disk := func(slot string) string {
+		return "# " + slot + `.; dynamic "` + slot + `" {; for_each = var.a ? [1] : []; content {; disk { size = 1 }; }; }; `
+	}
+	checkAll(t, map[string]conversion{
+		"fixed and dynamic": {text: block("@vm", "a", "# A.; network_device {}; # B.; "+devices), want: []string{"# A. net0 =", "}, # B. { for"}},
+		"optional disks": {text: block("proxmox_vm_qemu", "a", "# A.; disks {; scsi {; "+disk("scsi0")+disk("scsi1")+"}; }"), want: []string{
+			"# A. disks = merge( # scsi0. var.a ? { scsi0", "# scsi1. var.a ? { scsi1",
+		}},
+		"disabled":    {text: block("@vm", "a", `watchdog {; enabled = false # A.; }; name = "a"`), want: []string{"# A. # (watchdog is not needed here.) name"}},
+		"dropped":     {text: requiring("bpg/proxmox") + "provider \"proxmox\" {\nssh {\nagent = true # A.\n}\ninsecure = true\n}\n", want: []string{"# A. # (ssh is not needed here.) insecure"}},
+		"requirement": {text: strings.Replace(requiring("bpg/proxmox"), "source", "\n# A.\nsource", 1) + block("@vm", "a", ""), want: []string{"# A. # Needed until"}},
+	})
+}

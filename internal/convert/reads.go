@@ -27,7 +27,8 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 
 func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
 	path = s.interfaceOf(node, res, path)
-	argument, to, used := configured(res.typ.Rows, res.block.Body, path)
+	argument, copied, used := configured(res.typ.Rows, res.block.Body, path)
+	to := copied.To
 	if res.hasSeed() && path[0].name == "initialization" { // The seed may lack the argument, and has text in place of an id.
 		to = ""
 		if argument != nil && mapping.SeedData[argument.Name] != "" {
@@ -45,7 +46,7 @@ func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.
 	case slices.Contains(res.inherited, to) && !s.static:
 		return expr.Call("coalesce", base+expr.Expr("."+to), res.typ.Inherits[to]) + s.stepsText(path[used:])
 	case to != "" && res.role() != mapping.FirewallPart && res.role() != mapping.GuestPart:
-		return base + expr.Expr("."+to) + s.stepsText(path[used:])
+		return s.orUnset(base+expr.Expr("."+to), res, argument, copied) + s.stepsText(path[used:])
 	case s.static:
 		return base
 	case argument != nil && s.canInline(res, base, argument):
@@ -57,6 +58,16 @@ func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.
 	}
 	s.unreadable(node, res, path[0].name+" of "+res.address()+" has no counterpart, or is null unless it is configured: rewrite the reference")
 	return base + s.stepsText(path)
+}
+
+// orUnset makes a reference yield the 0 or "" that the configuration gives an argument, whose attribute is then null.
+func (s scope) orUnset(reference expr.Expr, res *resource, argument *hclsyntax.Attribute, row mapping.Row) expr.Expr {
+	for _, unset := range row.Unset {
+		if value, _ := unset.Const(); !s.static && res.module.facts(res.block.Body).Chance(argument.Expr, value) == expr.Seen {
+			return expr.Call("try", expr.Call("coalesce", reference), unset) // The object around the attribute may be null too.
+		}
+	}
+	return reference
 }
 
 // differentValues says how attributes differ that keep their names.
@@ -109,6 +120,9 @@ func (r *resource) hasAgent(base expr.Expr) expr.Expr {
 		if enabled := constantText(block.Body, "enabled"); block.Type == "agent" && (enabled == "true" || enabled == "false") {
 			return expr.Expr(enabled)
 		}
+	}
+	if r.inheritsAgent() {
+		return expr.True
 	}
 	if !strings.Contains(r.file.source(r.block.Range()), "agent") {
 		return expr.False
@@ -250,9 +264,9 @@ func longestRead(reads []mapping.Read, path []step) (best mapping.Read, used int
 	return best, used
 }
 
-// configured finds the argument that a path names, through static blocks. It also returns the new
-// path, if the value is stored there unchanged and can be read.
-func configured(rows []mapping.Row, body *hclsyntax.Body, path []step) (argument *hclsyntax.Attribute, to string, used int) {
+// configured finds the argument that a path names, through static blocks. It also returns its row,
+// with the whole new path, if the value is stored there unchanged and can be read.
+func configured(rows []mapping.Row, body *hclsyntax.Body, path []step) (argument *hclsyntax.Attribute, copied mapping.Row, used int) {
 	name := path[0].name
 	row := mapping.Row{}
 	if i := slices.IndexFunc(rows, func(r mapping.Row) bool { _, ok := r.Match(name); return ok }); i >= 0 {
@@ -260,31 +274,32 @@ func configured(rows []mapping.Row, body *hclsyntax.Body, path []step) (argument
 	}
 	if argument = body.Attributes[name]; argument != nil {
 		if row.Copies() && !strings.ContainsAny(row.To, "#@{") && !strings.HasSuffix(row.To, "_wo") {
-			to = row.To
+			copied = row
 		}
-		return argument, to, 1
+		return argument, copied, 1
 	}
 	var blocks []*hclsyntax.Block
 	for _, block := range body.Blocks {
 		if block.Type == "dynamic" && slices.Equal(block.Labels, []string{name}) {
-			return nil, "", 0
+			return nil, mapping.Row{}, 0
 		}
 		if block.Type == name {
 			blocks = append(blocks, block)
 		}
 	}
 	if len(path) < 3 {
-		return nil, "", 0
+		return nil, mapping.Row{}, 0
 	}
 	i, isIndex := indexOf(path[1])
 	if !isIndex || i >= len(blocks) {
-		return nil, "", 0
+		return nil, mapping.Row{}, 0
 	}
-	argument, to, used = configured(row.Rows, blocks[i].Body, path[2:])
-	if to == "" || row.Shape != mapping.Single || strings.ContainsAny(row.To, "#@") {
-		return argument, "", used + 2
+	argument, copied, used = configured(row.Rows, blocks[i].Body, path[2:])
+	if copied.To == "" || row.Shape != mapping.Single || strings.ContainsAny(row.To, "#@") {
+		return argument, mapping.Row{}, used + 2
 	}
-	return argument, strings.TrimPrefix(row.To+"."+to, "."), used + 2
+	copied.To = strings.TrimPrefix(row.To+"."+copied.To, ".")
+	return argument, copied, used + 2
 }
 
 // canInline reports whether an argument of a resource means the same in place of a reference to it.

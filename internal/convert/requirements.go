@@ -197,12 +197,12 @@ func (r *run) writeRequirements(m *module) {
 		case m.isRoot() || m.hasProviderBlock() && r.uses(m, required.provider, forgets) || version != "" && r.modules[0].providers.textOf(required.provider) == "":
 			text = "# Needed until the first apply, because the state refers to it.\n" + entry(kept, source, version, nil)
 		}
-		if text != "" {
-			lines = append(lines, text)
-		}
 		if required.attribute != nil {
 			edits = append(edits, replace(required.attribute.SrcRange, ""))
 			lines = append(lines, q.block.file.commentsBetween(required.attribute.SrcRange.Start.Byte, required.attribute.SrcRange.End.Byte)...)
+		}
+		if text != "" {
+			lines = append(lines, text)
 		}
 	}
 	if !q.hasOurs && (len(q.old) > 0 || len(lines) > 0) {

@@ -154,6 +154,19 @@ func blocksAt(objects []stateObject, name string, index int) []stateObject {
 	return all
 }
 
+// disksAt returns bpg's disk in a slot from each VM that has it.
+func disksAt(vms []stateObject, slot expr.Expr) []stateObject {
+	var all []stateObject
+	for _, vm := range vms {
+		for _, disk := range vm.blocks("disk") {
+			if disk.get("interface") == slot {
+				all = append(all, disk)
+			}
+		}
+	}
+	return all
+}
+
 // number returns a positive integer at the end of an attribute, such as 104 in "pve1/qemu/104", or 0.
 func (o stateObject) number(name string) int {
 	text, _ := o.get(name).Text()

@@ -36,6 +36,9 @@ func (t translation) isRecent(argument string) bool {
 	return t.module.telmateCandidate() >= firstDefault[argument]
 }
 
+// isEarly reports whether Telmate/proxmox is older than 3.0.1-rc4, which added ciupgrade.
+func (t translation) isEarly() bool { return !t.isRecent("ciupgrade") }
+
 // keepsClonedNetwork reports whether Telmate/proxmox leaves a clone the network, USB and PCI devices
 // that are not configured. It does before 3.0.1-rc5, which also added pcis to the state.
 func (t translation) keepsClonedNetwork() bool {

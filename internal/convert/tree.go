@@ -21,13 +21,19 @@ type node struct {
 	// add more.
 	children map[string]*node
 	keys     []string
-	merged   []expr.Expr
+	merged   []mergedObject
 	// present has the conditions under which the blocks of merged occur, if they are null otherwise.
 	present []expr.Expr
 	// position orders the attributes as their sources were.
 	position int
 	comments []string
 	remarks  []remark
+}
+
+// mergedObject is a computed object, with the comments of the block that it comes from.
+type mergedObject struct {
+	value    expr.Expr
+	comments []string
 }
 
 const (
@@ -98,6 +104,24 @@ func (n *node) add(other *node) {
 	}
 }
 
+// merge adds the entries of a computed object to a node.
+func (n *node) merge(comments []string, object expr.Expr) {
+	n.merged = append(n.merged, mergedObject{object, comments})
+}
+
+// isOneObject reports whether a node is a single computed object, which needs no call of merge.
+func (n *node) isOneObject() bool {
+	return len(n.merged) == 1 && len(n.keys) == 0 && (n.value == "" || n.fallback)
+}
+
+// commentsAbove returns the comments that are not inside the rendered value.
+func (n *node) commentsAbove() []string {
+	if n.isOneObject() {
+		return slices.Concat(n.comments, n.merged[0].comments)
+	}
+	return slices.Clone(n.comments)
+}
+
 func (n *node) isObject() bool { return len(n.keys) > 0 || len(n.merged) > 0 }
 
 func (n *node) isEmpty() bool { return n.value == "" && !n.isObject() }
@@ -106,6 +130,9 @@ func (n *node) isEmpty() bool { return n.value == "" && !n.isObject() }
 func (n *node) isLiteral() bool { return n.value == "" && len(n.merged) == 0 }
 
 func (n *node) render() expr.Expr {
+	if n.isOneObject() {
+		return n.merged[0].value
+	}
 	var parts []expr.Expr
 	if n.value != "" && (!n.fallback || !n.isObject()) {
 		parts = append(parts, n.value)
@@ -120,7 +147,10 @@ func (n *node) render() expr.Expr {
 			parts = append(parts, expr.Expr("{\n"+strings.Join(lines, "\n")+"\n}"))
 		}
 	}
-	switch parts = append(parts, n.merged...); len(parts) {
+	for _, object := range n.merged {
+		parts = append(parts, expr.Expr(commented(object.comments, string(object.value))))
+	}
+	switch len(parts) {
 	case 0:
 		return "{}"
 	case 1:
@@ -172,7 +202,7 @@ func (n *node) lines() []string {
 	entries := slices.Clone(n.remarks)
 	for _, key := range n.keys {
 		child := n.children[key]
-		entries = append(entries, remark{child.position, append(slices.Clone(child.comments), key+" = "+strings.TrimSuffix(string(child.render()), "\n"))})
+		entries = append(entries, remark{child.position, append(child.commentsAbove(), key+" = "+strings.TrimSuffix(string(child.render()), "\n"))})
 	}
 	slices.SortStableFunc(entries, func(a, b remark) int { return cmp.Compare(a.position, b.position) })
 	lines := make([]string, len(entries))
@@ -200,7 +230,7 @@ func (n *node) join() {
 			continue
 		}
 		joined := "{\nfor slot, device in " + main.render().Branch() + " :\nslot => merge(device, try((" + extra.render() + ")[slot], {}))\n}"
-		*main = node{value: joined, position: main.position, comments: append(main.comments, extra.comments...)}
+		*main = node{value: joined, position: main.position, comments: append(main.commentsAbove(), extra.commentsAbove()...)}
 	}
 }
 

@@ -59,6 +59,9 @@ var imageContent = to("content_type", "content").by(func(s Source) expr.Expr {
 		s.Manual("the API cannot upload " + text + ": the file stays with bpg, or user data goes into a VM's `seed`")
 	}
 	if s.IsDiskImage() {
+		if compression := s.Get("decompression_algorithm"); !compression.IsNull() && compression != empty {
+			s.Differs("a compressed disk image is now downloaded and unpacked by the machine that runs the apply, and not by the node: that machine must reach the URL")
+		}
 		return `"import"`
 	}
 	return content

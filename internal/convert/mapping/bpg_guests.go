@@ -123,8 +123,9 @@ func templateRows() []Row {
 }
 
 var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`,
-	same("aio backup cache replicate"), optional(empty, "file_format:format serial"),
+	same("aio backup cache replicate"), optional(empty, "serial"),
 	each(
+		to("file_format", "format").by(diskFormat).doc("a constant is omitted if the disk in the state has another format"),
 		to("datastore_id", "storage").or(`"local-lvm"`), to("size", "size_gib").or("8"),
 		to("discard", "discard").as(`$ == "on"`).or("false").only(Cloned),
 		to("iothread", "iothread").on("scsi|virtio").or("false").only(Cloned),
@@ -139,6 +140,17 @@ var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`
 		block("speed", "limits", optional(zero, "read:mbps_read read_burstable:mbps_read_max write:mbps_write write_burstable:mbps_write_max "+
 			"iops_read iops_read_burstable:iops_read_max iops_write iops_write_burstable:iops_write_max")),
 	))
+
+// diskFormat omits a format that had no effect. When Proxmox VE imports or clones a disk, it replaces a format
+// that the storage lacks, whereas this provider's plan rejects it.
+func diskFormat(s Source) expr.Expr {
+	wanted, _ := s.Get("").Text()
+	if actual, _ := s.Stored("file_format").Text(); wanted != "" && actual != "" && wanted != actual {
+		s.Differs("dropped: the disk is " + actual + " although " + wanted + " is configured. Set format for a new disk on a storage that supports " + wanted)
+		return ""
+	}
+	return s.Fill(`$ == "" ? null : $`)
+}
 
 const otherVolume = "use `volume` for a proxmox_volume, `host_device` for a disk of the node, `lun`, or nothing for the VM's own disk"
 

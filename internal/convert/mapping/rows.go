@@ -45,6 +45,8 @@ func (r Row) when(condition expr.Form) Row { r.If = condition; return r }
 
 func (r Row) recent() Row { r.Recent = true; return r }
 
+func (r Row) early(other Row) Row { r.Early = &other; return r }
+
 func (r Row) implied() Row { r.Implied = true; return r }
 
 func (r Row) ifOmitted(difference string) Row { r.IfOmitted = difference; return r }

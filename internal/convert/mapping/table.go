@@ -160,6 +160,8 @@ type Row struct {
 	Scope Scope
 	// Recent is set if only Telmate/proxmox 3 writes the default.
 	Recent bool
+	// Early, if set, takes the row's place before Telmate/proxmox 3.0.1-rc4.
+	Early *Row
 	// Buses is a pattern of the slots on which a disk's option has an effect.
 	Buses string
 	// Dropped says why the argument is not needed. Manual says what to do instead of converting it.

@@ -44,7 +44,10 @@ var telmateGuest = rows(same("target_node:node"), optional(empty, "pool"), each(
 	timeouts,
 ))
 
-const noLogin = "this provider does not log in to guests"
+const (
+	noLogin     = "this provider does not log in to guests"
+	zeroIgnored = "`0` is omitted, because Telmate never wrote it"
+)
 
 var timeouts = block("timeouts", "timeouts", same("create read update delete"))
 
@@ -61,7 +64,8 @@ var telmateVM = Type{
 		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
 		to("agent", "agent.enabled").as(isOne).or("false").only(Cloned),
-		to("memory", "memory.mib").or("512").only(Cloned), to("balloon", "memory.balloon_mib").or("0"),
+		to("memory", "memory.mib").or("512").only(Cloned),
+		to("balloon", "memory.balloon_mib").or("0").early(to("balloon", "memory.balloon_mib").unset(zero)).doc("before 3.0.1-rc4, "+zeroIgnored),
 		block("cpu", "cpu", same("cores sockets type numa"), optional(zero, "limit units vcores:vcpus"), optional(empty, "affinity"), each(cpuFlags)),
 		to("cpu_type|cpu", "cpu.type").or(`"host"`), to("cores", "cpu.cores").or("1").only(Cloned), to("sockets", "cpu.sockets"),
 		to("vcpus", "cpu.vcpus").unset(zero), to("numa", "cpu.numa"),
@@ -115,11 +119,11 @@ func bootOrder(s Source) expr.Expr {
 	}
 	const legacy = "the legacy boot order is dropped: existing VMs keep theirs, and `boot_order` takes a list of slots"
 	if s.Get("").IsNull() || constant && !strings.Contains(letters, "order=") {
-		s.Note(legacy)
+		s.Differs(legacy)
 		return ""
 	}
 	if !constant && !s.Get("bootdisk").IsNull() {
-		s.Note("unless the value has `order=`, " + legacy)
+		s.Differs("unless the value has `order=`, " + legacy)
 	}
 	return s.Fill(expr.Provider+`split_list($1)`, s.Get("").Property("order"))
 }
@@ -173,6 +177,9 @@ var (
 	telmateISO    = each(to("iso", "volume_id").as(`$passthrough == true ? "cdrom" : $ == null || $ == "" ? "none" : $`).or(`"none"`))
 )
 
+// telmateReplicate maps the option of proxmox_lxc and of the disks of 2.9, where it cannot turn replication off.
+var telmateReplicate = to("replicate", "replicate").as(isOne + ` ? true : null`).doc("`false` or " + zeroIgnored)
+
 const ownVolume = "use `host_device`, `volume` or `cdrom`"
 
 var telmateDisks = each(
@@ -191,7 +198,8 @@ var telmateDisks = each(
 	diskOfKind("ignore", block("disk", "", each(dropped("slot", "slots that are not listed are left unchanged")))),
 	diskOfKind("", slots("disk", "disks", "", telmateVolume, optional(empty, "cache aio"), each(
 		to("iothread", "iothread").as(isOne).on("scsi|virtio"), to("ssd", "ssd").as(isOne).on("ide|sata|scsi"),
-		to("replicate", "replicate").as(isOne), to("discard", "discard").unset(empty).as(`$ == "on"`), to("backup", "backup").as(isOne),
+		telmateReplicate, to("discard", "discard").unset(empty).as(`$ == "on"`),
+		to("backup", "backup").unset(zero, `"0"`).as(isOne).doc(zeroIgnored),
 		manual("file|volume", ownVolume), manual("media", ownVolume).unset(`"disk"`), dropped("storage_type", "it follows from the storage"),
 	), below("limits", optional(zero, "mbps mbps_rd:mbps_read mbps_rd_max:mbps_read_max mbps_wr:mbps_write mbps_wr_max:mbps_write_max "+
 		"iops iops_max iops_max_length:iops_max_seconds iops_rd:iops_read iops_rd_max:iops_read_max iops_rd_max_length:iops_read_max_seconds "+

@@ -18,8 +18,9 @@ var telmateLXC = Type{
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
 			to("nameserver", "dns.servers").unset(empty).as(words), to("ssh_public_keys", "ssh_keys").unset(empty).as(listed),
 			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))),
-			block("rootfs", "root_volume", same("storage acl quota replicate shared"), each(to("size", "size_gib").by(gib))),
-			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl backup quota shared replicate"), each(
+			block("rootfs", "root_volume", same("storage acl quota shared"), each(telmateReplicate, to("size", "size_gib").by(gib))),
+			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl backup quota shared"), each(
+				telmateReplicate,
 				to("storage", "storage").as(`substr($, 0, 1) == "/" ? null : $`),
 				to("volume", "volume").as(`$ != null && $ != "" ? $ : try(regex("^/.*", $storage), null)`),
 				to("size", "size_gib").by(func(s Source) expr.Expr {
