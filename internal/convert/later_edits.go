@@ -83,6 +83,10 @@ func (t translation) reportRefusedEdits(tree *node) {
 			t.report.add(t.at, Differs, "a plan now fails if a guest gets another key and keeps its VMID: add a moved block, or remove the guest in an earlier apply")
 		}
 	}
+	if slices.ContainsFunc(t.owner.parts, func(part *resource) bool { return part.converts() && part.typ.From == "replication" }) {
+		t.report.add(t.at, Differs, "a plan now fails if a replicated volume leaves ZFS, or if a running replicated VM gets a node that is not a replication target: "+
+			"set replicate = false for the volume, or first add the node to replication")
+	}
 	switch reboot := tree.find("reboot"); {
 	case t.owner.template:
 	case t.owner.typ.To == "proxmox_container":

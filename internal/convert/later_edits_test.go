@@ -71,6 +71,7 @@ func TestRefusedEditsAreReported(t *testing.T) {
 		"key":          {text: block("@vm", "a", "for_each = var.a; vm_id = each.value"), want: []string{"differs: a plan now fails if a guest gets another key"}},
 		"free VMID":    {text: block("@vm", "a", "for_each = var.a"), want: []string{"!now fails"}},
 		"counted VMID": {text: block("@vm", "a", "count = 2; vm_id = 100 + count.index"), want: []string{"!now fails"}},
+		"replication":  {text: block("@vm", "a", "vm_id = 100") + block("@replication", "r", `id = "100-0"; target = "pve2"`), want: []string{"differs: a plan now fails if a replicated"}},
 		"TPM":          {text: block("@vm", "a", "tpm_state {}"), want: []string{"differs: a plan now fails if it moves"}},
 		"container":    {text: block("@container", "a", disk), want: []string{"differs: a plan now fails if a volume of a running container"}},
 		"ignored":      {text: block("@container", "a", disk+"; lifecycle { ignore_changes = all }"), want: []string{"!now fails"}},
