@@ -129,7 +129,8 @@ func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Co
 		before.Current[slot] = is
 		a.Diags.AddWarning("A changed device stays unmanaged",
 			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
-				"To get its former options back, configure them.", a.Kind.Describe(a.State), slot, was, is))
+				"To get its former options back, configure them. "+
+				"If the next update lists the device without an option that this one has set, it resets that option to Proxmox VE's default.", a.Kind.Describe(a.State), slot, was, is))
 	}
 }
 

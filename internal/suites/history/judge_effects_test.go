@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // setting is where PVE keeps an attribute: under a key, or in an option of the key's value.
@@ -82,13 +84,27 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 	if r.network.isKilled() {
 		return
 	}
+	if s.Verb == protocol.Update && !r.plan.failed[s.address] {
+		delete(r.leftOptions, after.uid())
+	}
 	for path, at := range s.settings() {
 		// The manual's one exception: the option of a device that no earlier configuration has listed.
 		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && get(s.Before, s.attributeOf(at.key)) == nil
-		if get(s.block, path) != nil && !staysUnmanaged && at.in(before) == "" && at.in(after) != "" {
+		switch {
+		case get(s.block, path) == nil, at.in(before) == at.in(after):
+		case staysUnmanaged:
+			r.leftOptions[after.uid()] = append(r.leftOptions[after.uid()], path)
+		case at.in(before) == "":
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)
 		}
 	}
+}
+
+// resetsLeftOption reports whether an update does what a failed one has warned of: it lists the device
+// without the option at a path, and its plan shows that the option is removed.
+func (r *run) resetsLeftOption(s said, path string, after *guest) bool {
+	at := s.settings()[path]
+	return slices.Contains(r.leftOptions[after.uid()], path) && get(s.block, s.attributeOf(at.key)) != nil && s.changes(path) && at.in(after) == ""
 }
 
 // checkAdditions checks that what an update has added is gone once it is no longer configured.

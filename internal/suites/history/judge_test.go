@@ -240,7 +240,7 @@ func (r *run) checkSettings(s said, before, after *guest) {
 	}
 	for path, at := range s.settings() {
 		isSameDevice := at.option != "" && r.before.in(before, at.key).Contents == r.now.in(after, at.key).Contents && after.config[at.key] != ""
-		if isSameDevice && at.in(before) != at.in(after) && get(s.block, path) == nil && !s.had(path, nil) {
+		if isSameDevice && at.in(before) != at.in(after) && get(s.block, path) == nil && !s.had(path, nil) && !r.resetsLeftOption(s, path, after) {
 			r.fail("an option of a device is changed that was never configured", "%s %s: from %q to %q", s.address, path, at.in(before), at.in(after))
 		}
 	}

@@ -79,6 +79,9 @@ type memory struct {
 	wayBack map[string]int
 	// additions has, by uid, the paths of the settings that updates have added since an operator's last act.
 	additions map[string][]string
+	// leftOptions has, by uid, the paths of the options that failed updates have given to unmanaged devices,
+	// until an update succeeds.
+	leftOptions map[string][]string
 	// abandoned has the names of the snapshots of the guests that operators have deleted.
 	abandoned map[string]bool
 	// accounted has the unreferenced volumes that operators left, a warning named, or the manual excuses.
@@ -168,7 +171,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{},
-			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{},
+			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{},
 		},
 	}
 	if h.Log {

@@ -1,0 +1,27 @@
+package history
+
+import (
+	"strings"
+	"testing"
+)
+
+// The revert leaves the option. Only the next update resets it, and only if it lists the disk.
+func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	for isReset, withRevert := range map[bool]edit{true: {Of: vm, Path: "tags"}, false: {Of: vm, Path: "tags", Value: `["one"]`}} {
+		r := replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+			{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"reboot":"never"}`}}, Want: succeeded},
+			{
+				Edits:    []edit{{Of: vm, Path: "disks.scsi0", Value: `{"cache":"writeback","storage":"local-zfs"}`}},
+				Troubles: []trouble{{Is: "reads fail", After: 1}},
+				Want:     failed + "Cannot update VM",
+			},
+			{Edits: []edit{{Of: vm, Path: "disks.scsi0"}, withRevert}, Want: succeeded},
+			{Edits: []edit{{Of: vm, Path: "disks.scsi0.ssd", Value: "true"}}, Want: succeeded},
+		}})
+		diary := strings.Join(r.diary, "\n")
+		if !strings.Contains(diary, "it resets that option") || strings.Contains(diary, "disks.scsi0.cache: writeback -> <nil>") != isReset {
+			t.Errorf("want a warning, and a plan that resets the option = %v:\n%s", isReset, diary)
+		}
+	}
+}
