@@ -84,7 +84,7 @@ func (d *Draft) CheckTexts() {
 // settings as a new one. name is the map attribute, fresh lists the slots of the new volumes, and
 // again shows how to configure an existing volume.
 func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
-	removed := Removed(name, d.Applied, d.Config)
+	removed := slices.DeleteFunc(Removed(name, d.Applied, d.Config), func(slot string) bool { return d.Device(slot) == "" })
 	if !d.updatesInPlace() || d.RunsReinstall || d.ResumesReinstall || len(fresh) == 0 || len(removed) == 0 {
 		return
 	}
@@ -92,7 +92,7 @@ func (d *Draft) CheckSwapped(name string, fresh []string, again string) {
 	var goes []string
 	for _, slot := range removed {
 		volume, _, _ := strings.Cut(d.Device(slot), ",")
-		if !guestschema.DestroysOnRemoval(prior[slot]) {
+		if !slices.Contains(d.Decided.DeletedSlots, slot) {
 			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
 			continue
 		}

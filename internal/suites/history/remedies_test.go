@@ -26,7 +26,10 @@ var remedies = []struct {
 		r.edit(r.attributeOf(r.match[1])+".size_gib", size)
 	}},
 	{regexp.MustCompile(`(\w+) was removed from the .* from the configuration`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
-	{regexp.MustCompile(`Cannot \w+ (\w+) of .* belongs to another guest.* remove this attribute`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
+	{regexp.MustCompile(`Cannot (\w+) (\w+) of .* belongs to another guest.* remove this attribute`), func(r refusal) {
+		name := map[string]string{"grow": "size_gib", "resize": "size_gib", "move": "storage", "convert": "format"}[r.match[1]]
+		r.edit(r.attributeOf(r.match[2])+"."+name, nil)
+	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
 	{regexp.MustCompile(`cannot be replicated`), func(r refusal) {

@@ -1,0 +1,31 @@
+package history
+
+import "testing"
+
+func TestChangeOfSlotIsRefusedOnlyIfAVolumeIsDeleted(t *testing.T) {
+	const vm, ct, disk = "proxmox_vm.a", "proxmox_container.c", `{"on_removal":"destroy","size_gib":1}`
+	for want, before := range map[outcome][]act{
+		refused + "scsi1 would be a new, empty volume, and scsi2 would be destroyed": nil,
+		succeeded: {{Do: "lend a disk", On: vm, Slot: "scsi2"}, {Do: "delete unused", On: vm, Slot: "unused0"}},
+	} {
+		replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+			{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000}`}, {Of: vm, Path: "disks.scsi2", Value: disk}}, Want: succeeded},
+			{Before: before, Edits: []edit{{Of: vm, Path: "disks.scsi2"}, {Of: vm, Path: "disks.scsi1", Value: disk}}, Want: want},
+		}})
+	}
+
+	// A running container only detaches the volume.
+	const mount = `{"on_removal":"destroy","size_gib":1,"path":"/data"}`
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, {Of: ct, Path: "mount_points.mp0", Value: mount}}, Want: succeeded},
+		{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}, {Of: ct, Path: "mount_points.mp1", Value: mount}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}
+
+func TestAdviceAboutTheSizeOfALentDisk(t *testing.T) {
+	const vm, cannotGrow = "proxmox_vm.a", refused + "Cannot grow scsi2 of VM: the volume belongs to another guest"
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"disks":{"scsi2":{"on_removal":"destroy","size_gib":2}}}`}}, Want: succeeded},
+		{Before: []act{{Do: "lend a disk", On: vm, Slot: "scsi2"}, {Do: "delete unused", On: vm, Slot: "unused0"}}, Want: cannotGrow},
+	}, Obstacles: []outcome{cannotGrow}})
+}
