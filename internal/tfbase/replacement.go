@@ -96,6 +96,8 @@ type ManagedGuest struct {
 	// Adopting is set from its move or import until its marker is written, and Unfinished until Known
 	// has the volumes from its creation.
 	Adopting, Unfinished bool
+	// CreationSlots lists the slots in which an unfinished guest gets volumes. It is nil if they are not recorded.
+	CreationSlots []string
 }
 
 // Replacements finds the guest that a new guest replaces. The CLI does not send the old guest when

@@ -90,7 +90,8 @@ type Outcome struct {
 	task    codec.UPID
 	created bool
 	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
-	volumesKnown bool
+	volumesKnown  bool
+	creationSlots creationSlots
 	// permission has been granted and not yet used.
 	permission *proxmox.Owned
 	// unspent is the permission of the last configuration write, if that had nothing to change.
@@ -136,7 +137,7 @@ func (r *Resource) BeginCreate(ctx context.Context, req resource.CreateRequest, 
 		return nil
 	}
 	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placement.Run](r.Data.Facts)
-	a.Unprovisioned = true
+	a.Unprovisioned, a.creationSlots = true, creationSlots{}.with(a.configuredVolumes())
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -158,6 +159,7 @@ func (r *Resource) BeginUpdate(ctx context.Context, req resource.UpdateRequest, 
 	a.Unprovisioned = !a.State.Provisioned()
 	if a.Unprovisioned {
 		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), knowsVolumes(ctx, a.State, req.Private, diags)
+		a.creationSlots = loadCreationSlots(ctx, req.Private, diags).with(a.configuredVolumes())
 		hadNamesake, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateNamesake, diags)
 		a.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}

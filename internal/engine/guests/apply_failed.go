@@ -54,7 +54,7 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(pending))
 	}
 	state.Save(ctx, &a.result.Raw, a.Diags)
-	a.SavePrivate(ctx)
+	a.SavePrivate(ctx, state)
 }
 
 // isNew reports whether no earlier apply has configured the guest.

@@ -58,9 +58,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	state.SetUnknownsNull()
 	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
 	state.Save(ctx, &a.result.Raw, a.Diags)
-	a.volumesKnown = a.volumesKnown && !state.Provisioned() // A provisioned state needs no private key for it.
-	a.hasNamesake = a.hasNamesake && !state.Provisioned()
-	a.SavePrivate(ctx)
+	a.SavePrivate(ctx, state)
 	ownership := proxmox.Ours
 	if !state.Provisioned() {
 		ownership = proxmox.Unfinished
@@ -107,8 +105,11 @@ func SetIfUnknown(d settings.Document, name, value string) {
 	}
 }
 
-// SavePrivate writes the private state.
-func (a *Apply) SavePrivate(ctx context.Context) {
+// SavePrivate writes the private state that goes with a state.
+func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
+	if state.Provisioned() { // Only an unfinished guest needs these keys.
+		a.volumesKnown, a.hasNamesake, a.creationSlots = false, false, nil
+	}
 	if a.marked {
 		tfbase.DropPrivate(ctx, a.Private, privateAdopting, a.Diags)
 	}
@@ -124,6 +125,11 @@ func (a *Apply) SavePrivate(ctx context.Context) {
 		tfbase.SetPrivate(ctx, a.Private, privateVolumesKnown, true, a.Diags)
 	} else {
 		tfbase.DropPrivate(ctx, a.Private, privateVolumesKnown, a.Diags)
+	}
+	if a.creationSlots != nil && !a.volumesKnown {
+		tfbase.SetPrivate(ctx, a.Private, privateCreationSlots, a.creationSlots, a.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, a.Private, privateCreationSlots, a.Diags)
 	}
 	if a.hasNamesake {
 		tfbase.SetPrivate(ctx, a.Private, privateNamesake, true, a.Diags)
@@ -161,7 +167,7 @@ func (a *Apply) AppliedPaths() settings.Applied {
 // recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (a *Apply) recordCreatedVolumes() {
 	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.lastRead() != nil {
-		a.Known, a.volumesKnown = append(a.Known, a.Kind.volumeSlots(AllValues(a.lastRead()))...), true
+		a.Known, a.volumesKnown = append(a.Known, a.createdVolumes(a.lastRead())...), true
 	}
 }
 
@@ -174,7 +180,7 @@ func (a *Apply) writtenVolumes() (slots []string) {
 }
 
 // knownDisks returns the slots of the volumes that are destroyed with the guest. Until
-// [Apply.recordCreatedVolumes], that is all of a new guest.
+// [Apply.recordCreatedVolumes], that includes all from the creation of a new guest.
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours, even if the detachment is still pending.
 	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
@@ -186,7 +192,7 @@ func (a *Apply) knownDisks() []string {
 		}
 	}
 	if a.Unprovisioned && !a.volumesKnown && a.Latest != nil {
-		known = append(known, a.Kind.volumeSlots(AllValues(a.Latest))...)
+		known = append(known, a.createdVolumes(a.Latest)...)
 	}
 	slices.Sort(known)
 	return slices.Compact(known)

@@ -158,7 +158,7 @@ func destroysUnknownDisks(d settings.Document) bool {
 	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
 }
 
-// checkVolumes rejects destroying unknown volumes. The attached volumes of an unfinished guest come
+// checkVolumes rejects destroying unknown volumes. The volumes in the [creationSlots] of an unfinished guest come
 // from its own creation. A VM's unused ones may not: its restore adds all older volumes with the VMID.
 func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
@@ -166,10 +166,11 @@ func (k *Kind) checkVolumes(guest tfbase.ManagedGuest, config *guestconfig.Confi
 	}
 	known := guest.Known
 	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
-		if k.Kind == guestconfig.KindContainer {
+		attached, isAdded := k.Attached(AllValues(config)), creationSlots(guest.CreationSlots).excludes
+		if k.Kind == guestconfig.KindContainer && !slices.ContainsFunc(attached, isAdded) {
 			return nil
 		}
-		known = slices.Concat(known, k.Attached(AllValues(config)))
+		known = slices.Concat(known, slices.DeleteFunc(attached, isAdded))
 	}
 	return k.checkKnown(config, known, nil)
 }

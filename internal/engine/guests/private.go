@@ -38,6 +38,8 @@ const (
 	privateJobs = "jobs"
 	// privateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
 	privateVolumesKnown = "volumes_known"
+	// privateCreationSlots stores an unfinished guest's [creationSlots] until then.
+	privateCreationSlots = "creation_slots"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known
 	// volumes, which are now in the state.
 	privateApplied = "applied"
@@ -58,10 +60,15 @@ func appliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	return applied, volumes
 }
 
-// knowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, all count as such.
+// knowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [creationSlots].
 func knowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
 	known, _ := tfbase.GetPrivate[bool](ctx, from, privateVolumesKnown, diags)
 	return known || state.Provisioned()
+}
+
+func loadCreationSlots(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) creationSlots {
+	slots, _ := tfbase.GetPrivate[creationSlots](ctx, from, privateCreationSlots, diags)
+	return slots
 }
 
 // fallbackIdentity is a guest's fallback identity: for a VM, values that PVE assigns at creation and never

@@ -29,7 +29,7 @@ func (k *Kind) managed(ctx context.Context, state settings.Document, private tfb
 	return tfbase.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: onDestroy(state, "purge"),
 		Known: known, AnyDisks: destroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: replicas(state),
-		Adopting: isAdopting(state), Unfinished: !knowsVolumes(ctx, state, private, diags),
+		Adopting: isAdopting(state), Unfinished: !knowsVolumes(ctx, state, private, diags), CreationSlots: loadCreationSlots(ctx, private, diags),
 	}
 }
 

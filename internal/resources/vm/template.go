@@ -242,7 +242,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.SetUnknownsNull()
 	state.Save(ctx, into, a.Diags)
 	guests.SaveIdentity(ctx, identity, state, a.Diags)
-	a.SavePrivate(ctx)
+	a.SavePrivate(ctx, state)
 }
 
 // templateVolumes returns the slots of the volumes that are destroyed with the template: the
