@@ -18,6 +18,10 @@ const attempts = 6
 func (w *world) end() {
 	w.isEnding = true
 	w.converge("undisturbed applies do not converge")
+	if len(w.postponed) > 0 && !w.t.Failed() {
+		w.config = w.config.edited(w.postponed)
+		w.converge("the second of two advised applies does not converge")
+	}
 	if w.t.Failed() {
 		return
 	}

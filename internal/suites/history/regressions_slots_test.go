@@ -29,3 +29,15 @@ func TestAdviceAboutTheSizeOfALentDisk(t *testing.T) {
 		{Before: []act{{Do: "lend a disk", On: vm, Slot: "scsi2"}, {Do: "delete unused", On: vm, Slot: "unused0"}}, Want: cannotGrow},
 	}, Obstacles: []outcome{cannotGrow}})
 }
+
+func TestAdviceToRemoveTheOldSlotInASeparateApply(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"disks":{"scsi1":{"on_removal":"destroy","size_gib":1}}}`}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: vm, Path: "disks", Value: `{"scsi2":{"size_gib":21}}`}},
+			Between: []act{{Do: "replace a disk", On: vm, Slot: "scsi1"}},
+			Want:    failed + "Cannot update VM: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{refused + "scsi2 would be a new, empty volume, and scsi1 would be destroyed"}})
+}

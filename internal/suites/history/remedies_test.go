@@ -30,6 +30,11 @@ var remedies = []struct {
 		name := map[string]string{"grow": "size_gib", "resize": "size_gib", "move": "storage", "convert": "format"}[r.match[1]]
 		r.edit(r.attributeOf(r.match[2])+"."+name, nil)
 	}},
+	{regexp.MustCompile(`^(\w+) would be a new, empty volume.* remove the old slot in a separate apply`), func(r refusal) {
+		path := r.attributeOf(r.match[1])
+		r.postponed = append(r.postponed, set(r.address, path, get(r.block, path)))
+		r.edit(path, nil)
+	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
 	{regexp.MustCompile(`cannot be replicated`), func(r refusal) {

@@ -55,6 +55,8 @@ type world struct {
 	isDisturbed bool
 	// toReplace is the address that an error has advised to replace.
 	toReplace string
+	// postponed has the edits that an error has advised to leave for a later apply.
+	postponed []edit
 	// added counts the disks that operators added.
 	added int
 	// isEnding is set once the steps are over.
