@@ -146,7 +146,8 @@ func (a *Apply) slotsToChange(shown *expected, config *guestconfig.Config) []str
 	slots := slices.Clone(a.Decided.Touches)
 	if a.Configured { // Only the growth of pending volumes is left.
 		return slices.DeleteFunc(slots, func(slot string) bool {
-			return !mustGrow(guestconfig.SizeIn(shown.devices[slot]), a.plannedChange(slot, "size_gib"))
+			size := a.plannedChange(slot, "size_gib")
+			return !mustGrow(guestconfig.SizeIn(shown.devices[slot]), size) && !mustGrow(guestconfig.SizeIn(config.Wanted(slot)), size)
 		})
 	}
 	if shown.taken > 0 { // PVE fills and empties these slots as a side effect. Their volumes are deleted by name.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -135,7 +136,10 @@ func (e *expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 func (e *expected) isResultOf(w proxmox.Write, slot, device string) bool {
 	before := w.Before.Wanted(slot)
 	isVolume := e.kind.isOwnVolume(e.vmid, slot, device)
+	allocates := codec.RequestsVolume(w.Update.Set[slot]) || w.Op == proxmox.OpMove && w.Slot == slot
 	switch {
+	case allocates && isVolume && e.wasElsewhere(w, slot, device):
+		return false
 	case w.Update.Set[slot] != "":
 		return e.fulfils(slot, w.Update.Set[slot], device)
 	case slices.Contains(w.Update.Delete, slot), w.Op == proxmox.OpDestroy:
@@ -153,6 +157,14 @@ func (e *expected) isResultOf(w proxmox.Write, slot, device string) bool {
 	return w.Before.Pending[slot] != "" && e.fulfils(slot, before, device)
 }
 
+// wasElsewhere reports whether a volume was in another slot before a write. Unused slots do not count:
+// one may name a volume that is gone, and whose name PVE has given out again.
+func (e *expected) wasElsewhere(w proxmox.Write, slot, device string) bool {
+	return slices.ContainsFunc(e.kind.Attached(w.Before.WantedValues()), func(other string) bool {
+		return other != slot && !slices.Contains(w.Update.Delete, other) && e.isSame(slot, w.Before.Wanted(other), device)
+	})
+}
+
 // fulfils reports whether a device is what PVE stores for a requested value. It names a new volume, reads
 // the size of an existing one, and completes other devices, for example with a MAC address.
 func (e *expected) fulfils(slot, requested, device string) bool {
@@ -161,7 +173,15 @@ func (e *expected) fulfils(slot, requested, device string) bool {
 	case device == "", !guestconfig.IsDrive(slot):
 		return device != ""
 	case codec.RequestsVolume(requested):
-		return found.Storage() == wanted.Storage() && !codec.IsForeign(found.Volume, e.vmid)
+		return found.Storage() == wanted.Storage() && !codec.IsForeign(found.Volume, e.vmid) && !isSmallerThanRequested(slot, requested, device)
 	}
 	return found.Volume == wanted.Volume
+}
+
+// isSmallerThanRequested reports whether a disk or mount point lacks the whole GiB of a request such as local:2.
+func isSmallerThanRequested(slot, requested, device string) bool {
+	_, number, _ := strings.Cut(codec.VolumeIn(requested), ":")
+	gib, err := strconv.ParseFloat(number, 64)
+	size := guestconfig.SizeIn(device)
+	return err == nil && (guestconfig.DiskSlots.Has(slot) || guestconfig.IsMount(slot)) && size != 0 && size < codec.Size(gib)<<30
 }
