@@ -184,7 +184,10 @@ func (a *Apply) writtenVolumes() (slots []string) {
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours, even if the detachment is still pending.
 	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
-		return slices.Contains(a.Decided.Touches, slot) && a.Latest != nil && a.Latest.Wanted(slot) == "" && !slices.Contains(a.Latest.PendingDestroy, slot)
+		if a.Latest == nil || slices.Contains(a.Latest.PendingDestroy, slot) {
+			return false
+		}
+		return a.givesUp(slot) || slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == ""
 	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {
@@ -196,6 +199,13 @@ func (a *Apply) knownDisks() []string {
 	}
 	slices.Sort(known)
 	return slices.Compact(known)
+}
+
+// givesUp reports whether the device in a slot was applied, and is no longer configured.
+func (a *Apply) givesUp(slot string) bool {
+	return slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+		return g.Volume != nil && g.Has(slot) && a.Applied.Has(g.PathOf(slot)) && !a.Decided.Applied.Has(g.PathOf(slot))
+	})
 }
 
 // SaveIdentity writes the resource identity (Terraform 1.12 and later).

@@ -59,7 +59,7 @@ func (d *Draft) recordListedVolumes() {
 }
 
 // forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The
-// state then stops claiming its slot, which someone else may fill.
+// state then stops claiming its slot, which someone else may fill or has filled.
 func (d *Draft) forgetVanishedVolumes() {
 	if !d.State.Provisioned() || d.State.Devices() == nil {
 		return
@@ -70,8 +70,12 @@ func (d *Draft) forgetVanishedVolumes() {
 			continue
 		}
 		for _, slot := range d.Applied.Slots(settings.At(g.Name)) {
-			if settings.Entries(configured)[slot] == nil && d.Device(slot) == "" {
+			switch {
+			case settings.Entries(configured)[slot] != nil:
+			case d.Device(slot) == "":
 				d.forgets, d.Decided.Touches = true, append(d.Decided.Touches, slot)
+			case settings.Entries(d.State.Values[g.Name])[slot] == nil: // A refresh has seen the slot empty.
+				d.forgets = true
 			}
 		}
 	}
