@@ -122,6 +122,8 @@ type Outcome struct {
 	hasNamesake bool
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
+	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
+	stoppedWaiting bool
 	// journal has the calls with which the apply has changed the guest.
 	journal proxmox.Journal
 	turn    turn
@@ -249,6 +251,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	defer cancel()
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
+		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.warnIfLeftStopped(bounded)
 		a.releaseName(bounded, err)
 	}
@@ -322,6 +325,9 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		a.Guest = created.Guest
 	}
 	a.permission = created.Own
+	if created.Own != nil && !a.State.Exists() { // The source may have changed since it was read.
+		a.ExpectVolumesOf(created.Own.Config())
+	}
 	if a.placements != nil {
 		a.placements.RecordCreated(a.Guest.VMID)
 	}

@@ -86,6 +86,7 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
 
 // readBack returns the guest's configuration without and with the update's writes. If the guest cannot
 // be read, the values whose result the gate has not seen count as written: a refresh drops what is not there.
+// So do those that a task may still write.
 func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config) {
 	writes := a.writes()
 	latest, isRead := a.journal.LastRead(a.Guest.VMID), a.read(ctx) == nil
@@ -103,8 +104,24 @@ func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config
 			before.Current[key] = w.Before.Wanted(key)
 		}
 	}
+	if a.stoppedWaiting {
+		maps.Copy(after.Current, outstanding(writes, latest))
+	}
 	maps.DeleteFunc(before.Current, func(_, value string) bool { return value == "" })
 	return before, after
+}
+
+// outstanding returns the values whose last write has not changed a configuration yet.
+func outstanding(writes proxmox.Writes, config *guestconfig.Config) map[string]string {
+	values := map[string]string{}
+	for _, w := range writes {
+		maps.Copy(values, w.Update.Set)
+		maps.DeleteFunc(values, func(key, _ string) bool {
+			hasArrived := config.Wanted(key) != w.Before.Wanted(key)
+			return hasArrived || slices.Contains(w.Update.Delete, key) || slices.Contains(w.Update.Revert, key)
+		})
+	}
+	return values
 }
 
 // withPendingApplied returns a copy of a configuration as it will be after the next start.
