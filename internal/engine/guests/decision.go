@@ -90,6 +90,11 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 // appliedAfter returns the paths that count as applied once the plan is.
 func (d *Draft) appliedAfter() settings.Applied {
 	applied := d.Kind.configuredPaths(d.Config)
+	if d.State.Provisioned() {
+		for _, at := range d.Kind.Table.RepeatedGenerated(d.Applied, d.Config, d.State) {
+			applied.Forget(at)
+		}
+	}
 	applied.MarkEmptySlots(d.keptNullEntries)
 	// ignore_changes turns a write-only value into null, and no plan shows that. So a secret is
 	// removed only together with another change of its object.

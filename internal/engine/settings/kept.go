@@ -35,6 +35,17 @@ func (g *Group) KeptPaths(config Document) Applied {
 	return paths
 }
 
+// RepeatedGenerated returns the paths at which a configuration only repeats a value that PVE has generated,
+// such as a MAC address. The CLI passes that as configured if ignore_changes lists its device.
+func (g *Group) RepeatedGenerated(applied Applied, config, state Document) (paths path.Paths) {
+	g.eachKept(config, func(s *Setting, at path.Path) {
+		if s.Filled && !applied.Has(at) && IsSame(config.At(at), state.At(at)) {
+			paths = append(paths, at)
+		}
+	})
+	return paths
+}
+
 // RestoreKept undoes [KeptRemoval.PlanUnknown] for the apply, and reports whether the plan had such a value.
 func (g *Group) RestoreKept(plan, state Document) (restored bool) {
 	g.eachKept(state, func(_ *Setting, at path.Path) {

@@ -62,12 +62,7 @@ func TestIgnoredAttributesStayWhenTheyAreDropped(t *testing.T) {
 			d.run(t, protocol.Step{Config: config(merged(ignored, block{"storage": "local-lvm", "description": "one"})), Ignore: ignore})
 			d.run(t, protocol.Step{Config: config(block{"storage": "local-lvm", "description": "two"}), Ignore: ignore})
 			d.wantChanged(t, before, "description")
-			unignored := protocol.Step{Config: config(merged(ignored, block{"storage": "local-lvm", "description": "two"}))}
-			if ignored["network"] != nil { // With ignore_changes, the CLI has passed the generated MAC address as configured.
-				d.Run(t, unignored).Planning.Single(t, "keeps its value", "mac_address")
-				d.wantChanged(t, before, "description")
-			}
-			d.WantSettled(t, unignored)
+			d.WantSettled(t, protocol.Step{Config: config(merged(ignored, block{"storage": "local-lvm", "description": "two"}))})
 		})
 	}
 }

@@ -42,6 +42,15 @@ func TestTheRemovalOfAKeptSettingIsNamedOnce(t *testing.T) {
 	story(t, template, applied("efi_disk.type", "2m"), omit("efi_disk.type"), isSettled, isNotTold(warning))
 }
 
+func TestTheEndOfIgnoreChangesIsNoRemoval(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, template, container} {
+		t.Run(s.resource, func(t *testing.T) {
+			story(t, s, applied("network.net0.bridge", "vmbr0"), ignore("network"), applied("description", "one"), ignore(), isSettled, isNotTold("keeps its value"))
+		})
+	}
+}
+
 // updates applies a plan that has to be an update in place.
 func updates(u *user) {
 	saved := u.plan()
