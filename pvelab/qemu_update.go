@@ -73,6 +73,7 @@ func (c *call) applyOrHotplug(g *guest, modified map[string]bool, log logger) er
 	errors := map[string]string{}
 	if g.run != nil {
 		c.hotplug(g, modified, errors)
+		g.dropUsed() // A replaced SATA or IDE disk stays in its slot.
 	} else {
 		c.lab.applyPending(c, g, errors, log)
 	}
