@@ -30,8 +30,8 @@ import (
 //
 // Each step finds out from the configuration what is left to do, so that a killed run is resumed.
 
-// stagedFor returns the target slot of a staged disk, or "" for any other drive.
-func stagedFor(value string) string {
+// StagedFor returns the target slot of a staged disk, or "" for any other drive.
+func StagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
 	if slot, staged := records.ParseStagedSerial(serial); staged && guestconfig.DiskSlots.Accepts(slot) {
@@ -41,7 +41,7 @@ func stagedFor(value string) string {
 }
 
 // IsStaged reports whether a drive is the new disk of a reinstall, waiting in a spare slot.
-func IsStaged(value string) bool { return stagedFor(value) != "" }
+func IsStaged(value string) bool { return StagedFor(value) != "" }
 
 // stagingSlots are the slots that PVE never hot-plugs, least commonly used first.
 var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0", "ide3", "ide1", "ide0", "ide2"}
@@ -50,7 +50,7 @@ var stagingSlots = []string{"sata5", "sata4", "sata3", "sata2", "sata1", "sata0"
 func stagedDisks(config *guestconfig.Config) map[string]string {
 	staged := map[string]string{}
 	for _, spare := range stagingSlots {
-		if slot := stagedFor(config.Wanted(spare)); slot != "" {
+		if slot := StagedFor(config.Wanted(spare)); slot != "" {
 			staged[slot] = spare
 		}
 	}
@@ -66,14 +66,16 @@ func SpareSlots(config *guestconfig.Config) []string {
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: " +
 	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
 
-// DiscardStaged removes the disks that an earlier run staged from a different source. It returns
-// own if there was nothing to remove.
-func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string) (*proxmox.Owned, error) {
+// DiscardStaged removes the disks that an earlier run staged, unless they are from a source and for slots that
+// are still replaced. It returns own if there was nothing to remove.
+func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string, replaced ...string) (*proxmox.Owned, error) {
 	stale := func(config *guestconfig.Config) []string {
-		if swap, _ := SwapOf(config); swap.Source == source && source != "" {
-			return nil
-		}
-		return slices.DeleteFunc(slices.Sorted(slices.Values(stagingSlots)), func(spare string) bool { return !IsStaged(config.Wanted(spare)) })
+		swap, _ := SwapOf(config)
+		isWanted := func(slot string) bool { return swap.Source == source && slices.Contains(replaced, slot) }
+		return slices.DeleteFunc(slices.Sorted(slices.Values(stagingSlots)), func(spare string) bool {
+			slot := StagedFor(config.Wanted(spare))
+			return slot == "" || isWanted(slot)
+		})
 	}
 	if own != nil && len(stale(own.Config())) == 0 {
 		return own, nil
@@ -143,6 +145,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		}
 	}
 	swap.Copies = swap.Copies || fresh.Copies
+	released := swap.releaseOthers(config, disks)
 	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))
@@ -161,6 +164,9 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		}
 	}
 	if len(update.Set) == 0 && (resumes || len(disks) == 0) {
+		if released {
+			return swap.Update(guest, config)
+		}
 		return update, nil
 	}
 	swap.Source, swap.Phase, swap.Swaps = fresh.Source, records.SwapStaging, swap.unfinished(config)

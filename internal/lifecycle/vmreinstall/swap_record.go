@@ -68,6 +68,19 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	}
 }
 
+// releaseOthers drops the attached disks that an earlier run was about to replace, and this one is not. They
+// would be deleted as old disks once they are detached. It reports whether there were any.
+func (s *Swap) releaseOthers(config *guestconfig.Config, replaced map[string]string) (released bool) {
+	for slot, disk := range config.Disks() {
+		if replaced[slot] == "" && slices.Contains(s.Old, disk.Volume) {
+			s.Old = slices.DeleteFunc(s.Old, func(old string) bool { return old == disk.Volume })
+			delete(s.Originals, s.homeOf(disk.Volume))
+			released = true
+		}
+	}
+	return released
+}
+
 // homeOf returns the slot of an original, or "" for any other volume.
 func (s Swap) homeOf(volid string) string {
 	for slot, original := range s.Originals {

@@ -92,7 +92,7 @@ func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
-	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source)
+	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source, a.replacedSlots()...)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
@@ -121,14 +121,21 @@ func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh
 	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
 }
 
+// replacedSlots returns the slots whose disks the plan replaces.
+func (a *vmApply) replacedSlots() (slots []string) {
+	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
+		if a.Decided.ReplacesVolumes && settings.TextOf(effect) == diskReplaced {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
+}
+
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
 // Storage and format default to those of the old disk.
 func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]string, error) {
 	sources, disks := diskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
-	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
-		if settings.TextOf(effect) != diskReplaced {
-			continue
-		}
+	for _, slot := range a.replacedSlots() {
 		source, found := sources[slot]
 		if !found {
 			return nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
