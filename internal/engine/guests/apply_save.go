@@ -33,6 +33,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	a.readErr = r.Err()
 	if a.Latest != nil {
 		a.Kind.report(state, a.Latest, a.cloudInit.keys(), true)
+		savePendingVolumes(ctx, a.Private, a.Latest, a.Diags)
 		a.saveAddresses(ctx, state)
 	} else {
 		a.saveUnread(state)

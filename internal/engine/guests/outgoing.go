@@ -8,9 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -19,6 +22,26 @@ import (
 
 // untilReboot follows the slot in the key of an outgoing volume.
 const untilReboot = "_until_reboot"
+
+// privatePendingVolumes stores a guest's [pendingVolumes], if it has any.
+const privatePendingVolumes = "pending_volumes"
+
+// pendingVolumes is what the devices attribute does not tell of pending changes.
+type pendingVolumes struct {
+	// Deleted are the slots whose outgoing volumes are deleted, and not detached.
+	Deleted []string `json:"deleted,omitempty"`
+	// Incoming are the slots whose volumes are not attached yet.
+	Incoming []string `json:"incoming,omitempty"`
+}
+
+func savePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+	incoming := slices.DeleteFunc(config.PendingKeys(), func(slot string) bool { return !guestconfig.IsDrive(slot) || !isIncoming(config, slot) })
+	if len(incoming) == 0 && len(config.PendingDestroy) == 0 {
+		tfbase.DropPrivate(ctx, to, privatePendingVolumes, diags)
+		return
+	}
+	tfbase.SetPrivate(ctx, to, privatePendingVolumes, pendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming}, diags)
+}
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.
 func (k *Kind) outgoingDevices(config *guestconfig.Config) map[string]string {

@@ -76,8 +76,10 @@ type Draft struct {
 	jobs proxmox.KnownJobs
 	// warnedOfFailover keeps the warning from being repeated for each node of a placement.
 	warnedOfFailover bool
-	// slots is what the plan knows of the slots that it cannot predict.
-	slots slotForecast
+	// pending is the value of [privatePendingVolumes].
+	pending pendingVolumes
+	// slots is what the steps of the plan have found out about the keys of "devices".
+	slots slotChanges
 	// namesake is the guest with the same name that the plan has warned of, or "".
 	namesake string
 	// choice is set if the apply chooses the node that the guest migrates to.
@@ -101,6 +103,7 @@ func (r *Resource) newDraft(ctx context.Context, req resource.ModifyPlanRequest,
 	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateImported, d.Diags)
 	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, privateOwnership, d.Diags)
 	d.jobs, _ = tfbase.GetPrivate[proxmox.KnownJobs](ctx, req.Private, privateJobs, d.Diags)
+	d.pending, _ = tfbase.GetPrivate[pendingVolumes](ctx, req.Private, privatePendingVolumes, d.Diags)
 	d.offline, _ = tfbase.GetPrivate[[]string](ctx, req.Private, privateOfflineNodes, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil
@@ -132,7 +135,7 @@ func (d *Draft) Unfinished() bool { return d.State.Exists() && !d.State.Provisio
 // PlanPlace plans the guest's node, pool, VMID, power and marker, and makes a first pass over the
 // settings, which the kind-specific steps depend on.
 func (d *Draft) PlanPlace(ctx context.Context) {
-	d.Plan, d.slots = d.State.Clone(), slotForecast{}
+	d.Plan, d.slots = d.State.Clone(), slotChanges{}
 	if d.Creates() {
 		d.Plan.Values = d.Plan.Unknowns()
 	}

@@ -80,7 +80,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 
 	d.decidePlacement(nodes)
 	planner.Report()
-	d.planUncertainSlots()
+	d.planSlots()
 	d.planInherited()
 	d.Record(ctx, resp)
 	d.recordBackup(ctx, resp.Private)

@@ -83,8 +83,8 @@ func (d *Draft) planReinstalled() {
 		d.Plan.SetUnknown("status") // It stays down if it is fenced while the new disks are created.
 	}
 	effects := d.Plan.Values["reinstallation"]
-	for slot, device := range d.State.Devices() {
-		mayBeReplaced := effects.IsUnknown() && d.Kind.isVolume(slot, settings.TextOf(device))
+	for slot := range d.Plan.Devices() {
+		mayBeReplaced := effects.IsUnknown() && d.Kind.isVolume(slot, d.Device(slot))
 		if mayBeReplaced || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
 			d.SetDevicesUnknown(slot)
 		}

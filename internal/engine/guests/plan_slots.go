@@ -3,7 +3,6 @@ package guests
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -18,12 +17,15 @@ import (
 // known one. So a plan lists exactly the slots that the guest will have, and leaves the whole map unknown if
 // it cannot. A listed slot that turns out empty would be "" until the next refresh: see [settleDevices].
 
-// slotForecast is what a plan knows of the slots that no configured device accounts for.
-type slotForecast struct {
+// slotChanges is what a plan knows of the slots that no configured device accounts for.
+type slotChanges struct {
 	// isUncertain is set if any device may change.
 	isUncertain bool
 	// possible are the slots that then get a device, if they have none.
 	possible []string
+	// swap and mayStop are set by [Draft.PlanSwap] and [Draft.MayStop].
+	swap    PlannedSwap
+	mayStop bool
 }
 
 // SetSlotsUncertain marks each device as unknown, for an update that may also fill or empty slots.
@@ -43,17 +45,39 @@ func (d *Draft) plannedSlots() map[string]attr.Value {
 	return settings.Entries(d.Plan.Values["devices"])
 }
 
-// planUncertainSlots completes the keys of "devices", after all other steps have planned theirs.
-func (d *Draft) planUncertainSlots() {
-	if !d.slots.isUncertain && len(d.outgoing()) == 0 || d.plannedSlots() == nil || !d.Changes() {
+// planSlots completes the keys of "devices", after all other steps have planned theirs. They are known if each
+// course of the update ends with the same.
+func (d *Draft) planSlots() {
+	devices := d.plannedSlots()
+	if devices == nil || !d.Changes() {
 		return
 	}
-	devices := d.plannedSlots()
-	if !d.fillSlots(devices) || !d.vacateSlots(devices) {
+	if !d.fillSlots(devices) || d.mayStillDrop() || d.mayAttachDetached() {
 		d.SetSlotsUnknown()
 		return
 	}
-	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices)
+	courses := d.courses()
+	result := d.forecastSlots(devices, courses[0])
+	for _, other := range courses[1:] {
+		if !mergeSlots(result, d.forecastSlots(devices, other)) {
+			d.SetSlotsUnknown()
+			return
+		}
+	}
+	d.Plan.Values["devices"] = types.MapValueMust(types.StringType, result)
+}
+
+// mergeSlots marks the devices as unknown that differ in another forecast, and reports whether that has the same keys.
+func mergeSlots(devices, other map[string]attr.Value) bool {
+	for slot, device := range other {
+		if devices[slot] == nil {
+			return false
+		}
+		if !device.Equal(devices[slot]) {
+			devices[slot] = types.StringUnknown()
+		}
+	}
+	return len(devices) == len(other)
 }
 
 // fillSlots adds the slots that get a device, and reports whether they are predictable.
@@ -66,23 +90,6 @@ func (d *Draft) fillSlots(devices map[string]attr.Value) bool {
 		devices[slot] = types.StringUnknown()
 	}
 	return len(devices) == certain || d.Config.IsFullyKnown() // Otherwise the repeated plan may be certain, and add none.
-}
-
-// vacateSlots deletes the slots that lose their device, and reports whether they are predictable.
-func (d *Draft) vacateSlots(devices map[string]attr.Value) bool {
-	resumes := d.Unfinished() && d.Kind.Kind == guestconfig.KindContainer && (d.ResumesReinstall || !settings.IsNull(d.Config.Values["reinstall"]))
-	switch {
-	case d.mayStillDrop():
-		return false
-	case d.recreates(), resumes: // The new container gets only the configured volumes.
-		before := len(devices)
-		maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool {
-			isVolume := guestconfig.IsMount(slot) || isDetached(slot) || strings.HasSuffix(slot, untilReboot)
-			return isVolume && slot != rootSlot && !d.Kind.configuresSlot(d.Config, slot)
-		})
-		return len(devices) == before || d.Decided.ReplacesVolumes && !resumes
-	}
-	return d.vacateOutgoing(devices) && d.vacateUnused(devices)
 }
 
 // mayStillDrop reports whether an unfinished guest may have devices that drop_inherited has yet to remove.
@@ -113,45 +120,14 @@ func (d *Draft) slotsToFinish() []string {
 	return slots
 }
 
-// vacateOutgoing plans the end of pending removals, and reports whether it is predictable. The state does not
-// tell whether that of a VM deletes its volume.
-func (d *Draft) vacateOutgoing(devices map[string]attr.Value) bool {
-	for slot := range d.outgoing() {
-		isRefilled := d.Device(slot) == "" && devices[slot] != nil
-		switch {
-		case isRefilled, d.hasUnknownPower(), d.Moves(), d.RunsReinstall:
-			return false
-		case d.KeepsRunning() && !d.Decided.Restarts:
-		case d.Kind.Kind == guestconfig.KindVM, d.State.Status() == PowerStopped:
-			return false
-		default:
-			delete(devices, slot+untilReboot)
-			devices[freeUnusedSlot(devices)] = types.StringUnknown()
-		}
+// mayAttachDetached reports whether an unknown volume ID may turn out to be that of a volume which has left its
+// slot, or leaves it.
+func (d *Draft) mayAttachDetached() bool {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(d.attachments())), attr.Value.IsUnknown) {
+		return false
 	}
-	return true
-}
-
-// vacateUnused deletes the slots of the unused volumes that the update attaches, or deletes as leftovers.
-// It reports false if a volume that the update detaches may take such a slot.
-func (d *Draft) vacateUnused(devices map[string]attr.Value) bool {
-	volids, isPredictable := leftoversIn(d.Known), true
-	detaches := len(d.outgoing()) > 0 || slices.ContainsFunc(d.removals(), func(r removal) bool { return d.ownVolume(r.slot) != "" })
-	for slot, volid := range d.attachments() {
-		volids = append(volids, settings.TextOf(volid))
-		isPredictable = isPredictable && !volid.IsUnknown() && d.Device(slot) == ""
-	}
-	for slot, device := range devicesIn(d.State) {
-		isVacated := slices.Contains(volids, codec.VolumeIn(device))
-		switch {
-		case !isDetached(slot):
-		case !isPredictable, isVacated && detaches:
-			return false
-		case isVacated:
-			delete(devices, slot)
-		}
-	}
-	return true
+	return len(d.outgoing()) > 0 || slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), isDetached) ||
+		slices.ContainsFunc(d.removals(), func(r removal) bool { return guestconfig.IsDrive(r.slot) })
 }
 
 // attachments returns the existing volumes that the update may put into slots, by slot.

@@ -185,6 +185,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		cloudInit.save(ctx, f.Private, f.Diags)
 	}
 	f.kind.report(state, config, cloudInit.keys(), false)
+	savePendingVolumes(ctx, f.Private, config, f.Diags)
 	f.kind.reportAddresses(state, config, cloudInit.withhold(addresses), f.State.Values["addresses"], false)
 	f.kind.reportDeprecated(state, nil)
 	return state

@@ -93,10 +93,8 @@ func (d *containerDraft) planStop() {
 		return
 	}
 	d.Plan.SetUnknown("provisioned")
-	if len(guests.Removed("mount_points", d.Applied, d.Config)) > 0 {
-		d.SetSlotsUnknown() // What a removal leaves behind depends on the stop.
-	}
 	if !d.Decided.StopsToMove {
+		d.MayStop()
 		d.Diags.AddAttributeWarning(settings.At("reboot"), "A container may be stopped while its volumes move",
 			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", kind.Describe(d.State)))
 		return

@@ -131,8 +131,8 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	if d.RunsReinstall && d.reinstalls.unfinished {
 		d.PlanUnfinished()
-		d.planResumedSlots()
 	}
+	d.planSwappedSlots()
 	d.planDriveSlots()
 	d.planCloudInitDrive()
 	d.touchSeedDrive()

@@ -4,8 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -47,12 +49,27 @@ func (d *vmDraft) mayAddDrive(slot string, isFree func(slot string) bool) {
 	}
 }
 
-// planResumedSlots plans the slots of a VM with an unfinished reinstall. Whether its old and staged disks
-// stay, and where, depends on what the apply finds.
-func (d *vmDraft) planResumedSlots() {
-	isStaged := func(slot string) bool { return vmreinstall.IsStaged(d.Device(slot)) }
-	if len(d.reinstalls.saved.Detached) > 0 || slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), isStaged) {
-		d.SetSlotsUnknown()
+// planSwappedSlots records what a reinstall does with the slots of the VM's old and new disks.
+func (d *vmDraft) planSwappedSlots() {
+	if !d.RunsReinstall {
+		return
 	}
-	d.MayFill(slices.Collect(maps.Keys(settings.Entries(d.Plan.Values[reinstallationName])))...)
+	r, effects := d.reinstalls, settings.Entries(d.Plan.Values[reinstallationName])
+	swap := guests.PlannedSwap{Old: d.oldDisks(), Originals: r.saved.Originals}
+	swap.HasUnknownSource = d.Plan.Values[reinstallationName].IsUnknown()
+	swap.HasUnknownChecks = d.mayDecideOldDisksAgain(swap.HasUnknownSource)
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
+		switch {
+		case vmreinstall.IsStaged(d.Device(slot)):
+			swap.Staged = append(swap.Staged, slot)
+		case swap.HasUnknownSource && guestconfig.DiskSlots.Has(slot):
+			swap.Most++
+		case r.replacesDisks(d.Plan) && settings.TextOf(effects[slot]) == diskReplaced:
+			swap.Least, swap.Most = swap.Least+1, swap.Most+1
+		}
+	}
+	if swap.HasUnknownSource && r.wanted && !r.saved.Swapped {
+		swap.Least = min(1, swap.Most)
+	}
+	d.PlanSwap(swap)
 }

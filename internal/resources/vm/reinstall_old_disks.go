@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -55,6 +56,30 @@ func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	return guests.DeleteOldDisks
 }
 
+// mayDecideOldDisksAgain reports whether an unknown value decides if the old disks are kept.
+func (d *vmDraft) mayDecideOldDisksAgain(hasUnknownSource bool) bool {
+	hasUnknownChecks := d.HasUnknown("wait_for") || !settings.IsFullyKnown(d.Config.Values[guestschema.RollingName])
+	dependsOnSource := d.Decided.OldDisks != guests.DeleteOldDisksOnceReady
+	return len(d.keepableDisks()) > 0 && (d.HasUnknownPower() || hasUnknownChecks || hasUnknownSource && dependsOnSource)
+}
+
+// usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
+func (d *vmDraft) usesStagedDisk(spare string) bool {
+	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.saved.Source
+	return resumes && d.replacesDisk(vmreinstall.StagedFor(d.Device(spare)))
+}
+
+// checkRevertedRemovals rejects the removal of a disk whose slot gets its old disk back. The plan shows the new
+// disk there, but the apply would remove the old one.
+func (d *vmDraft) checkRevertedRemovals() {
+	for _, slot := range guests.Removed("disks", d.Applied, d.Config) {
+		if d.Decided.RestoresOldDisks && d.replacesDisk(slot) {
+			d.Diags.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, kind.Describe(d.State)),
+				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")
+		}
+	}
+}
+
 // planReplacedDisk adds a disk that the reinstall replaces, or has replaced, to the deletions.
 func (d *vmDraft) planReplacedDisk(slot string) {
 	r := d.reinstalls
@@ -73,9 +98,8 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
-	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.saved.Source
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
-		if vmreinstall.IsStaged(d.Device(slot)) && !resumes {
+		if vmreinstall.IsStaged(d.Device(slot)) && !d.usesStagedDisk(slot) {
 			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
 		}
 	}

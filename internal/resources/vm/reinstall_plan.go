@@ -55,6 +55,8 @@ type reinstallPrivate struct {
 	Again bool `json:"again,omitempty"`
 	// From is the source of the VM's old disks, if it can get them back.
 	From string `json:"from,omitempty"`
+	// Originals lists those disks.
+	Originals []string `json:"originals,omitempty"`
 	// Copies is set if a temporary clone of the template may be left.
 	Copies bool `json:"copies,omitempty"`
 	// Detached lists the old disks that are unused.
@@ -76,7 +78,7 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	saved.Detached, saved.Stopped, saved.Kept = swap.Detached(config), swap.Stopped, swap.Phase == records.SwapKept
 	isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(state), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
 	if swap.CanReturn(config) && !isBeingDeleted {
-		saved.From = swap.From
+		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))
 	}
 	tfbase.SetPrivate(ctx, to, privateReinstall, saved, diags)
 }
@@ -322,6 +324,7 @@ func (d *vmDraft) replacesDisk(slot string) bool {
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
 func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	d.checkOldDisksDeletable()
+	d.checkRevertedRemovals()
 	if d.vm == nil || d.Decided.RestoresOldDisks {
 		return
 	}

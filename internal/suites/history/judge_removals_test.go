@@ -10,7 +10,7 @@ import (
 
 // checkShownRemovals checks that no device stays which the plan has shown as removed. The CLI also shows
 // each entry of an unknown map that way, which only a configuration with unknown values may cause, or
-// volumes whose slots are not predictable.
+// an update whose course depends on what the apply finds.
 func (r *run) checkShownRemovals(s said, after *guest) {
 	if s.Verb != protocol.Update {
 		return
@@ -19,7 +19,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	hasUnknown := strings.Contains(fmt.Sprint(block), fmt.Sprint(protocol.Unknown))
 	for _, name := range []string{"devices", "addresses", "mac_addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
-		mayBeUnknown := hasUnknown || name == "devices" && hasVolumesInTransit(s, after)
+		mayBeUnknown := hasUnknown || name == "devices" && hasOpenCourse(s)
 		for _, slot := range keys(members(s.Before, name)) {
 			stays := r.isSettled() && after.config[slot] != ""
 			if isUnknown && !mayBeUnknown || !isUnknown && stays && members(s.After, name)[slot] == nil {
@@ -27,44 +27,26 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 			}
 		}
 	}
+	r.checkUnusedSlots(s, after)
 }
 
-// hasVolumesInTransit reports whether an update resumes an operation, finds a pending removal, or removes a
-// drive whose trace depends on the guest's other volumes or changes.
-func hasVolumesInTransit(s said, after *guest) bool {
-	has := func(is func(slot string) bool) bool {
-		return slices.ContainsFunc(keys(members(s.Before, "devices")), is)
+// checkUnusedSlots checks that the plan has listed exactly the unused slots that the guest has afterwards.
+func (r *run) checkUnusedSlots(s said, after *guest) {
+	planned := members(s.After, "devices")
+	if planned == nil || !r.isSettled() {
+		return
 	}
-	resumes := s.Before["provisioned"] != true || s.After["marked"] == protocol.Unknown
-	if resumes || has(func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") }) {
-		return true
-	}
-	differs := func(name string) bool { return fmt.Sprint(s.Before[name]) != fmt.Sprint(s.After[name]) }
-	reinstallsOrStops := s.After["provisioned"] == protocol.Unknown || slices.ContainsFunc([]string{"reinstall", "reinstallation", "template"}, differs)
-	mayBePending := fmt.Sprint(s.Before["reboot_required"]) != "[]" || differs("hotplug")
-	hasUnused := has(func(slot string) bool { return strings.HasPrefix(slot, "unused") })
-	removes := dropsADrive(s) || has(func(slot string) bool { return after.config[slot] == "" && !strings.HasPrefix(slot, "net") })
-	return removes && (reinstallsOrStops || mayBePending || hasUnused || hasAVolumeTwice(s))
-}
-
-func hasAVolumeTwice(s said) bool {
-	seen := map[string]bool{}
-	for _, device := range members(s.Before, "devices") {
-		volid, _, _ := strings.Cut(fmt.Sprint(device), ",")
-		if seen[volid] {
-			return true
-		}
-		seen[volid] = strings.Contains(volid, "-disk-")
-	}
-	return false
-}
-
-// dropsADrive reports whether a drive leaves the configuration.
-func dropsADrive(s said) bool {
-	for _, name := range []string{"disks", "mount_points", "cdrom"} {
-		if slices.ContainsFunc(keys(members(s.Before, name)), func(slot string) bool { return members(s.After, name)[slot] == nil }) {
-			return true
+	for _, slot := range slices.Concat(keys(planned), keys(after.config)) {
+		if strings.HasPrefix(slot, "unused") && (planned[slot] == nil) != (after.config[slot] == "") {
+			r.fail("the plan shows other unused volumes than the apply leaves", "%s has %q in %s, but devices is planned as %v", s.address, after.config[slot], slot, planned)
 		}
 	}
-	return slices.ContainsFunc([]string{"efi_disk", "tpm"}, func(name string) bool { return s.Before[name] != nil && s.After[name] == nil })
+}
+
+// hasOpenCourse reports whether an update is one of those for which the manual promises no list of slots.
+func hasOpenCourse(s said) bool {
+	isUnfinished := s.Before["provisioned"] != true
+	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && s.After["reinstall"] != nil
+	hasPendingRemoval := slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") })
+	return mayResumeReinstall || s.Before["status"] == "stopped" && hasPendingRemoval
 }

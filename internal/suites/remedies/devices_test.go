@@ -1,8 +1,10 @@
 package remedies
 
 import (
+	"fmt"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -113,12 +115,64 @@ func TestAnUpdateOfAVMShowsNoFalseRemoval(t *testing.T) {
 		"moved cloud-init drive":       do(stopped, apply, set("cloud_init.drive_slot", "sata1")),
 		"unknown drive storage":        do(stopped, apply, set("cloud_init.drive_storage", "local-zfs"), unknown("cloud_init.drive_storage")),
 	})
-	saveTheDevices(t, vm, map[string]action{
-		"pending drive and a stop": do(pending, stopped),
-		"removals in a reinstall":  do(applied("disks.scsi1.size_gib", 1, "disks.scsi2.size_gib", 1, "reinstall.trigger", "1"), later, omit("disks"), set("reinstall.trigger", "2")),
-		"attached and detached":    do(stopped, pending, attachesUnused),
-		"resumed reinstall":        do(applied("reinstall.trigger", "1"), later, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/start")),
+}
+
+// withDisks creates a running VM that has an unused disk, and disks of each kind to remove.
+var withDisks = do(applied("reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy", "disks", object{
+	"scsi1": object{"size_gib": 1}, "scsi2": object{"size_gib": 1}, "sata2": object{"size_gib": 1}, "sata1": object{"size_gib": 1, "on_removal": "destroy"},
+}), later, omit("disks.scsi2"), apply)
+
+// Reinstalls of that VM which fail before and after the swap of its disks.
+var (
+	stagedDisks  = do(withDisks, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/shutdown"))
+	swappedDisks = do(withDisks, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/start"))
+)
+
+func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {
+	t.Parallel()
+	removed, again := omit("disks"), set("reinstall.trigger", "3")
+	outgoing := do(withDisks, omit("disks.sata2"), omit("disks.sata1"), apply)
+	showWhatStays(t, vm, map[string]action{
+		"attached and detached":            do(withDisks, removed, attachesUnused),
+		"removal with new hotplug":         do(withDisks, removed, set("hotplug", list{"network"})),
+		"removal with pending changes":     do(withDisks, applied("disks.ide1.size_gib", 1, "disks.sata2.cache", "writeback"), removed),
+		"removal in a reinstall":           do(withDisks, removed, again),
+		"pending removals and a stop":      do(outgoing, stopped, noRefresh),
+		"pending removals and a reboot":    do(outgoing, removed, set("reboot", "auto")),
+		"pending removals and HA's stop":   do(outgoing, set("ha.state", "stopped")),
+		"pending removals and a migration": do(outgoing, set("node", "pve2")),
+		"pending removals and a reinstall": do(outgoing, removed, again),
+		"pending removal from PVE":         do(withDisks, configured(params{"delete": "sata1"}), omit("disks.sata1"), stopped),
+		"refilled slot":                    do(outgoing, set("disks.sata1.size_gib", 1)),
+		"refilled slot and a reboot":       do(outgoing, set("disks.sata1.size_gib", 1, "reboot", "auto")),
+		"resumed before the swap":          stagedDisks,
+		"resumed with a stop":              do(stagedDisks, removed, stopped),
+		"resumed after the swap":           swappedDisks,
+		"resumed with another source":      do(swappedDisks, removed, again),
+		"reverted before the swap":         do(stagedDisks, removed, set("reinstall.trigger", "1")),
+		"reverted after the swap":          do(swappedDisks, set("reinstall.trigger", "1")),
+		"unknown trigger":                  do(withDisks, omit("disks.scsi1"), again, unknown("reinstall.trigger")),
 	})
+	saveTheDevices(t, vm, map[string]action{
+		"unknown power":   do(outgoing, stopped, unknown("power")),
+		"unknown trigger": do(withDisks, removed, again, unknown("reinstall.trigger")),
+	})
+}
+
+func TestADiskIsRemovedDuringAnUnfinishedReinstall(t *testing.T) {
+	t.Parallel()
+	detachesTheOldDisk := func(u *user) {
+		refreshOnly(u)
+		volid, _, _ := strings.Cut(fmt.Sprint(u.managed.State.Get(u.t, "devices.scsi1")), ",")
+		do(omit("disks.scsi1"), showsWhatStays, has("devices", volid))(u)
+	}
+	story(t, vm, stagedDisks, detachesTheOldDisk)
+	story(t, vm, stagedDisks, set("reinstall.trigger", "3"), detachesTheOldDisk)
+	follow(t, vm, []remedy{{
+		"gives the slot its old disk back",
+		do(swappedDisks, set("reinstall.trigger", "1"), omit("disks.scsi1")),
+		either(do(applied("disks.scsi1.size_gib", 1), later, detachesTheOldDisk)),
+	}})
 }
 
 func TestAnUpdateOfAContainerShowsNoFalseRemoval(t *testing.T) {
@@ -132,13 +186,15 @@ func TestAnUpdateOfAContainerShowsNoFalseRemoval(t *testing.T) {
 		"reinstall":                        do(unconfigured, again),
 		"removal in a reinstall":           do(applied("mount_points.mp0", mount("/a"), "reinstall.trigger", "1"), later, omit("mount_points"), again),
 		"finished removal":                 do(outgoing, set("reboot", "auto")),
+		"deletion beside a move":           do(applied("mount_points.mp0", mount("/a"), "mount_points.mp0.on_removal", "destroy", "reboot", "auto"), later, omit("mount_points"), set("root_volume.storage", "local-lvm")),
+		"pending removal and a migration":  do(outgoing, set("node", "pve2")),
+		"refilled slot and a reboot":       do(outgoing, applied("mount_points.mp0", mount("/b")), set("reboot", "auto")),
 		"reinstall with a pending removal": do(outgoing, again),
 	})
 	saveTheDevices(t, container, map[string]action{
-		"possible reinstall":     do(unconfigured, again, unknown("reinstall.trigger")),
-		"no reinstall":           do(unconfigured, unknown("reinstall.trigger")),
-		"resumed reinstall":      do(unconfigured, again, failsOnce(http.MethodDelete, container.path)),
-		"deletion beside a move": do(applied("mount_points.mp0", mount("/a"), "mount_points.mp0.on_removal", "destroy", "reboot", "auto"), later, omit("mount_points"), set("root_volume.storage", "local-lvm")),
+		"possible reinstall": do(unconfigured, again, unknown("reinstall.trigger")),
+		"no reinstall":       do(unconfigured, unknown("reinstall.trigger")),
+		"resumed reinstall":  do(unconfigured, again, failsOnce(http.MethodDelete, container.path)),
 	})
 }
 
