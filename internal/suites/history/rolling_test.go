@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"slices"
 	"testing"
-	"time"
 )
 
 // The hooks of a member, by their first argument.
@@ -29,7 +28,8 @@ func withTurnOptions(e *editor, block object) object {
 // hookRun is a hook that has reached a guest agent.
 type hookRun struct {
 	address, hook string
-	at            time.Time
+	// after is the number of service changes before it. The fake clock may give both the same time.
+	after int
 }
 
 // These troubles let After hooks of the history pass first.
@@ -58,10 +58,10 @@ func (n *network) troubleOfHook(req *http.Request) trouble {
 	return trouble{}
 }
 
-// isDrained reports whether a member's last hook up to a time is its before_command.
-func (w *world) isDrained(address string, at time.Time) bool {
+// isDrained reports whether a member's last hook before the service change with an index is its before_command.
+func (w *world) isDrained(address string, index int) bool {
 	for _, each := range slices.Backward(w.hooks) {
-		if each.address == address && !each.at.After(at) {
+		if each.address == address && each.after <= index {
 			return each.hook == drain
 		}
 	}
@@ -87,16 +87,16 @@ func (r *run) checkHooks() {
 	}
 	for _, address := range members {
 		change := r.plan.changes[address]
-		for _, power := range r.serviceChanges()[r.before.serviceChanges:] {
+		for i, power := range r.serviceChanges()[r.before.serviceChanges:] {
 			if power.Running || power.VMID != number(change.Before, "vmid") || change.Applying.Contains("before_command of an unavailable member") {
 				continue
 			}
-			drained := slices.DeleteFunc(slices.Clone(members), func(member string) bool { return !r.isDrained(member, power.Time) })
+			drained := slices.DeleteFunc(slices.Clone(members), func(member string) bool { return !r.isDrained(member, r.before.serviceChanges+i) })
 			if !slices.Equal(drained, []string{address}) {
 				r.fail("a member goes down while not it alone is drained", "%s goes down, and %v are drained", address, drained)
 			}
 		}
-		if r.plan.succeeded() && r.isDrained(address, r.lab.Clock().Now()) {
+		if r.plan.succeeded() && r.isDrained(address, len(r.serviceChanges())) {
 			r.fail("a member is left drained", "%s", address)
 		}
 	}

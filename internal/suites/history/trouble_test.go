@@ -256,7 +256,7 @@ func (n *network) record(req *http.Request, arrives bool) {
 	case strings.HasSuffix(path, "/agent/exec") && typeOf(address) == commandType:
 		n.commands[address]++
 	case hookIn(form) != "":
-		n.hooks = append(n.hooks, hookRun{address, hookIn(form), n.lab.Clock().Now()})
+		n.hooks = append(n.hooks, hookRun{address, hookIn(form), len(n.serviceChanges())})
 	}
 }
 
