@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
-const missingRemedy = "replace the guest with -replace, or restore what is missing, or detach it in Proxmox VE and remove its unused disk"
+const missingRemedy = "replace the guest with -replace, or restore what is missing, or detach it in Proxmox VE and remove its unused disk. " +
+	"If the replacement is refused until another change is applied, apply that change without the new volumes first"
 
 // planMissingVolumes keeps an update from creating a volume next to one that the guest refers to and
 // that does not exist, as after a container's destroy that failed halfway. PVE chooses a name by the

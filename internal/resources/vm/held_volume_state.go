@@ -101,34 +101,39 @@ func checkMovedHeld(state settings.Document, held []string, device func(slot str
 	var moved []error
 	for _, slot := range held {
 		if volid := codec.VolumeIn(device(slot)); state.Provisioned() && volid != "" && !codec.IsForeign(volid, state.Integer("vmid")) {
-			moved = append(moved, movedError(slot, volid))
+			moved = append(moved, movedError(slot, device(slot)))
 		}
 	}
 	return errors.Join(moved...)
 }
 
-func movedError(slot, volid string) error {
+func movedError(slot, device string) error {
 	return fmt.Errorf("the data of the proxmox_volume in %s was moved to %s, or restored there from a backup. That disk belongs to the VM and would be destroyed with it.\n\n%s",
-		slot, volid, keepingAdvice(slot, volid))
+		slot, codec.VolumeIn(device), keepingAdvice(slot, device))
 }
 
-// keepingAdvice explains how to keep the disk that has taken the place of a proxmox_volume.
-func keepingAdvice(slot, volid string) string {
-	return fmt.Sprintf("To keep %s as a disk of the VM, remove the volume attribute from %s, and apply that first.\n\n"+
+// keepingAdvice explains how to keep the disk that has taken the place of a proxmox_volume. Without a size,
+// the disk could not be created for the VM's replacement.
+func keepingAdvice(slot, device string) string {
+	size := "size_gib"
+	if disk, err := codec.ParseDisk(device); err == nil && disk.Size != nil {
+		size += fmt.Sprint(" = ", settings.InGiB(*disk.Size))
+	}
+	return fmt.Sprintf("To keep %s as a disk of the VM, remove the volume attribute from %s, set its %s, and apply that first, in a run that does not replace the VM.\n\n"+
 		"To keep it as a proxmox_volume, reassign the disk to a new, stopped VM in Proxmox VE, inside vmid_range. Import it as adopt:<new volume id> into a "+
-		"second proxmox_volume with another address and name, and set the volume attribute of %[2]s to that one.", volid, slot)
+		"second proxmox_volume with another address and name, and set the volume attribute of %[2]s to that one.", codec.VolumeIn(device), slot, size)
 }
 
 // rejectReplacedHeld rejects a slot that is configured with a proxmox_volume, and contains own, a disk of the VM.
 func (d *vmDraft) rejectReplacedHeld(ctx context.Context, slot, own string) {
 	volid := heldVolumes(d.Config)[slot]
 	if !codec.IsForeign(volid, d.State.VMID()) || d.lacksVolume(ctx, volid) {
-		explain.AddAttributeError(d.Diags, heldAt(slot), "keep the proxmox_volume in "+slot, movedError(slot, own))
+		explain.AddAttributeError(d.Diags, heldAt(slot), "keep the proxmox_volume in "+slot, movedError(slot, d.Device(slot)))
 		return
 	}
 	d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("The VM has a copy in place of the proxmox_volume in %s", slot),
 		fmt.Sprintf("%s has its own disk %s in %s, as after a restore from a backup or a move that kept its source. The volume %s still exists, with the data that it had until then.\n\n"+
-			"To go back to %[4]s, detach %[3]s in Proxmox VE, and apply. The copy stays as an unused disk until you remove it.\n\n", kind.Describe(d.State), own, slot, volid)+keepingAdvice(slot, own))
+			"To go back to %[4]s, detach %[3]s in Proxmox VE, and apply. The copy stays as an unused disk until you remove it.\n\n", kind.Describe(d.State), own, slot, volid)+keepingAdvice(slot, d.Device(slot)))
 }
 
 // planMovedHeld makes a moved proxmox_volume an ordinary disk once its volume attribute is removed.

@@ -57,7 +57,7 @@ func (w *world) converge(kind string) {
 	for attempt := 1; ; attempt++ {
 		p, ended := w.take(step{Replace: w.toReplace})
 		if ended == succeeded || w.t.Failed() {
-			w.toReplace = ""
+			w.toReplace, w.toKeep = "", ""
 			return
 		}
 		w.history.Obstacles = append(w.history.Obstacles, ended)
@@ -70,6 +70,7 @@ func (w *world) converge(kind string) {
 
 var (
 	stagedInTheWay = regexp.MustCompile(`remove the new disk in slot (\w+)`)
+	keptCopy       = regexp.MustCompile(`remove the volume attribute from scsi3, set its size_gib = ([\d.]+)`)
 	unmanagedJob   = regexp.MustCompile(`It is replicated \(job (\d+-\d+)`)
 	digits         = regexp.MustCompile(`\d+`)
 	volumeName     = regexp.MustCompile(`\w+-\d+-(disk-\d+|cloudinit|state-\w+)`)
@@ -167,9 +168,12 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if g == nil || !w.isEnding {
 			continue
 		}
-		if strings.Contains(errors, "remove the volume attribute from scsi3") && w.config[address] != nil {
-			followed = true
-			w.config = w.config.edited([]edit{set(address, "disks.scsi3", object{})})
+		if m := keptCopy.FindStringSubmatch(errors); m != nil && w.config[address] != nil {
+			followed, w.toKeep = true, address
+			if w.toReplace == address {
+				w.toReplace = ""
+			}
+			w.config = w.config.edited([]edit{{Of: address, Path: "disks.scsi3", Value: `{"size_gib":` + m[1] + `}`}})
 		}
 		if strings.Contains(errors, "reassign the disk to a new, stopped VM") && w.config[address] == nil {
 			do(g, "take scsi3 from", func(o operator) error { return o.deleteDisk("scsi3") })

@@ -259,3 +259,16 @@ func TestNewCloneDoesNotBlockItsUnfinishedTemplate(t *testing.T) {
 		Want:     failed + "Cannot use VM as a template",
 	}}})
 }
+
+func TestRestoredCopyOfAVolumeBesideAMissingOne(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-lvm"}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","efi_disk":{"on_removal":"destroy"}}`},
+			{Of: "proxmox_vm.a", Path: "disks", Value: `{"scsi0":{"storage":"local-btrfs"},"scsi3":{"volume":"${proxmox_volume.a.volume_id}"}}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"detach"}`}}, Between: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
+		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi3"}, {Of: "proxmox_vm.a", Path: "efi_disk"}}, Want: failed + "Cannot update VM"},
+	}, Obstacles: []outcome{failed + "Cannot update VM", failed + "Cannot destroy VM"}})
+}

@@ -2,6 +2,7 @@ package history
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -71,7 +72,22 @@ var remedies = []struct {
 			r.inPVE("DELETE", "", nil)
 		}
 	}},
-	{regexp.MustCompile(`replace the guest with -replace`), func(r refusal) { r.toReplace = r.address }},
+	{regexp.MustCompile(`replace the guest with -replace`), func(r refusal) {
+		if r.toKeep != r.address {
+			r.toReplace = r.address
+		}
+	}},
+	{regexp.MustCompile(`it refers to (.*), which the storage does not have.* or detach it in Proxmox VE`), func(r refusal) {
+		if r.toKeep != r.address || r.guest == nil {
+			return
+		}
+		for _, slot := range keys(r.guest.config) {
+			if slices.Contains(strings.Split(r.match[1], ", "), volumeIn(r.guest.config[slot])) {
+				r.stale = true
+				r.byHand(func() { r.note("advice: delete %s of %d: %v", slot, r.guest.vmid, r.deleteDisk(slot)) })
+			}
+		}
+	}},
 	{regexp.MustCompile(`Reboot the \w+ first|Restart the VM`), func(r refusal) { r.inPVE("POST", "/status/reboot", nil) }},
 	{regexp.MustCompile(`--revert (\w+)`), func(r refusal) { r.inPVE("PUT", "/config", params{"revert": r.match[1]}) }},
 	{regexp.MustCompile(`Detach the volume from (the other|that) guest|is in use by VM 20000`), func(r refusal) {

@@ -53,8 +53,8 @@ type world struct {
 	stale bool
 	// isDisturbed is set from the first act, trouble, silent agent or failed apply on.
 	isDisturbed bool
-	// toReplace is the address that an error has advised to replace.
-	toReplace string
+	// toReplace is the address that an error has advised to replace, and toKeep one that must be updated first.
+	toReplace, toKeep string
 	// postponed has the edits that an error has advised to leave for a later apply.
 	postponed []edit
 	// added counts the disks that operators added.
