@@ -41,11 +41,8 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 		if !isStored || !isWritten {
 			continue
 		}
-		shown := slices.Concat(entriesOf(s, prior[s.Name]), entriesOf(s, planned[s.Name]))
-		for _, each := range entriesOf(s, now[s.Name]) {
-			if !slices.ContainsFunc(shown, func(known entry) bool { return s.Form.Same(known.alone, each.alone) }) {
-				late = append(late, each.name+" in "+at.AtName(s.Name).String())
-			}
+		for _, name := range entriesBeyond(s, now[s.Name], prior[s.Name], planned[s.Name]) {
+			late = append(late, name+" in "+at.AtName(s.Name).String())
 		}
 	}
 	for _, sub := range g.Groups {
@@ -53,6 +50,22 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 	}
 	slices.Sort(late)
 	return late
+}
+
+// entriesBeyond names the entries of a setting's actual value that none of the other values is known to have.
+func entriesBeyond(s *settings.Setting, actual attr.Value, others ...attr.Value) (names []string) {
+	var shown []entry
+	for _, other := range others {
+		shown = append(shown, entriesOf(s, other)...)
+	}
+	for _, each := range entriesOf(s, actual) {
+		if !slices.ContainsFunc(shown, func(other entry) bool {
+			return settings.IsFullyKnown(other.alone) && s.Form.Same(other.alone, each.alone)
+		}) {
+			names = append(names, each.name)
+		}
+	}
+	return names
 }
 
 // entry is one element of a list, set or map.

@@ -109,6 +109,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	r.Kind.checkVersions(ctx, change)
+	r.Kind.warnOfFirstLists(ctx, change)
 	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}

@@ -64,3 +64,35 @@ func TestNodeSettingsRetryAfterConcurrentChange(t *testing.T) {
 	})
 	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_node_settings"), protocol.Object{"node": "pve1", "options": protocol.Object{"description": "The first"}})
 }
+
+func TestAFirstListNamesTheEntriesThatItRemoves(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/options", byhand.Params{
+		"registered-tags": "kept;theirs", "tag-style": "color-map=prod:ff0000", "user-tag-access": "user-allow-list=dev;test",
+	}, nil))
+	options := lab.Manage(t, "proxmox_cluster_options")
+	plan := func(config protocol.Object) protocol.Diagnostics {
+		lab.Restart(t)
+		return options.Save(t, protocol.Step{Config: config}).Planning
+	}
+	tags := func(value any) protocol.Object { return protocol.Object{"registered_tags": value} }
+	plan(tags([]any{"kept", "ours"})).Single(t, "registered_tags", "removes theirs.")
+	plan(tags([]any{"kept", protocol.Unknown})).Single(t, "may remove theirs.")
+	plan(tags(protocol.Unknown)).Single(t, "may remove kept", "theirs")
+
+	all := tags([]any{"kept", "ours", "theirs"})
+	if said := plan(all); len(said) != 0 {
+		t.Errorf("a list that removes nothing: %s", said)
+	}
+	objecttest.Settle(t, lab, options, all)
+	if said := plan(tags([]any{"ours"})); len(said) != 0 {
+		t.Errorf("a removal that the plan shows: %s", said)
+	}
+	plan(all.With(t, "tag_style.color_map", []any{"prod:00ff00"})).Single(t, "tag_style.color_map", "removes prod:ff0000.")
+	plan(all.With(t, "user_tag_access.user_allow_list", []any{"dev"})).Single(t, "removes test.")
+
+	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_node_settings"), protocol.Object{"node": "pve1", "hosts": []any{"192.0.2.10 nas"}})
+	options = lab.Manage(t, "proxmox_node_settings")
+	plan(protocol.Object{"node": "pve1", "hosts": []any{"192.0.2.11 backup"}}).Single(t, "hosts", "removes 192.0.2.10 nas.")
+}
