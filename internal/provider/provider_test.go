@@ -80,11 +80,11 @@ func TestConfigure(t *testing.T) {
 		},
 		"two forms of the token": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token": tokenID + "=" + secret, "token_id": tokenID},
-			errors: []wantDiagnostic{{"token", []string{"token_id"}}},
+			errors: []wantDiagnostic{{"", []string{"token_id", "This concerns token."}}},
 		},
 		"a token without a secret": {
 			block:  protocol.Object{"endpoint": "https://pve1.example.com", "token": tokenID},
-			errors: []wantDiagnostic{{"token", nil}},
+			errors: []wantDiagnostic{{"", []string{"This concerns token."}}},
 		},
 		"both the secret and its file": {
 			block: protocol.Object{

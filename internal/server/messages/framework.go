@@ -27,6 +27,7 @@ func (s *server) ValidateActionConfig(ctx context.Context, req *tfprotov6.Valida
 	resp, err := s.Server.ValidateActionConfig(ctx, req)
 	if resp != nil {
 		resp.Diagnostics = slices.DeleteFunc(resp.Diagnostics, func(d *tfprotov6.Diagnostic) bool { return d.Summary == writeOnlyNotAllowed })
+		s.cleanFor(actionBlock(req.ActionType), req.Config, resp.Diagnostics)
 	}
 	return resp, err
 }

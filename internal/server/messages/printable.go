@@ -40,11 +40,46 @@ func clean(diagnostics []*tfprotov6.Diagnostic) {
 	}
 }
 
+// cleanFor is [clean] for a block that may have secrets.
+func (s *server) cleanFor(of block, config *tfprotov6.DynamicValue, diagnostics []*tfprotov6.Diagnostic) {
+	s.hideSecretLines(of, config, diagnostics)
+	clean(diagnostics)
+}
+
+// ValidateProviderConfig sanitizes the response's diagnostics.
+func (s *server) ValidateProviderConfig(ctx context.Context, req *tfprotov6.ValidateProviderConfigRequest) (*tfprotov6.ValidateProviderConfigResponse, error) {
+	resp, err := s.Server.ValidateProviderConfig(ctx, req)
+	if err == nil {
+		s.cleanFor(providerBlock, req.Config, resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// ValidateEphemeralResourceConfig sanitizes the response's diagnostics.
+func (s *server) ValidateEphemeralResourceConfig(
+	ctx context.Context, req *tfprotov6.ValidateEphemeralResourceConfigRequest,
+) (*tfprotov6.ValidateEphemeralResourceConfigResponse, error) {
+	resp, err := s.Server.ValidateEphemeralResourceConfig(ctx, req)
+	if err == nil {
+		s.cleanFor(ephemeralBlock(req.TypeName), req.Config, resp.Diagnostics)
+	}
+	return resp, err
+}
+
+// OpenEphemeralResource sanitizes the response's diagnostics.
+func (s *server) OpenEphemeralResource(ctx context.Context, req *tfprotov6.OpenEphemeralResourceRequest) (*tfprotov6.OpenEphemeralResourceResponse, error) {
+	resp, err := s.Server.OpenEphemeralResource(ctx, req)
+	if err == nil {
+		s.cleanFor(ephemeralBlock(req.TypeName), req.Config, resp.Diagnostics)
+	}
+	return resp, err
+}
+
 // ApplyResourceChange sanitizes the response's diagnostics.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	resp, err := s.Server.ApplyResourceChange(ctx, req)
 	if err == nil {
-		clean(resp.Diagnostics)
+		s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
 	}
 	return resp, err
 }
@@ -71,7 +106,7 @@ func (s *server) ReadDataSource(ctx context.Context, req *tfprotov6.ReadDataSour
 func (s *server) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
 	resp, err := s.planValidAction(ctx, req)
 	if err == nil {
-		clean(resp.Diagnostics)
+		s.cleanFor(actionBlock(req.ActionType), req.Config, resp.Diagnostics)
 	}
 	return resp, err
 }
@@ -98,7 +133,7 @@ func (s *server) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRe
 				said.Message = sanitize(said.Message, maxSummaryLength)
 				event.Type = said
 			case tfprotov6.CompletedInvokeActionEventType:
-				clean(said.Diagnostics)
+				s.cleanFor(actionBlock(req.ActionType), req.Config, said.Diagnostics)
 			}
 		})
 	}

@@ -21,7 +21,7 @@ import (
 
 type server struct {
 	rawvalue.Server
-	// schemas are needed only once a configuration is invalid.
+	// schemas are needed only once a diagnostic names an attribute.
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
 	// hasRefreshed reports whether the CLI has refreshed a resource in its state.
 	hasRefreshed func() bool
@@ -38,7 +38,7 @@ func Wrap(ctx context.Context, inner rawvalue.Server, hasRefreshed func() bool) 
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	resp, err := s.Server.ConfigureProvider(ctx, req)
 	if err == nil {
-		clean(resp.Diagnostics)
+		s.cleanFor(providerBlock, req.Config, resp.Diagnostics)
 	}
 	return resp, err
 }
@@ -53,7 +53,7 @@ func (s *server) ValidateResourceConfig(
 	}
 	resp.Diagnostics = withoutFalseRequired(resp.Diagnostics, rawvalue.Of(req.Config))
 	s.hintAtNull(req.TypeName, req.Config, resp.Diagnostics)
-	clean(resp.Diagnostics)
+	s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
 	return resp, nil
 }
 
@@ -61,7 +61,7 @@ func (s *server) ValidateResourceConfig(
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	resp, err := s.Server.ReadResource(ctx, req)
 	if err == nil {
-		clean(resp.Diagnostics)
+		s.cleanFor(resourceBlock(req.TypeName), nil, resp.Diagnostics)
 	}
 	return resp, err
 }
@@ -72,7 +72,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	if err != nil {
 		return resp, err
 	}
-	clean(resp.Diagnostics)
+	s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
 	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.hasRefreshed() && !destroys {
 		hintAtDestroy(resp.Diagnostics)
 	}
