@@ -36,6 +36,9 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			}
 			asked = true
 			err := convert(ctx, c, own, slot, progress)
+			if err != nil && isConverted(ctx, c, guest) { // The task of an earlier run may have come first.
+				err = nil
+			}
 			converted[slot] = err == nil
 			return err
 		})
@@ -46,6 +49,16 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			return CheckVolumesExist(ctx, c, config, volumeSlots(config)...)
 		}
 	}
+}
+
+// isConverted reports whether a VM is proven to be a template with nothing left to convert.
+func isConverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) bool {
+	own, err := c.Gate.Own(ctx, guest)
+	if err != nil || !own.Config().Template() {
+		return false
+	}
+	slots, err := UnconvertedSlots(ctx, c, own.Config())
+	return err == nil && len(slots) == 0
 }
 
 // convert converts one disk of a template, or the whole VM if slot is "".

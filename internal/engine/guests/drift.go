@@ -124,6 +124,8 @@ func (a *Apply) compareWithPlan(ctx context.Context) error {
 	switch _, err := a.Permit(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
 		return nil // A reinstall goes on from its holder. Anything else fails at the gate.
+	case proxmox.HasOwnership(err, proxmox.Stub) && !a.task.IsZero():
+		return nil // The update waits for the task that creates the guest, and the gate compares afterwards.
 	case err != nil && !proxmox.HasOwnership(err, proxmox.Damaged): // The write of a missing marker is compared too.
 		return err
 	}

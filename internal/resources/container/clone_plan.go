@@ -79,6 +79,9 @@ func (d *containerDraft) Resolve(ctx context.Context) {
 		return // It is checked once the template exists.
 	}
 	source, err := readSource(ctx, d.Client, vmid)
+	if d.FinishesTemplate(source) {
+		return
+	}
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone container %d", vmid), err)
 		return
@@ -196,7 +199,7 @@ func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
 func (d *containerDraft) usesOfClone() []tfbase.Use {
 	uses := []tfbase.Use{{Capability: "container.clone", Action: "clone the container"}}
 	vmid := d.Config.Integer("clone_from")
-	isPlanned := vmid != 0 && d.expectsTemplate(vmid)
+	isPlanned := vmid != 0 && (d.expectsTemplate(vmid) || d.AwaitsTemplate("clone_from"))
 	if d.source != nil || isPlanned {
 		uses[0].Scope = privileges.Scope{"template": {strconv.Itoa(vmid)}}
 	}

@@ -149,7 +149,7 @@ func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Conf
 	if errors.Is(err, errNoGuest) && c.MayBePlannedTemplate(vmid) {
 		return nil, false // The apply finds the template, or reports that it is missing.
 	}
-	if errors.Is(err, errUnfinishedTemplate) && d.AwaitsTemplate("template") {
+	if d.FinishesTemplate(config) {
 		return nil, false // The apply finishes the template, and then repeats this plan.
 	}
 	if err != nil {
@@ -160,8 +160,6 @@ func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Conf
 }
 
 var errNoGuest = errors.New("there is no guest")
-
-var errUnfinishedTemplate = errors.New("its creation is not finished: if it is a proxmox_template, refer to its vmid attribute, and apply again")
 
 var errTemplateNotFound = errors.New("template is 0, which stands for a template that was not found, and can neither create nor reinstall a VM: " +
 	"create the template that the data source proxmox_template looks for, or choose another one")
@@ -181,7 +179,8 @@ func (d *vmDraft) warnTemplateMayBeGone(ctx context.Context) {
 			"In that case, first apply what template depends on with -target, or set lifecycle { create_before_destroy = true }.", kind.Describe(d.State)))
 }
 
-// readTemplate finds and reads a template by its VMID.
+// readTemplate finds and reads a template by its VMID. For a VM that is no template, it returns both the
+// configuration and an error.
 func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guestconfig.Config, error) {
 	if vmid == 0 {
 		return nil, errTemplateNotFound
@@ -197,8 +196,8 @@ func readTemplate(ctx context.Context, client *proxmox.Client, vmid int) (*guest
 		if err != nil || config.Template() {
 			return config, err
 		}
-		if marker, _ := config.Marker(); marker.Creating {
-			return config, fmt.Errorf("VM %d is not a template, and %w", vmid, errUnfinishedTemplate)
+		if guests.IsUnfinishedTemplate(config) {
+			return config, fmt.Errorf("VM %d is not a template, and its creation is not finished: if it is a proxmox_template, refer to its vmid attribute, and apply again", vmid)
 		}
 		return config, fmt.Errorf("VM %d %q is not a template: convert it in Proxmox VE, or choose another template", vmid, config.Get("name"))
 	}

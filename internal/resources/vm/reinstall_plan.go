@@ -291,6 +291,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		!slices.Contains(slices.Collect(maps.Values(configuredImages(d.Config))), "") && !slices.Contains(keptDisks(d.Plan), "") &&
 		!isUnknown(d.Plan.Reinstall()["keep"])
 	d.reinstallFrom, err = reinstallTemplate(ctx, d.Client, d.Config, d.Plan)
+	if d.FinishesTemplate(d.reinstallFrom) {
+		d.reinstallFrom, d.sourcesKnown, err = nil, false, nil
+	}
 	if errors.Is(err, errNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
 		d.sourcesKnown, err = false, nil // This run may create it.
 		d.warnMissingTemplate(ctx)
