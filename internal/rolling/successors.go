@@ -67,16 +67,16 @@ func (d *Deposed) UnreadySuccessors(ctx context.Context, isPaired bool) ([]Obsta
 // name, or else those with a member that is tagged as not ready. There are none if the guest is gone, or has a
 // namesake in its own group. It uses the cached list.
 func (d *Deposed) otherGroups(ctx context.Context) (groups []string, byName bool, _ error) {
-	resources, err := d.client.View.Guests(ctx)
-	self := slices.IndexFunc(resources, func(r proxmox.Resource) bool { return r.VMID == d.guest.VMID })
-	if err != nil || self < 0 {
+	inventory, err := d.client.View.Inventory(ctx)
+	self, isListed := inventory.Guest(d.guest.VMID)
+	if err != nil || !isListed {
 		return nil, false, err
 	}
 	ofNamesakes, halted := map[string]bool{}, map[string]bool{}
-	for i, other := range resources {
-		isAlike := other.Type == resources[self].Type && other.Template == resources[self].Template
+	for _, other := range inventory.Guests {
+		isAlike := other.Type == self.Type && other.Template == self.Template
 		switch _, tags := records.SplitTags(other.Tags); {
-		case i == self || !isAlike || !d.client.VMIDRange().Contains(other.VMID):
+		case other.VMID == self.VMID || !isAlike || !d.client.VMIDRange().Contains(other.VMID):
 		case other.Name == d.policy.Name:
 			ofNamesakes[tags.Group] = true
 		case tags.NotReady && tags.Group != d.policy.Group:
