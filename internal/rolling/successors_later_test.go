@@ -265,3 +265,42 @@ func TestOldMembersAreNotKeptInVain(t *testing.T) {
 		}
 	})
 }
+
+func TestWaysPastAMemberThatIsNoSuccessor(t *testing.T) {
+	t.Parallel()
+	// With -parallelism=1, the first old member cannot tell that the second is to be destroyed too.
+	blocked := func(t *testing.T, f *renamedFleet, advice string) {
+		f.broken.Store("old0", true)
+		f.broken.Store("old1", true)
+		f.createSuccessors(t)
+		f.lab.Elsewhere(t)
+		f.wantKept(t, f.old[0].Apply(t, nil).Errors(), advice)
+	}
+	withRenamedFleet(t, "a higher parallelism", 2, func(t *testing.T, f *renamedFleet) {
+		blocked(t, f, "with a -parallelism above their number")
+		f.wantFinished(t, f.applyAgain(t, false))
+	})
+	for name, refreshes := range map[string]bool{"a destroy in Proxmox VE": true, "a destroy in Proxmox VE without a refresh": false} {
+		withRenamedFleet(t, name, 2, func(t *testing.T, f *renamedFleet) {
+			blocked(t, f, "destroy the old guest in Proxmox VE")
+			protocol.Must(t, f.lab.Hand.Destroy(t.Context(), firstVMID))
+			f.lab.Elsewhere(t)
+			var said protocol.Diagnostics
+			if refreshes {
+				said = f.old[0].Refresh(t)
+			} else {
+				said = f.old[0].Apply(t, nil)
+			}
+			if f.old[0].State != nil {
+				t.Fatalf("the old member stays in the state: %s", said)
+			}
+			f.wantFinished(t, f.applyAgain(t, false))
+		})
+	}
+	withRenamedFleet(t, "a repair", 2, func(t *testing.T, f *renamedFleet) {
+		blocked(t, f, "repair them")
+		f.broken.Delete("old1")
+		f.lab.Elsewhere(t)
+		f.wantFinished(t, append(f.old[0].Apply(t, nil).Errors(), f.destroyOld(t)...))
+	})
+}

@@ -201,3 +201,20 @@ func TestSharedSeedNeedsABoot(t *testing.T) {
 		v.State.Want(t, o{"reboot_required": []any{}})
 	}
 }
+
+// In the lab, a snippet's name stands for its content.
+func TestNewInstanceInASnippetDeliversTheLogin(t *testing.T) {
+	t.Parallel()
+	const keys = "/home/ops/.ssh/authorized_keys"
+	v := newVM(t)
+	v.config = with(t, v.config, running)
+	v.change(t, o{"seed": nil, "reboot": "auto-cloud-init", "cloud_init": o{"user": "ops", "ssh_keys": []any{keyOne}, "custom": o{"meta": "local:snippets/meta.yaml"}}})
+	v.change(t, o{"cloud_init.ssh_keys": []any{keyOne, keyTwo}}).WantContains(t, loginLost, "change the instance-id in the snippet")
+	if strings.Contains(v.file(t, keys), keyTwo) {
+		t.Error("the same instance got the new key")
+	}
+	v.change(t, o{"cloud_init.custom.meta": "local:snippets/vendor.yaml"})
+	if !strings.Contains(v.file(t, keys), keyTwo) {
+		t.Error("the new instance lacks the new key")
+	}
+}
