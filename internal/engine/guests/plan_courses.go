@@ -32,6 +32,8 @@ type PlannedSwap struct {
 	Staged []string
 	// Old are the volumes that it has detached, and Originals those that the VM gets back in a revert.
 	Old, Originals []string
+	// Unused has the old volumes by slot. After a wait that timed out, the state lacks them until its next refresh.
+	Unused map[string]string
 	// HasUnknownSource and HasUnknownChecks are set if the plan that the apply repeats may decide otherwise
 	// which disks the VM gets, and whether it keeps the old ones.
 	HasUnknownSource, HasUnknownChecks bool

@@ -33,6 +33,11 @@ func (d *Draft) forecastSlots(planned map[string]attr.Value, c course) map[strin
 	for key, device := range devicesIn(d.State) {
 		f.volumes[key] = codec.VolumeIn(device)
 	}
+	for slot, volid := range d.slots.swap.Unused {
+		if f.volumes[slot] == "" {
+			f.put(slot, volid)
+		}
+	}
 	if c.recreates {
 		f.keepConfigured()
 		return f.devices

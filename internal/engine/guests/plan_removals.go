@@ -32,7 +32,8 @@ func (d *Draft) removals() (all []removal) {
 	add := func(slot string, configured, prior attr.Value) {
 		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates // A template's state has no devices attribute.
 		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) {
-			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior), undecided: settings.IsUnknown(configured)})
+			hasName := !codec.RequestsVolume(d.Device(slot)) // A plan cannot name the volume that a pending mount point will get.
+			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior) && hasName, undecided: settings.IsUnknown(configured)})
 		}
 	}
 	for _, g := range d.Kind.Table.Groups {

@@ -55,7 +55,7 @@ func (d *vmDraft) planSwappedSlots() {
 		return
 	}
 	r, effects := d.reinstalls, settings.Entries(d.Plan.Values[reinstallationName])
-	swap := guests.PlannedSwap{Old: d.oldDisks(), Originals: r.saved.Originals}
+	swap := guests.PlannedSwap{Old: d.oldDisks(), Originals: r.saved.Originals, Unused: r.saved.Unused}
 	swap.HasUnknownSource = d.Plan.Values[reinstallationName].IsUnknown()
 	swap.HasUnknownChecks = d.mayDecideOldDisksAgain(swap.HasUnknownSource)
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {

@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -61,6 +62,8 @@ type reinstallPrivate struct {
 	Copies bool `json:"copies,omitempty"`
 	// Detached lists the old disks that are unused.
 	Detached []string `json:"detached,omitempty"`
+	// Unused has those disks by slot.
+	Unused map[string]string `json:"unused,omitempty"`
 	// Stopped is set if the VM was not running before.
 	Stopped bool `json:"stopped,omitempty"`
 	// Kept is set if nothing is left to do but to delete the old disks.
@@ -76,6 +79,10 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	}
 	saved := reinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(config), Again: swap.Again, Copies: swap.Copies}
 	saved.Detached, saved.Stopped, saved.Kept = swap.Detached(config), swap.Stopped, swap.Phase == records.SwapKept
+	saved.Unused = map[string]string{}
+	for _, slot := range lifecycle.UnusedSlotsOf(saved.Detached...)(config) {
+		saved.Unused[slot] = codec.VolumeIn(config.Get(slot))
+	}
 	isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(state), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
 	if swap.CanReturn(config) && !isBeingDeleted {
 		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))

@@ -33,7 +33,10 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 // checkUnusedSlots checks that the plan has listed exactly the unused slots that the guest has afterwards.
 func (r *run) checkUnusedSlots(s said, after *guest) {
 	planned := members(s.After, "devices")
-	if planned == nil || !r.isSettled() {
+	// PVE lists the volumes of a deleted or restored snapshot as unused, which is no part of the guest's plan.
+	snapshot := "proxmox_snapshot" + strings.TrimPrefix(s.address, typeOf(s.address))
+	changesSnapshot := r.step.RollBack == s.address || r.plan.changes[snapshot] != nil && r.plan.destroys(snapshot)
+	if planned == nil || !r.isSettled() || changesSnapshot {
 		return
 	}
 	for _, slot := range slices.Concat(keys(planned), keys(after.config)) {

@@ -148,7 +148,10 @@ func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
 			}, Want: succeeded},
 			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1"}}, Want: succeeded},
 			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{` + volume + `}`}}, Want: succeeded},
-		}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+		}, Obstacles: []outcome{
+			refused + "Cannot destroy VM: it has disks that are not configured",
+			refused + "Cannot destroy VM: it has disks that are not configured",
+		}})
 		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 			{Edits: []edit{
 				{Of: "proxmox_container.c", Value: container("c")},
