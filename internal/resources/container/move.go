@@ -119,6 +119,9 @@ func (d *containerDraft) checkMoves() {
 		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != rawLine.Decode(actual.Volume):
 			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
 				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
+		case settings.IsNull(given) && settings.IsKnown(storage) && !actual.IsVolume() && !d.Unfinished():
+			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot become a volume: it is a bind mount or a device",
+				fmt.Sprintf("It mounts %s of the node. To get a new, empty volume instead, give the mount point a new slot. To keep it, remove storage and size_gib.", actual.Volume))
 		case !isElsewhere(actual, storage):
 		case settings.IsKnown(given):
 			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",

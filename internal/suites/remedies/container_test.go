@@ -9,6 +9,7 @@ func TestContainer(t *testing.T) {
 	t.Parallel()
 	data := set("mount_points.mp0", object{"size_gib": 1, "storage": "local-zfs", "path": "/data", "backup": true})
 	byID := set("mount_points.mp0", object{"volume": "local-zfs:subvol-20000-disk-1", "path": "/data", "backup": true})
+	newMount := object{"size_gib": 1, "storage": "local-zfs", "path": "/data"}
 	bind := do(asRoot, stopped, set("mount_points.mp0", object{"volume": "/srv", "path": "/data"}))
 	clone := do(beside(container, set("as_template", true)), omit("template"), set("clone_from", 9100))
 	follow(t, container, []remedy{
@@ -32,6 +33,11 @@ func TestContainer(t *testing.T) {
 		{"Set root_volume.storage, or the provider", omit("root_volume"), either(set("root_volume.storage", "local-lvm"))},
 		{"Set size_gib, or set volume", do(data, omit("mount_points.mp0.size_gib")), either(data)},
 		{"Set storage, or the provider", do(data, omit("mount_points.mp0.storage")), either(data)},
+		{
+			"cannot become a volume",
+			do(bind, apply, set("mount_points.mp0", newMount)),
+			either(set("mount_points", object{"mp1": newMount}), set("mount_points.mp0", object{"path": "/data"})),
+		},
 		{"Remove the backup attribute", do(bind, set("mount_points.mp0.backup", true)), either(bind)},
 		{
 			"backup = false to silence this warning",
