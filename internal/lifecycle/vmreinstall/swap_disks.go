@@ -62,6 +62,19 @@ func SpareSlots(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(stagingSlots), func(slot string) bool { return config.Get(slot) != "" || config.Pending[slot] != "" })
 }
 
+// reservedLast moves the reserved slots to the end.
+func reservedLast(slots, reserved []string) []string {
+	var first, last []string
+	for _, slot := range slots {
+		if slices.Contains(reserved, slot) {
+			last = append(last, slot)
+		} else {
+			first = append(first, slot)
+		}
+	}
+	return append(first, last...)
+}
+
 // ErrNoSpareSlot reports that a VM has too few free slots for its new disks.
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: " +
 	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
@@ -105,8 +118,9 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 }
 
 // StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
-// string that creates its replacement. fresh is the record to use if the marker has none yet.
-func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) error {
+// string that creates its replacement. fresh is the record to use if the marker has none yet. A slot in
+// reserved is used only if no other is free.
+func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string, reserved []string) error {
 	var storages []string
 	for _, value := range disks {
 		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
@@ -114,7 +128,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewTraces(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
-		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks); err != nil || lifecycle.IsEmptyUpdate(tried) {
+		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks, reserved...); err != nil || lifecycle.IsEmptyUpdate(tried) {
 			return err
 		}
 		if _, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(disks))...); err != nil {
@@ -129,7 +143,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 }
 
 // stagingUpdate returns the update that stages the disks that are not yet staged or swapped.
-func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string) (proxmox.ConfigUpdate, error) {
+func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string, reserved ...string) (proxmox.ConfigUpdate, error) {
 	swap, begun := SwapOf(config)
 	if !begun {
 		swap = fresh
@@ -146,7 +160,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	}
 	swap.Copies = swap.Copies || fresh.Copies
 	released := swap.releaseOthers(config, disks)
-	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, SpareSlots(config), stagedDisks(config)
+	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, reservedLast(SpareSlots(config), reserved), stagedDisks(config)
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))
 		switch {

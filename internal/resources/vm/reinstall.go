@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -118,7 +119,15 @@ func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh
 	case template != nil && template.Node != config.Node:
 		return a.stageFromElsewhere(ctx, own, fresh, disks, config, template)
 	}
-	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks)
+	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks, a.configuredSlots())
+}
+
+// configuredSlots returns the slots of the configured drives. If the apply fails with a staged disk in one of
+// them, the next plan finds that slot in use.
+func (a *vmApply) configuredSlots() []string {
+	slots := []string{driveLocationIn(a.Managed).slot, settings.TextOf(a.Plan.Seed()["slot"])}
+	slots = slices.AppendSeq(slots, maps.Keys(a.Managed.Disks()))
+	return slices.AppendSeq(slots, maps.Keys(a.Managed.CDROMs()))
 }
 
 // replacedSlots returns the slots whose disks the plan replaces.

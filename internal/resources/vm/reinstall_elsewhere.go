@@ -67,7 +67,7 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 	if disks, err = a.newDisks(config, copied); err != nil {
 		return err
 	}
-	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks)
+	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks, a.configuredSlots())
 }
 
 // checkTemplateElsewhere checks that a template on another node can be brought to the VM's.
