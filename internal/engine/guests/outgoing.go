@@ -32,15 +32,23 @@ type pendingVolumes struct {
 	Deleted []string `json:"deleted,omitempty"`
 	// Incoming are the slots whose volumes are not attached yet.
 	Incoming []string `json:"incoming,omitempty"`
+	// Foreign are the IDs of other guests' volumes that a container unmounts, and then lists as unused.
+	Foreign []string `json:"foreign,omitempty"`
 }
 
 func savePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
 	incoming := slices.DeleteFunc(config.PendingKeys(), func(slot string) bool { return !guestconfig.IsDrive(slot) || !isIncoming(config, slot) })
-	if len(incoming) == 0 && len(config.PendingDestroy) == 0 {
+	var foreign []string
+	for _, slot := range config.PendingKeys() {
+		if volid := codec.VolumeIn(config.Get(slot)); guestconfig.IsMount(slot) && IsOutgoing(config, slot) && codec.IsForeign(volid, config.VMID) {
+			foreign = append(foreign, volid)
+		}
+	}
+	if len(incoming) == 0 && len(foreign) == 0 && len(config.PendingDestroy) == 0 {
 		tfbase.DropPrivate(ctx, to, privatePendingVolumes, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, to, privatePendingVolumes, pendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming}, diags)
+	tfbase.SetPrivate(ctx, to, privatePendingVolumes, pendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
 }
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.

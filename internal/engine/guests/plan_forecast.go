@@ -29,7 +29,7 @@ type forecast struct {
 // forecastSlots returns the planned devices with the keys that they have at the end of a course.
 func (d *Draft) forecastSlots(planned map[string]attr.Value, c course) map[string]attr.Value {
 	f := forecast{Draft: d, course: c, devices: maps.Clone(planned), volumes: map[string]string{}}
-	f.waiting = pendingVolumes{Deleted: slices.Clone(d.pending.Deleted), Incoming: d.pending.Incoming}
+	f.waiting = pendingVolumes{Deleted: slices.Clone(d.pending.Deleted), Incoming: d.pending.Incoming, Foreign: d.pending.Foreign}
 	for key, device := range devicesIn(d.State) {
 		f.volumes[key] = codec.VolumeIn(device)
 	}
@@ -100,6 +100,9 @@ func (f *forecast) applyPending() {
 				f.detach(volid)
 			}
 		}
+	}
+	for _, volid := range f.waiting.Foreign {
+		f.detach(volid)
 	}
 	f.waiting = pendingVolumes{}
 }

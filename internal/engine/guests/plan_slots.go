@@ -126,7 +126,7 @@ func (d *Draft) mayAttachDetached() bool {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(d.attachments())), attr.Value.IsUnknown) {
 		return false
 	}
-	return len(d.outgoing()) > 0 || slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), isDetached) ||
+	return len(d.outgoing()) > 0 || len(d.pending.Foreign) > 0 || slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), isDetached) ||
 		slices.ContainsFunc(d.removals(), func(r removal) bool { return guestconfig.IsDrive(r.slot) })
 }
 

@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -71,5 +72,12 @@ func (d *vmDraft) planSwappedSlots() {
 	if swap.HasUnknownSource && r.wanted && !r.saved.Swapped {
 		swap.Least = min(1, swap.Most)
 	}
+	if d.Decided.CopiesEFIDisk || swap.HasUnknownSource && d.hasLinkedEFIDisk() {
+		d.SetDevicesUnknown(vmreinstall.EFISlot)
+	}
 	d.PlanSwap(swap)
+}
+
+func (d *vmDraft) hasLinkedEFIDisk() bool {
+	return codec.Disk{Volume: codec.VolumeIn(d.Device(vmreinstall.EFISlot))}.IsLinked()
 }

@@ -38,7 +38,13 @@ func (d *vmDraft) staysLinked(slot string) bool {
 
 // canCopyEFIDisk reports whether the reinstall can turn a linked EFI disk into a full copy.
 func (d *vmDraft) canCopyEFIDisk(ctx context.Context) bool {
-	return !d.reinstalls.hasSwapped(d.Plan) && d.staysLinked(vmreinstall.EFISlot) && vmreinstall.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
+	mayStayLinked := d.staysLinked(vmreinstall.EFISlot) || d.mayMoveLinkedEFIDisk()
+	return !d.reinstalls.hasSwapped(d.Plan) && mayStayLinked && vmreinstall.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
+}
+
+// mayMoveLinkedEFIDisk reports whether an unknown value may move a linked EFI disk, which then needs no copy.
+func (d *vmDraft) mayMoveLinkedEFIDisk() bool {
+	return d.hasLinkedEFIDisk() && !settings.IsFullyKnown(d.Config.Values["efi_disk"])
 }
 
 // checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run

@@ -240,7 +240,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	if r.wanted {
 		verb = "is"
 	}
-	if !r.possible && d.sourcesKnown {
+	if !r.possible && d.sourcesKnown && !d.mayMoveLinkedEFIDisk() {
 		d.Plan.Values[reinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
 	if !r.hasSwapped(d.Plan) {

@@ -159,6 +159,28 @@ func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {
 	})
 }
 
+func TestAReinstallSavesTheCopyOfALinkedEFIDisk(t *testing.T) {
+	t.Parallel()
+	linked := do(beside(template, set("bios", "ovmf", "efi_disk.type", "4m")), stopped,
+		applied("template", 9100, "linked_clone", true, "reinstall.trigger", "1"), set("reinstall.trigger", "2"))
+	showWhatStays(t, vm, map[string]action{
+		"known":           linked,
+		"unknown trigger": do(linked, unknown("reinstall.trigger")),
+		"unknown storage": do(linked, set("efi_disk.storage", "local-zfs"), unknown("efi_disk.storage")),
+		"unknown move":    do(linked, set("efi_disk.storage", "local-lvm"), unknown("efi_disk.storage")),
+	})
+}
+
+func TestAReinstallThatAddsDrivesIsResumed(t *testing.T) {
+	t.Parallel()
+	seed := object{"storage": "seeds", "user_data": "#cloud-config\n", "slot": "sata5"}
+	fails := do(set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/shutdown"))
+	showWhatStays(t, vm, map[string]action{
+		"disk and cloud-init": do(withDisks, attachesUnused, set("cloud_init.drive_slot", "sata5"), fails),
+		"CD-ROM and seed":     do(withDisks, set("cdrom.sata4.volume_id", installer, "seed", seed), fails),
+	})
+}
+
 func TestADiskIsRemovedDuringAnUnfinishedReinstall(t *testing.T) {
 	t.Parallel()
 	detachesTheOldDisk := func(u *user) {
@@ -181,10 +203,13 @@ func TestAnUpdateOfAContainerShowsNoFalseRemoval(t *testing.T) {
 	unconfigured := do(stopped, applied("reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy"), configured(params{"mp3": "local-zfs:1,mp=/other"}))
 	outgoing := do(applied("mount_points.mp0", mount("/a"), "reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy"), later, omit("mount_points"), apply)
 	again := set("reinstall.trigger", "2")
+	foreign := do(asRoot, beside(container, stopped, set("hostname", "owner", "mount_points.mp0", mount("/a"))),
+		applied("mount_points.mp0", object{"volume": "local-zfs:subvol-20000-disk-1", "path": "/a"}), later, omit("mount_points"), apply)
 	showWhatStays(t, container, map[string]action{
 		"pending mount point":              do(applied("mount_points", object{"mp0": mount("/a"), "mp1": mount("/b")}), later, omit("mount_points.mp0"), apply, omit("mount_points")),
 		"reinstall":                        do(unconfigured, again),
 		"removal in a reinstall":           do(applied("mount_points.mp0", mount("/a"), "reinstall.trigger", "1"), later, omit("mount_points"), again),
+		"another guest's volume":           do(foreign, stopped),
 		"finished removal":                 do(outgoing, set("reboot", "auto")),
 		"deletion beside a move":           do(applied("mount_points.mp0", mount("/a"), "mount_points.mp0.on_removal", "destroy", "reboot", "auto"), later, omit("mount_points"), set("root_volume.storage", "local-lvm")),
 		"pending removal and a migration":  do(outgoing, set("node", "pve2")),
