@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -93,6 +94,23 @@ func (d *Draft) outgoing() map[string]string {
 // PlanOutgoingDeletions adds the outgoing volumes to those that the update deletes.
 func (d *Draft) PlanOutgoingDeletions(when string) {
 	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.outgoing()))...)
+}
+
+// finishedDeletions returns the pending deletions that PVE may carry out because the update stops or starts a VM.
+func (d *Draft) finishedDeletions() (deletions proxmox.Deletions) {
+	if d.Kind.Kind != guestconfig.KindVM || len(d.pending.Deleted) == 0 || !d.Changes() {
+		return nil
+	}
+	for _, slot := range d.pending.Deleted {
+		staysEmpty := !settings.IsKnown(d.Kind.deviceIn(d.Config, slot)) // A new device cancels a deletion that is still pending.
+		finishes := func(c course) bool { return c.stops || c.swaps > 0 || c.rebootsLast && staysEmpty }
+		if volid := d.outgoing()[slot]; volid != "" && !d.Decided.Deletes.Has(volid) && slices.ContainsFunc(d.courses(), finishes) {
+			deletion := proxmox.DeletionOf(slot, d.Device(slot+untilReboot))
+			deletion.When = "whose deletion is pending until the VM stops or starts"
+			deletions = append(deletions, deletion)
+		}
+	}
+	return deletions
 }
 
 // warnRefilledSlots warns of a new device in a slot whose removal is pending. PVE then forgets the removal,

@@ -138,11 +138,12 @@ func (d *Draft) isAlsoElsewhere(slot string) bool {
 
 // warnDeletions shows the list of the volumes that the update deletes.
 func (d *Draft) warnDeletions(ctx context.Context) {
-	if len(d.Decided.Deletes) == 0 {
+	deletions := slices.Concat(d.Decided.Deletes, d.finishedDeletions())
+	if len(deletions) == 0 {
 		return
 	}
 	var lines []string
-	for _, deletion := range d.Decided.Deletes {
+	for _, deletion := range deletions {
 		line := guestconfig.DescribeVolume(deletion.Volume, d.sizeOf(ctx, deletion))
 		if deletion.Slot != "" {
 			line = deletion.Slot + ": " + line

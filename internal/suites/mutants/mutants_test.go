@@ -59,7 +59,7 @@ var mutants = []mutant{
 		{"engine/guests/plan_frame.go", "planner.CheckSettings()", `OLD; if d.updatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
 	}},
 	{name: "deletions-are-not-announced", edits: []edit{
-		{"engine/guests/plan_removals.go", "if len(d.Decided.Deletes) == 0", "OLD || PLANTED"},
+		{"engine/guests/plan_removals.go", "if len(deletions) == 0", "OLD || PLANTED"},
 	}},
 	{name: "on-removal-is-ignored", edits: []edit{
 		{"engine/guests/plan_removals.go", "guestschema.DestroysOnRemoval(prior)", "OLD || PLANTED"},

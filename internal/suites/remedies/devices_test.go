@@ -159,6 +159,17 @@ func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {
 	})
 }
 
+func TestThePlanNamesAPendingDeletionThatItFinishes(t *testing.T) {
+	t.Parallel()
+	const pending = "(1 GiB), whose deletion is pending"
+	isNamed := planSays("The update deletes volumes", "sata1: ", pending)
+	story(t, vm, withDisks, omit("disks.sata2"), apply, stopped, isNotTold(pending), omit("power"),
+		omit("disks.sata1"), apply, isNotTold(pending), set("description", "one"), isNotTold(pending),
+		stopped, isNamed, omit("power"),
+		set("reinstall.trigger", "2"), isNamed, set("reinstall.trigger", "1"),
+		set("reboot", "auto"), isNamed, set("disks.sata1.size_gib", 1), isNotTold(pending))
+}
+
 func TestAReinstallSavesTheCopyOfALinkedEFIDisk(t *testing.T) {
 	t.Parallel()
 	linked := do(beside(template, set("bios", "ovmf", "efi_disk.type", "4m")), stopped,
