@@ -350,6 +350,7 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": f.group, "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
 	acctest.OutputContains(t, plan, "has data disks", f.target.Translate("scsi1: local-zfs:"), "vm-"+vmid+"-disk-", "ACL entry @"+f.group+":PVEAuditor:/vms/"+vmid)
+	acctest.OutputContains(t, plan, "A destroyed guest loses its firewall, ACL entries, and place in HA rules")
 	for _, managed := range []string{"- firewall vm/", "ACL entry @" + f.group + ":PVEVMUser", "- HA rule", "- backup job", f.target.Translate("scsi0: local-zfs")} {
 		if strings.Contains(plan, managed) {
 			t.Errorf("the plan warns about %q, want no such warning", managed)

@@ -323,7 +323,7 @@ func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	wantFiles(t, lab, "iso/b", "local:iso/b.iso")
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", "local:iso/b.iso"))
 	lab.NextRun(t)
-	image.Refresh(t).Single(t, "local:iso/b.iso no longer exists")
+	image.Refresh(t).Single(t, "local:iso/b.iso no longer exists", "If it is still configured")
 	if image.State != nil {
 		t.Error("the deleted file is still in the state, so it would not be downloaded again")
 	}
