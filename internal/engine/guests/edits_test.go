@@ -65,7 +65,7 @@ func TestNewDisksFollowTheVMsStorage(t *testing.T) {
 	settleWith(t, vm, config, protocol.Create)
 	protocol.Must(t, lab.Hand.Task(t.Context(), "POST", "/nodes/pve1/qemu/20000/move_disk", byhand.Params{"disk": "scsi0", "storage": "local-zfs", "delete": 1}))
 	config = config.With(t, "storage", "local-zfs")
-	wantSilent(t, vm, config, protocol.Update)
+	settleWith(t, vm, config, protocol.Update).Single(t, "keeps its cloud-init drive ide2 on local-lvm.")
 
 	config = extended(config, protocol.Object{"storage": "shared-nfs", "reboot": nil, "disks": protocol.Object{"scsi1": empty}})
 	settleWith(t, vm, config, protocol.Update).Single(t, "keeps scsi0 on local-zfs", "set its own storage")

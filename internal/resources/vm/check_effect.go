@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -22,8 +23,7 @@ func (d *vmDraft) warnOfEditsWithoutEffect() {
 	}
 	d.WarnOfUnusedSource("template", "linked_clone")
 	if settings.IsKnown(d.Plan.Values["storage"]) && d.Differs("storage") {
-		d.warnOfVolumesElsewhere(d.volumesElsewhere(kind.AllSettings(guests.EffectiveValues(d.devicesAsConfig()))),
-			"Only new disks are created on the new storage. To move a disk, set its own storage attribute.")
+		d.warnOfUnmovedVolumes()
 	}
 	if d.Imported || d.RunsReinstall {
 		return
@@ -35,6 +35,23 @@ func (d *vmDraft) warnOfEditsWithoutEffect() {
 				fmt.Sprintf("%s of %s keeps its contents. To get a disk with the image, use a free slot, or recreate the VM with -replace.", slot, kind.Describe(d.State)))
 		}
 	}
+}
+
+// warnOfUnmovedVolumes names the disks and the cloud-init drive that do not follow a change of storage.
+func (d *vmDraft) warnOfUnmovedVolumes() {
+	volumes := d.volumesElsewhere(kind.AllSettings(guests.EffectiveValues(d.devicesAsConfig())))
+	remedy := "Only new disks are created on the new storage."
+	if len(volumes) > 0 {
+		remedy += " To move a disk, set its own storage attribute."
+	}
+	drive, cloudInit := driveInState(d.State), d.Config.Values[vmsettings.CloudInitGroup.Name]
+	hasOwnStorage := settings.IsUnknown(cloudInit) || !settings.IsNull(settings.Fields(cloudInit)[vmsettings.DriveStorageName])
+	stays := drive.slot != "" && settings.IsNull(d.Config.Values["seed"]) // A VM with a seed cannot configure the drive.
+	if stays && !hasOwnStorage && drive.storage != d.Plan.Text("storage") {
+		volumes = append(volumes, fmt.Sprintf("its cloud-init drive %s on %s", drive.slot, drive.storage))
+		remedy += ` To move the cloud-init drive, set cloud_init.drive_storage, with power = "stopped" for that apply.`
+	}
+	d.warnOfVolumesElsewhere(volumes, remedy)
 }
 
 // warnOfUnsentSeed warns of write-only files that have changed, if the VM keeps its seed's image.
