@@ -30,7 +30,12 @@ func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
 	if d.Actual != nil {
 		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
 	}
-	if d.Differs(g.Name) && g.Waits(planned[g.Name], prior[g.Name], settings.WaitsForCloudInit) || d.changesPassword() {
+	before, after := prior[g.Name], planned[g.Name]
+	if settings.IsNull(before) && driveInState(d.State).slot != "" {
+		// The drive exists and has no settings, so only a configured one changes it.
+		before, after = g.Object(settings.Document{Types: g.ObjectType().AttrTypes}.Nulls()), d.Plan.Values[g.Name]
+	}
+	if d.Differs(g.Name) && g.Waits(after, before, settings.WaitsForCloudInit) || d.changesPassword() {
 		names = append(names, g.Name)
 	}
 	if d.Differs("name") && driveInState(d.State).slot != "" {
@@ -47,7 +52,7 @@ func (d *vmDraft) changesPassword() bool {
 	name := vmsettings.CloudInitGroup.Name
 	given, prior := settings.Fields(d.Config.Values[name]), settings.Fields(d.State.Values[name])
 	if !d.Applied.Has(settings.At(name).AtName("password_wo")) {
-		return !d.Imported && !settings.IsNull(given["password_wo"])
+		return !d.keepsPassword && !settings.IsNull(given["password_wo"])
 	}
 	if settings.IsNull(given["password_wo"]) {
 		return d.Differs(name) // Only then is it deleted.

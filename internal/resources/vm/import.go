@@ -56,8 +56,8 @@ func keepsImportedPassword(ctx context.Context, config settings.Document, applie
 }
 
 // planImportedPassword decides and warns that an update does not write the configured password.
-func (d *vmDraft) planImportedPassword(ctx context.Context, private tfbase.PrivateReader) {
-	d.Decided.KeepsPassword = !d.Creates() && len(d.Replaces) == 0 && keepsImportedPassword(ctx, d.Config, d.Applied, private, d.Diags)
+func (d *vmDraft) planImportedPassword() {
+	d.Decided.KeepsPassword = !d.Creates() && len(d.Replaces) == 0 && d.keepsPassword
 	if d.Decided.KeepsPassword {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo"), "The cloud-init password of an imported VM is not written",
 			"The VM already has a password, which is assumed to be the configured one, because writing a password would change "+

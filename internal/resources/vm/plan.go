@@ -24,6 +24,8 @@ type vmDraft struct {
 	seedDraft *seedconfig.Draft
 	// namedMachine is the value of [privateNamedMachine].
 	namedMachine bool
+	// keepsPassword is the result of [keepsImportedPassword].
+	keepsPassword bool
 	// cloned is a new clone's template, and migration an existing VM's migration, as Resolve read them.
 	cloned    templateQuery
 	migration migrationQuery
@@ -66,6 +68,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 func (p vmPlanner) Fill(ctx context.Context) {
 	p.trackSystem(ctx, p.req, p.resp)
 	p.trackNamedMachine(ctx)
+	p.keepsPassword = keepsImportedPassword(ctx, p.Config, p.Applied, p.req.Private, p.Diags)
 	p.fill(ctx)
 	p.recordAttaches(ctx, p.resp)
 	if len(p.Replaces) == 0 {
@@ -75,7 +78,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 
 func (p vmPlanner) Resolve(ctx context.Context) {
 	p.resource.RecordChanging(p.Plan.VMID(), p.RunsReinstall)
-	p.planImportedPassword(ctx, p.req.Private)
+	p.planImportedPassword()
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)
 		p.resolveMigration(ctx)
