@@ -24,6 +24,7 @@ import (
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/claims"
 	"terraform-provider-proxmox/internal/server/clusters"
+	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -39,8 +40,8 @@ type proxmoxProvider struct {
 	clock proxmox.Clock
 	// commandPID is 0 unless the CLI started this process.
 	commandPID int
-	// destroysAll is set if that CLI is known to run a destroy.
-	destroysAll bool
+	// command is what that CLI is known to do.
+	command command
 	// transport is nil for the network.
 	transport http.RoundTripper
 	// module is nil unless the CLI started this process, in the root module's directory.
@@ -77,8 +78,11 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	p := &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid(), destroysAll: runsDestroy(os.Getppid())}
-	if p.destroysAll {
+	p := &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid(), command: commandOf(os.Getppid())}
+	if p.command.isOrdinary {
+		ctx = messages.WithoutDestroyHint(ctx)
+	}
+	if p.command.destroys {
 		ctx = claims.WithoutConflicts(ctx)
 	}
 	return serveIn(ctx, ".", p)
@@ -133,6 +137,9 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		options.Log = tfbase.Log
 	}
 	options.Clock, options.CommandPID, options.Notes = p.clock, p.commandPID, notes.StoreOf(ctx)
+	if p.command.appliesSavedPlan {
+		options.Notes.AppliesSavedPlan = true
+	}
 	options.VMIDNotes = newVMIDNotes(options.Connection, options.Notes)
 
 	client, err := proxmox.New(options)
@@ -152,7 +159,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	}
 	data.Client, data.Facts = client, client.Facts
 	groups := runfacts.Of[rolling.Run](data.Facts)
-	groups.Transport, groups.DestroysAll = p.transport, p.destroysAll
+	groups.Transport, groups.DestroysAll = p.transport, p.command.destroys
 	p.declareFromFiles(data.Facts, req.TerraformVersion)
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
@@ -164,7 +171,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	clusters.Connect(ctx, cluster)
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
-		CloneRange: options.VMIDRange, RangeIgnored: overlap,
+		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint,
 	}
 }
 

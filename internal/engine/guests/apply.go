@@ -120,6 +120,8 @@ type Outcome struct {
 	cloudInit pendingCloudInit
 	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
 	hasNamesake bool
+	// replaced has the guests that the plan replaces.
+	replaced replacedNotes
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
@@ -175,7 +177,7 @@ func (r *Resource) begin(ctx context.Context, plan tfsdk.Plan, writeOnly tfbase.
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	a.newcomers = runfacts.Of[newcomers](r.Data.Facts)
+	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), r.replacedNotes()
 	changingTemplate.Delete(r.Data.Facts, a.Plan.VMID()) // Clones that depend on it are planned after this apply.
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,7 +10,45 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
+
+// replacedNotes tells an apply which guests its plan replaces. With create_before_destroy, the CLI plans and
+// creates the successor before it mentions the old guest. A guest is given by its kind and VMID, as in "VM 100".
+type replacedNotes struct {
+	store    notes.Store
+	endpoint string
+}
+
+func (r *Resource) replacedNotes() replacedNotes {
+	return replacedNotes{r.Data.Client.Notes(), r.Data.Endpoint}
+}
+
+func (n replacedNotes) fact(guest string) string { return n.endpoint + " " + guest }
+
+func (n replacedNotes) add(guest string) {
+	fact := n.fact(guest)
+	_, _ = n.store.Add(notes.Replaced, fact), n.store.Add(notes.Replaced, n.store.InCommand(fact)) // Without them, the apply warns.
+}
+
+// has accepts the note of another command only for a saved plan, because that command's plan may have been discarded.
+func (n replacedNotes) has(guest string) bool {
+	fact := n.fact(guest)
+	if !n.store.AppliesSavedPlan {
+		fact = n.store.InCommand(fact)
+	}
+	return n.store.Has(notes.Replaced, fact)
+}
+
+// drop removes what a discarded plan has left.
+func (n replacedNotes) drop(guest string) { n.store.Take(notes.Replaced, n.fact(guest)) }
+
+// notePredecessor records the guest that a new one replaces, unless they share a VMID and so never exist together.
+func (r *Resource) notePredecessor(d *Draft) {
+	if old := cmp.Or(d.Predecessor, d.tainted); d.Client != nil && old != 0 && old != d.Config.VMID() {
+		r.replacedNotes().add(proxmox.NameGuest(d.Kind.Kind, old, "", ""))
+	}
+}
 
 // warnOfNamesake warns that a new guest gets the name of one that this provider has created, as happens after
 // the loss of a state. It reads only the guests that the cluster lists with that name.
@@ -19,10 +58,17 @@ func (r *Resource) warnOfNamesake(ctx context.Context, d *Draft) {
 	if d.Client == nil || name == "" || !isAdditional || d.Diags.HasError() {
 		return
 	}
+	if d.Client.Notes().AppliesSavedPlan {
+		return // It is too late to advise against the apply, which has a warning of its own.
+	}
 	listed, _ := d.Client.View.Inventory(ctx) // The apply looks for the name again.
 	for other := range listed.Named(name) {
 		isNamesake := other.Type == string(d.Kind.Kind) && other.VMID != d.Config.VMID() && r.Data.VMIDRange.Contains(other.VMID)
 		if !isNamesake || r.IsReplaced(other.VMID) || r.Data.IsDestroyed("guest", strconv.Itoa(other.VMID)) {
+			continue
+		}
+		who := proxmox.NameGuest(d.Kind.Kind, other.VMID, "", "")
+		if r.replacedNotes().has(who) {
 			continue
 		}
 		config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, other.Node, other.VMID)
@@ -31,6 +77,7 @@ func (r *Resource) warnOfNamesake(ctx context.Context, d *Draft) {
 		}
 		// The apply creates no duplicate of an unfinished guest.
 		if marker, marked := config.Marker(); marked && (!marker.Creating || marker.WasFinished()) {
+			r.replacedNotes().drop(who)
 			d.namesake = proxmox.NameGuest(d.Kind.Kind, other.VMID, name, other.Node)
 			d.Diags.AddAttributeWarning(settings.At(d.Kind.NameAttribute), fmt.Sprintf("Another %s has the same name", d.Kind),
 				fmt.Sprintf("This plan creates another %s with the name of %s, which this provider created too. That is expected if the new guest replaces it, "+
@@ -41,10 +88,12 @@ func (r *Resource) warnOfNamesake(ctx context.Context, d *Draft) {
 	}
 }
 
-// warnOfOtherNamesakes warns of the guests with the new one's name, except the one that the plan has warned of.
+// warnOfOtherNamesakes warns of the guests with the new one's name, except those that the plan replaces or has warned of.
 func (a *Apply) warnOfOtherNamesakes(found []string) {
 	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
-		return a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
+		who, _, _ := strings.Cut(other, ` "`) // The name follows the VMID.
+		isWarnedOf := a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
+		return isWarnedOf || a.replaced.has(who)
 	})
 	if len(others) == 0 {
 		return

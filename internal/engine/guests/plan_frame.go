@@ -83,6 +83,7 @@ func (r *Resource) Plan(ctx context.Context, req resource.ModifyPlanRequest, res
 	d.planSlots()
 	d.planInherited()
 	d.Record(ctx, resp)
+	r.notePredecessor(d)
 	d.recordBackup(ctx, resp.Private)
 	d.allowPrior(ctx, req, resp)
 	d.explainDeparture(ctx)

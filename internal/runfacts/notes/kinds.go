@@ -18,6 +18,8 @@ var (
 	// Undecided improves a message: a plan kept a resource although a value was unknown, which may
 	// force its replacement in the apply.
 	Undecided = Kind{Name: "undecided", TTL: 7 * day}
+	// Replaced avoids a false warning: a plan replaces this guest, so its successor is no duplicate.
+	Replaced = Kind{Name: "replaced", TTL: 7 * day}
 	// PlannedFile connects the provider aliases of one command: one of them will create a file.
 	PlannedFile = Kind{Name: "planned", TTL: 12 * time.Hour}
 	// VMID avoids a collision: a plan creates a guest with this VMID, so allocation skips it.
@@ -31,4 +33,4 @@ var (
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Undecided, PlannedFile, VMID, Command, Group, Receipt}
+var Kinds = []Kind{Undecided, Replaced, PlannedFile, VMID, Command, Group, Receipt}

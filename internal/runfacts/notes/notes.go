@@ -24,6 +24,8 @@ type Store struct {
 	TempDir, DataDir string
 	// Command replaces what identifies the CLI command that started this process.
 	Command string
+	// AppliesSavedPlan is set if that command is known to apply the plan of an earlier one.
+	AppliesSavedPlan bool
 }
 
 // InCommand returns a fact that only the processes of the same CLI command share, such as the plan

@@ -25,11 +25,21 @@ type server struct {
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
 	// hasRefreshed reports whether the CLI has refreshed a resource in its state.
 	hasRefreshed func() bool
+	// mayDestroy is set unless the CLI's command is known to be no destroy.
+	mayDestroy bool
+}
+
+type noDestroyKey struct{}
+
+// WithoutDestroyHint returns the context for [Wrap] if the CLI's command is known to be no destroy.
+func WithoutDestroyHint(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noDestroyKey{}, true)
 }
 
 // Wrap returns a server with edited diagnostics.
 func Wrap(ctx context.Context, inner rawvalue.Server, hasRefreshed func() bool) rawvalue.Server {
-	return &server{Server: inner, hasRefreshed: hasRefreshed, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+	mayDestroy := ctx.Value(noDestroyKey{}) == nil
+	return &server{Server: inner, hasRefreshed: hasRefreshed, mayDestroy: mayDestroy, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 	})}
 }
@@ -73,7 +83,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		return resp, err
 	}
 	s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
-	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.hasRefreshed() && !destroys {
+	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.mayDestroy && s.hasRefreshed() && !destroys {
 		hintAtDestroy(resp.Diagnostics)
 	}
 	return resp, nil

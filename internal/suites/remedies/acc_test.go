@@ -3,6 +3,7 @@ package remedies
 import (
 	"fmt"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -56,5 +57,39 @@ func TestAccForgottenGuest(t *testing.T) {
 	acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(protected, "new")+"removed {\n  from = proxmox_vm.old\n  lifecycle { destroy = false }\n}\n"))
 	for range 3 { // The order of the two resources is random.
 		acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-parallelism=1"), "1 to add, 0 to change, 0 to destroy")
+	}
+}
+
+// TestAccMessagesFitTheCommand checks the messages that depend on the CLI's command line.
+func TestAccMessagesFitTheCommand(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows the CLI's command")
+	}
+	target := acctest.OnlyLab(t, "it leaves a guest")
+	workspace := target.Workspace(t)
+	workspace.Setenv("PROXMOX_CHECK_KEYS", "") // The provider runs in a process of its own.
+	workspace.StayOnOneMachine()
+	write := func(template int) {
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`resource "proxmox_vm" "a" {
+  name     = "acc-web"
+  template = %d
+  power    = "stopped"
+  lifecycle { create_before_destroy = true }
+}
+`, template)))
+	}
+	write(9000)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	write(9001)
+	acctest.MustRun(t, workspace, "plan", "-out=saved")
+	if said := acctest.MustRun(t, workspace, "apply", "saved"); !strings.Contains(said, "1 destroyed") || strings.Contains(said, "same name") {
+		t.Errorf("want a replacement without a warning of the name:\n%s", said)
+	}
+	write(999999)
+	for flag, wantsHint := range map[string]bool{"-lock=false": false, "-destroy": true} {
+		if said, err := workspace.Run(t.Context(), "plan", flag); err == nil || strings.Contains(said, "-refresh=false") != wantsHint {
+			t.Errorf("plan %s: want an error, with the hint at a destroy: %t\n%s", flag, wantsHint, said)
+		}
 	}
 }

@@ -2,6 +2,7 @@
 package remedies
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"strings"
@@ -130,10 +131,11 @@ func asRoot(u *user)    { u.lab.LoginAsRoot(u.t) }
 // remove takes the resource out of the configuration.
 func remove(u *user) { u.config = nil }
 
-// plan uses up the flags. ignore_changes stays.
+// plan starts a new command, and uses up the flags. ignore_changes stays.
 func (u *user) plan() *protocol.Saved {
 	step := u.next
 	step.Config, u.next = u.config, protocol.Step{Ignore: step.Ignore}
+	u.lab.Notes.Command, u.lab.Notes.AppliesSavedPlan = rand.Text(), false
 	u.lab.Restart(u.t)
 	return u.managed.Save(u.t, step)
 }

@@ -1,0 +1,72 @@
+package remedies
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// applySays applies a plan, and checks how often the apply says something.
+func applySays(words string, times int, afterPlan ...action) action {
+	return func(u *user) {
+		saved := u.plan()
+		do(afterPlan...)(u)
+		u.must(u.finish(saved))
+		if said := saved.Applying.String(); strings.Count(said, words) != times {
+			u.t.Errorf("want %q %d times: %s", words, times, said)
+		}
+	}
+}
+
+// fromFile leaves the apply of a plan to another command.
+func fromFile(u *user) {
+	u.lab.Notes.Command += " saved"
+	u.lab.Notes.AppliesSavedPlan = true
+}
+
+func TestAReplacedGuestIsNoDuplicate(t *testing.T) {
+	t.Parallel()
+	const named = `"web" on pve1`
+	createsFirst := func(u *user) { u.next.CreateFirst = true }
+	elsewhere := func(u *user) { u.lab.Elsewhere(u.t) }
+	for _, s := range []subject{vm, container, template} {
+		t.Run(s.resource, func(t *testing.T) {
+			for _, how := range []action{do(), fromFile} {
+				isQuiet := do(createsFirst, applySays(named, 0, how))
+				story(t, s, apply, replace, isQuiet, later, replace, isQuiet, later, taint, isQuiet,
+					// A discarded plan hides no duplicate, and neither does the replacement of another guest.
+					later, replace, isNotTold(named), loseState, planSays(named), applySays(named, 1, how),
+					later, replace, createsFirst, applySays(named, 1, how))
+			}
+			story(t, s, apply, later, replace, createsFirst, applySays("do not apply", 0, fromFile, elsewhere))
+		})
+	}
+}
+
+func TestOnlyAPasswordThatIsWrittenIsPending(t *testing.T) {
+	t.Parallel()
+	const pending = "Changes are pending"
+	password := set("cloud_init.password_wo", "correct horse", "cloud_init.password_wo_version", 1)
+	isKept := do(planSays("is not written"), isNotTold(pending), isNotTold("SSH host keys"), applySays(pending, 0), isSettled)
+	for name, actions := range map[string]action{
+		"with the import":  do(password, apply, imports("20000"), set("on_boot", true), isKept),
+		"after the import": do(password, apply, imports("20000"), omit("cloud_init"), applied("on_boot", true), password, isKept),
+		"beside a user":    do(password, apply, imports("20000"), set("cloud_init.user", "ops"), planSays(pending), apply),
+		"first password":   do(applied("cloud_init.user", "ops"), imports("20000"), password, set("on_boot", true), planSays(pending), apply),
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(t, vm, actions, set("cloud_init.password_wo_version", 2), planSays(pending))
+		})
+	}
+}
+
+func TestACloudInitDriveThatStaysBehindIsNamedOnce(t *testing.T) {
+	t.Parallel()
+	const warning = "its cloud-init drive ide2 on local-lvm"
+	moved := do(applied("storage", "local-lvm"),
+		inPVE(http.MethodPost, "move_disk", params{"disk": "scsi0", "storage": "local-zfs", "delete": 1}), set("storage", "local-zfs"))
+	story(t, vm, moved, planSays(warning, "cloud_init.drive_storage", `power = "stopped"`), apply, isSettled, set("on_boot", true), isNotTold(warning))
+	story(t, vm, moved, set("cloud_init.drive_storage", "local-zfs"), stopped, isNotTold(warning), apply, isSettled, has(`devices["ide2"]`, "local-zfs:"))
+	story(t, vm, moved, set("cloud_init.drive_storage", "local-lvm"), isNotTold(warning))
+	story(t, vm, apply, set("storage", "shared-nfs"), isNotTold("cloud-init drive"))
+}
