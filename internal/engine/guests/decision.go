@@ -91,7 +91,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 func (d *Draft) appliedAfter() settings.Applied {
 	applied := d.Kind.configuredPaths(d.Config)
 	if d.State.Provisioned() {
-		for _, at := range d.Kind.Table.RepeatedGenerated(d.Applied, d.Config, d.State) {
+		for _, at := range d.Kind.Table.RepeatedKept(d.Applied, d.Config, d.State, d.Imported) {
 			applied.Forget(at)
 		}
 	}

@@ -35,11 +35,13 @@ func (g *Group) KeptPaths(config Document) Applied {
 	return paths
 }
 
-// RepeatedGenerated returns the paths at which a configuration only repeats a value that PVE has generated,
-// such as a MAC address. The CLI passes that as configured if ignore_changes lists its device.
-func (g *Group) RepeatedGenerated(applied Applied, config, state Document) (paths path.Paths) {
+// RepeatedKept returns the paths at which a configuration only repeats a value that PVE has generated or kept,
+// such as a MAC address. The CLI passes that as configured if ignore_changes lists it. The state of an imported
+// guest also has the values that are really configured.
+func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported bool) (paths path.Paths) {
 	g.eachKept(config, func(s *Setting, at path.Path) {
-		if s.Filled && !applied.Has(at) && IsSame(config.At(at), state.At(at)) {
+		mayBeIgnored := s.Filled || !isImported && !s.AlwaysRecorded
+		if mayBeIgnored && !applied.Has(at) && IsSame(config.At(at), state.At(at)) {
 			paths = append(paths, at)
 		}
 	})

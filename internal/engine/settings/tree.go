@@ -41,6 +41,8 @@ type Setting struct {
 	// Kept settings keep their value when they are no longer configured, because PVE has no default
 	// for them, or because they describe how a device was created.
 	Kept bool
+	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
+	AlwaysRecorded bool
 	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured
 	// or imported. A new attribute needs this if users may have set its value manually.
 	OnlyIfSet bool

@@ -46,7 +46,10 @@ func TestTheEndOfIgnoreChangesIsNoRemoval(t *testing.T) {
 	t.Parallel()
 	for _, s := range []subject{vm, template, container} {
 		t.Run(s.resource, func(t *testing.T) {
-			story(t, s, applied("network.net0.bridge", "vmbr0"), ignore("network"), applied("description", "one"), ignore(), isSettled, isNotTold("keeps its value"))
+			ignoredOnce := func(description string) action {
+				return do(ignore("network"), applied("description", description), ignore(), isSettled, isNotTold("keeps its value"))
+			}
+			story(t, s, applied("network.net0.bridge", "vmbr0"), ignoredOnce("one"), omit("network.net0.bridge"), updates, ignoredOnce("two"))
 		})
 	}
 }

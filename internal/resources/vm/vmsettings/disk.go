@@ -198,7 +198,7 @@ func burstSetting(name, property, of string) settings.Setting {
 const HeldName = "volume"
 
 var heldSetting = settings.Setting{
-	Name: HeldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true,
+	Name: HeldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true, AlwaysRecorded: true,
 	Form: settings.Text{Validators: []validator.String{
 		stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
 	}},
@@ -223,7 +223,7 @@ func (p heldPlace) Put(value, volid string) (_ string, err error) {
 const LUNName = "lun"
 
 var lunSetting = settings.Setting{
-	Name: LUNName, Place: lunPlace{heldPlace{settings.Prop{Name: "file", Bare: true}}}, Live: settings.HotplugDisk, Kept: true,
+	Name: LUNName, Place: lunPlace{heldPlace{settings.Prop{Name: "file", Bare: true}}}, Live: settings.HotplugDisk, Kept: true, AlwaysRecorded: true,
 	Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{
 		stringvalidator.RegexMatches(codec.LUNPattern, "must be the volume id of a LUN as `pvesm list` prints it, such as san:0.0.1.scsi-36001405a1b2c3d4e"),
 	}},
