@@ -193,7 +193,8 @@ func (c *Checker) newBridges() map[string]path.Path {
 	for slot, device := range d.Elements("network") {
 		bridge, here := device["bridge"], settings.At("network").AtMapKey(slot).AtName("bridge")
 		_, given := inherited[slot]
-		isNew := seen && !given && d.Device(slot) == "" && !d.Unfinished()
+		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates && !settings.IsNull(prior[slot]) // A template has no devices attribute.
+		isNew := seen && !given && !exists && !d.Unfinished()
 		switch {
 		case settings.IsKnown(bridge) && !bridge.Equal(settings.Fields(prior[slot])["bridge"]):
 			wanted[settings.TextOf(bridge)] = here
