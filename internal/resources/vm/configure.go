@@ -142,7 +142,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 		delete(update.Set, "protection")
 		a.postponesProtection = true
 	}
-	a.writesDrive = setsDrive(update)
+	a.writesDrive = a.writesDrive || setsDrive(update)
 	a.createsEFIDisk = a.createsEFIDisk || codec.RequestsVolume(update.Set[vmsettings.EFIGroup.Device])
 	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)
 	a.postponePassword(config, w.Desired[osTypeKey], update)

@@ -20,7 +20,7 @@ type vmApply struct {
 	postponesProtection bool
 	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
 	keepsOldDisks bool
-	// writesDrive is set if the last write sets a CD-ROM drive.
+	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.
 	movedDrive driveLocation

@@ -199,7 +199,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		if err == nil {
 			a.writePassword(&update)
 		}
-		a.writesDrive = setsDrive(update)
+		a.writesDrive = a.writesDrive || setsDrive(update)
 		return update, err
 	}
 	err = a.Configure(ctx, compare)

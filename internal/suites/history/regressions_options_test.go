@@ -25,3 +25,16 @@ func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestLostResponseLeavesTheSeedOutOfTheBootOrder(t *testing.T) {
+	for after := range 4 {
+		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+			{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto"}`}}, Want: succeeded},
+			{
+				Edits:    []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\n"}`}},
+				Troubles: []trouble{{Is: "the proxy times out", After: after}},
+				Want:     succeeded,
+			},
+		}})
+	}
+}
