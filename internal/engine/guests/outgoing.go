@@ -38,9 +38,11 @@ type pendingVolumes struct {
 }
 
 func savePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
-	incoming := slices.DeleteFunc(config.PendingKeys(), func(slot string) bool { return !guestconfig.IsDrive(slot) || !isIncoming(config, slot) })
-	var foreign []string
+	var incoming, foreign []string
 	for _, slot := range config.PendingKeys() {
+		if guestconfig.IsDrive(slot) && isIncoming(config, slot) {
+			incoming = append(incoming, slot)
+		}
 		if volid := codec.VolumeIn(config.Get(slot)); guestconfig.IsMount(slot) && IsOutgoing(config, slot) && codec.IsForeign(volid, config.VMID) {
 			foreign = append(foreign, volid)
 		}
