@@ -72,7 +72,8 @@ func (d *vmDraft) planSwappedSlots() {
 	if swap.HasUnknownSource && r.wanted && !r.saved.Swapped {
 		swap.Least = min(1, swap.Most)
 	}
-	if d.Decided.CopiesEFIDisk || swap.HasUnknownSource && d.hasLinkedEFIDisk() {
+	mayBeCopied := d.Decided.CopiesEFIDisk || swap.HasUnknownSource && d.hasLinkedEFIDisk()
+	if mayBeCopied && d.Plan.Devices()[vmreinstall.EFISlot] != nil {
 		d.SetDevicesUnknown(vmreinstall.EFISlot)
 	}
 	d.PlanSwap(swap)

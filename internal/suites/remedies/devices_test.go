@@ -182,6 +182,15 @@ func TestAReinstallSavesTheCopyOfALinkedEFIDisk(t *testing.T) {
 	})
 }
 
+func TestAReinstallDetachesALinkedEFIDisk(t *testing.T) {
+	t.Parallel()
+	removed := do(beside(template, set("bios", "ovmf", "efi_disk.type", "4m")), stopped,
+		applied("template", 9100, "linked_clone", true, "reinstall.trigger", "1", "efi_disk.on_removal", "detach"),
+		omit("efi_disk"), set("bios", "seabios", "reinstall.trigger", "2"))
+	story(t, vm, removed, showsWhatStays, has("devices", "unused"))
+	saveTheDevices(t, vm, map[string]action{"unknown trigger": do(removed, unknown("reinstall.trigger"))})
+}
+
 func TestAReinstallThatAddsDrivesIsResumed(t *testing.T) {
 	t.Parallel()
 	seed := object{"storage": "seeds", "user_data": "#cloud-config\n", "slot": "sata5"}
