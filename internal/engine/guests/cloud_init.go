@@ -2,23 +2,20 @@ package guests
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // cloud-init reads its drive only at boot. PVE lists the changes until the drive is regenerated, which
@@ -38,28 +35,6 @@ func (k *Kind) isCloudInitKey(key string) bool {
 	return k.Kind == guestconfig.KindVM && isInput
 }
 
-// SwapsSharedSeed reports whether a CD-ROM drive may get a proxmox_seed_iso with contents that it does not have.
-func SwapsSharedSeed(plan, state settings.Document) bool {
-	for slot := range plan.CDROMs() {
-		if HasUnknownMedium(plan, slot) || GetsKnownSeed(plan, state, slot) {
-			return true
-		}
-	}
-	return settings.IsUnknown(plan.Values["cdrom"])
-}
-
-// HasUnknownMedium reports whether a plan does not know what a CD-ROM drive will contain.
-func HasUnknownMedium(plan settings.Document, slot string) bool {
-	drive := plan.CDROMs()[slot]
-	return settings.IsUnknown(plan.Values["cdrom"]) || settings.IsUnknown(drive) || settings.IsUnknown(settings.Fields(drive)["volume_id"])
-}
-
-// GetsKnownSeed reports whether a CD-ROM drive is known to get a seed with contents that it does not have.
-func GetsKnownSeed(plan, state settings.Document, slot string) bool {
-	digest := records.SeedDigest(Medium(plan, slot))
-	return digest != "" && digest != records.SeedDigest(Medium(state, slot)) && !strings.Contains(settings.TextOf(state.Devices()[slot]), digest)
-}
-
 // Medium returns the volume ID in a slot of a document's cdrom, or "".
 func Medium(d settings.Document, slot string) string {
 	return settings.TextOf(settings.Fields(d.CDROMs()[slot])["volume_id"])
@@ -74,11 +49,11 @@ type CloudInitChanges struct {
 	Keys, Addresses map[string]CloudInitChange
 }
 
-// privateCloudInit is the private state key of a [pendingCloudInit].
+// privateCloudInit is the private state key of a [PendingCloudInit].
 const privateCloudInit = "cloud_init"
 
-// pendingCloudInit records the cloud-init changes that a running VM has not read yet.
-type pendingCloudInit struct {
+// PendingCloudInit records the cloud-init changes that a running VM has not read yet.
+type PendingCloudInit struct {
 	// Node, PID and Uptime identify the VM's process. PID is 0 if it could not be read.
 	Node   string `json:"node"`
 	PID    int64  `json:"pid"`
@@ -89,12 +64,12 @@ type pendingCloudInit struct {
 	Addresses map[string]string `json:"addresses,omitempty"`
 }
 
-func loadCloudInit(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) pendingCloudInit {
-	pending, _ := tfbase.GetPrivate[pendingCloudInit](ctx, from, privateCloudInit, diags)
+func LoadCloudInit(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) PendingCloudInit {
+	pending, _ := tfbase.GetPrivate[PendingCloudInit](ctx, from, privateCloudInit, diags)
 	return pending
 }
 
-func (p *pendingCloudInit) save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
+func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if len(p.Keys) == 0 {
 		tfbase.DropPrivate(ctx, to, privateCloudInit, diags)
 		return
@@ -102,16 +77,16 @@ func (p *pendingCloudInit) save(ctx context.Context, to tfbase.PrivateWriter, di
 	tfbase.SetPrivate(ctx, to, privateCloudInit, p, diags)
 }
 
-// keys returns the pending keys, sorted.
-func (p *pendingCloudInit) keys() []string { return slices.Sorted(maps.Keys(p.Keys)) }
+// SortedKeys returns the pending keys, sorted.
+func (p *PendingCloudInit) SortedKeys() []string { return slices.Sorted(maps.Keys(p.Keys)) }
 
-// observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
+// Observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
 // nothing, because a live migration starts one too.
-func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
+func (p *PendingCloudInit) Observe(node string, status proxmox.GuestStatus) {
 	isOtherProcess := int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime
 	restarted := p.PID != 0 && node == p.Node && isOtherProcess
 	if restarted || !status.Running() {
-		*p = pendingCloudInit{}
+		*p = PendingCloudInit{}
 	}
 	if p.PID == 0 || node != p.Node {
 		p.Node, p.PID, p.Uptime = node, int64(status.PID), int64(status.Uptime)
@@ -120,7 +95,7 @@ func (p *pendingCloudInit) observe(node string, status proxmox.GuestStatus) {
 
 // observeAddresses forgets the changes if the agent reports a pending static address that the VM did
 // not have in the last state. That is the only sign of a reboot from inside the VM.
-func (p *pendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last settings.Document) {
+func (p *PendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last settings.Document) {
 	for slot := range p.Addresses {
 		prior := settings.Fields(last.Addresses()[slot])
 		had := slices.Concat(settings.ItemsOf(prior["ipv4"]), settings.ItemsOf(prior["ipv6"]))
@@ -135,9 +110,9 @@ func (p *pendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last 
 	}
 }
 
-// withhold removes the configured addresses that the VM does not have yet, so that its last known ones
+// Withhold removes the configured addresses that the VM does not have yet, so that its last known ones
 // are reported as stale.
-func (p *pendingCloudInit) withhold(found guestnet.FoundAddresses) guestnet.FoundAddresses {
+func (p *PendingCloudInit) Withhold(found guestnet.FoundAddresses) guestnet.FoundAddresses {
 	if found.FromAgent {
 		return found
 	}
@@ -148,44 +123,12 @@ func (p *pendingCloudInit) withhold(found guestnet.FoundAddresses) guestnet.Foun
 	return found
 }
 
-// withChanges returns the hashes of the booted values that still differ after changes.
-func withChanges(booted map[string]string, changes map[string]CloudInitChange) map[string]string {
-	hash := func(value string) string {
-		const enough = 8
-		sum := sha256.Sum256([]byte(value))
-		return hex.EncodeToString(sum[:enough])
-	}
-	pending := map[string]string{}
-	maps.Copy(pending, booted)
-	for key, change := range changes {
-		if pending[key] == "" {
-			pending[key] = hash(change.Before)
-		}
-		if pending[key] == hash(change.After) {
-			delete(pending, key)
+// CloudInitDrive returns the slot of PVE's cloud-init drive, or "".
+func CloudInitDrive(devices map[string]attr.Value) string {
+	for slot, device := range devices {
+		if drive, err := codec.ParseDisk(settings.TextOf(device)); err == nil && drive.IsCloudInit() {
+			return slot
 		}
 	}
-	return pending
-}
-
-// RecordCloudInit records the cloud-init changes that were written to a running VM. It makes one API
-// call if any is pending.
-func (a *Apply) RecordCloudInit(ctx context.Context, changes CloudInitChanges) {
-	p := &a.cloudInit
-	if last := a.Status(); last == "" || last == PowerStopped {
-		*p = pendingCloudInit{}
-		return
-	}
-	if len(changes.Keys) == 0 && len(p.Keys) == 0 {
-		return
-	}
-	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
-	explain.AddWarning(a.Diags, "read the VM's status, so reboot_required may miss its next reboot", err)
-	if err == nil {
-		p.observe(a.Guest.Node, status)
-		if !status.Running() {
-			return
-		}
-	}
-	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
+	return ""
 }

@@ -14,29 +14,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// expected is what a guest's slots contain unless somebody else has changed them: the devices of the
+// Expected is what a guest's slots contain unless somebody else has changed them: the devices of the
 // prior state, which the plan showed, advanced by the apply's own writes.
-type expected struct {
+type Expected struct {
 	kind *Kind
 	vmid int
-	// devices is nil if nothing is expected: the state has no devices, or the guest was created again.
-	devices map[string]string
-	// deletes are the volumes that the apply deletes. With destroys, it deletes all.
-	deletes  proxmox.Deletions
-	destroys bool
+	// Devices is nil if nothing is expected: the state has no devices, or the guest was created again.
+	Devices map[string]string
+	// Deletes are the volumes that the apply deletes. With destroys, it deletes all.
+	Deletes  proxmox.Deletions
+	Destroys bool
 
 	// due has, by slot, the writes whose result has not been seen yet. taken counts all writes so far.
 	due   map[string]proxmox.Writes
-	taken int
+	Taken int
 }
 
-// expect returns what the plan showed of a guest with a prior state.
-func (k *Kind) expect(state settings.Document) *expected {
-	return &expected{kind: k, vmid: state.VMID(), devices: devicesIn(state), due: map[string]proxmox.Writes{}}
+// Expect returns what the plan showed of a guest with a prior state.
+func (k *Kind) Expect(state settings.Document) *Expected {
+	return &Expected{kind: k, vmid: state.VMID(), Devices: DevicesIn(state), due: map[string]proxmox.Writes{}}
 }
 
-// devicesIn returns the devices of a state by slot, or nil if it has no record of them.
-func devicesIn(state settings.Document) map[string]string {
+// DevicesIn returns the devices of a state by slot, or nil if it has no record of them.
+func DevicesIn(state settings.Document) map[string]string {
 	if !settings.IsKnown(state.Values["devices"]) {
 		return nil
 	}
@@ -47,34 +47,34 @@ func devicesIn(state settings.Document) map[string]string {
 	return devices
 }
 
-// isSame is the one comparison of devices. The guest's own volume must also have the same size, because
+// IsSame is the one comparison of devices. The guest's own volume must also have the same size, because
 // PVE gives its name out again. A migration or a rescan rounds size=, which only a deletion does not accept.
-func (e *expected) isSame(slot, was, is string) bool {
+func (e *Expected) IsSame(slot, was, is string) bool {
 	if guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
 		return false
 	}
 	before, now := guestconfig.SizeIn(was), guestconfig.SizeIn(is)
 	switch {
-	case before == now, before == 0, now == 0, !e.kind.isOwnVolume(e.vmid, slot, was):
+	case before == now, before == 0, now == 0, !e.kind.IsOwnVolume(e.vmid, slot, was):
 		return true
-	case e.destroys, e.deletes.Has(codec.VolumeIn(was)):
+	case e.Destroys, e.Deletes.Has(codec.VolumeIn(was)):
 		return false
 	}
 	return now.Satisfies(before) || before.Satisfies(now)
 }
 
-// differences describes the slots that contain another device than expected: those of slots and, if the
+// Differences describes the slots that contain another device than expected: those of slots and, if the
 // guest is destroyed, those with a volume that the plan did not show.
-func (e *expected) differences(config *guestconfig.Config, slots []string) (changes []string) {
-	if e.devices == nil {
+func (e *Expected) Differences(config *guestconfig.Config, slots []string) (changes []string) {
+	if e.Devices == nil {
 		return nil
 	}
-	for _, slot := range e.slotsOf(config) {
-		was, is := e.devices[slot], config.Wanted(slot)
-		if e.isSame(slot, was, is) {
+	for _, slot := range e.SlotsOf(config) {
+		was, is := e.Devices[slot], config.Wanted(slot)
+		if e.IsSame(slot, was, is) {
 			continue
 		}
-		isLost := e.destroys && e.kind.isOwnVolume(e.vmid, slot, is) && !vmreinstall.IsStaged(is) && !e.isFromAnotherSlot(slot, is)
+		isLost := e.Destroys && e.kind.IsOwnVolume(e.vmid, slot, is) && !vmreinstall.IsStaged(is) && !e.isFromAnotherSlot(slot, is)
 		if isLost || slices.Contains(slots, slot) {
 			changes = append(changes, fmt.Sprintf("%s contained %s, and now contains %s", slot, guestconfig.DescribeDevice(slot, was), guestconfig.DescribeDevice(slot, is)))
 		}
@@ -84,34 +84,34 @@ func (e *expected) differences(config *guestconfig.Config, slots []string) (chan
 
 // isFromAnotherSlot reports whether the plan showed a volume elsewhere. The state has no size of an unused
 // volume, so nothing tells it from a new disk that has got its name.
-func (e *expected) isFromAnotherSlot(slot, device string) bool {
-	for other, was := range e.devices {
-		if codec.VolumeIn(was) == codec.VolumeIn(device) && (isDetached(slot) || !isDetached(other) && e.isSame(slot, was, device)) {
+func (e *Expected) isFromAnotherSlot(slot, device string) bool {
+	for other, was := range e.Devices {
+		if codec.VolumeIn(was) == codec.VolumeIn(device) && (IsDetached(slot) || !IsDetached(other) && e.IsSame(slot, was, device)) {
 			return true
 		}
 	}
 	return false
 }
 
-// slotsOf returns the sorted slots that have a device, or are expected to.
-func (e *expected) slotsOf(config *guestconfig.Config) []string {
-	slots := slices.AppendSeq(slices.Collect(maps.Keys(e.devices)), maps.Keys(AllValues(config)))
-	slots = slices.DeleteFunc(slots, func(key string) bool { return strings.HasSuffix(key, untilReboot) || !e.kind.isDevice(key) })
+// SlotsOf returns the sorted slots that have a device, or are expected to.
+func (e *Expected) SlotsOf(config *guestconfig.Config) []string {
+	slots := slices.AppendSeq(slices.Collect(maps.Keys(e.Devices)), maps.Keys(AllValues(config)))
+	slots = slices.DeleteFunc(slots, func(key string) bool { return strings.HasSuffix(key, UntilReboot) || !e.kind.isDevice(key) })
 	return slices.Compact(slices.Sorted(slices.Values(slots)))
 }
 
 // advance takes over from a configuration what the apply's own writes have changed. A write stays due
 // until its slot changes, because its task may still run after a lost response.
-func (e *expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
+func (e *Expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 	if writes.Has(proxmox.OpCreate) {
-		e.devices = nil
+		e.Devices = nil
 	}
-	if e.devices == nil {
+	if e.Devices == nil {
 		return
 	}
-	for _, w := range writes[e.taken:] {
-		for _, slot := range slices.AppendSeq(e.slotsOf(w.Before), maps.Keys(w.Update.Set)) {
-			if e.kind.isDevice(slot) && e.isSame(slot, e.devices[slot], w.Before.Wanted(slot)) {
+	for _, w := range writes[e.Taken:] {
+		for _, slot := range slices.AppendSeq(e.SlotsOf(w.Before), maps.Keys(w.Update.Set)) {
+			if e.kind.isDevice(slot) && e.IsSame(slot, e.Devices[slot], w.Before.Wanted(slot)) {
 				e.due[slot] = append(e.due[slot], w)
 			}
 		}
@@ -119,13 +119,13 @@ func (e *expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 			e.due[w.Slot] = append(e.due[w.Slot], w)
 		}
 	}
-	e.taken = len(writes)
+	e.Taken = len(writes)
 	for slot, due := range e.due {
 		device := config.Wanted(slot)
 		e.due[slot] = slices.DeleteFunc(due, func(w proxmox.Write) bool {
 			hasChanged := device != w.Before.Wanted(slot)
 			if hasChanged && e.isResultOf(w, slot, device) {
-				e.devices[slot] = device
+				e.Devices[slot] = device
 			}
 			return hasChanged || config.Node != w.Before.Node
 		})
@@ -133,9 +133,9 @@ func (e *expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 }
 
 // isResultOf reports whether a write can have put a device into a slot, or have emptied it.
-func (e *expected) isResultOf(w proxmox.Write, slot, device string) bool {
+func (e *Expected) isResultOf(w proxmox.Write, slot, device string) bool {
 	before := w.Before.Wanted(slot)
-	isVolume := e.kind.isOwnVolume(e.vmid, slot, device)
+	isVolume := e.kind.IsOwnVolume(e.vmid, slot, device)
 	allocates := codec.RequestsVolume(w.Update.Set[slot]) || w.Op == proxmox.OpMove && w.Slot == slot
 	switch {
 	case allocates && isVolume && e.wasElsewhere(w, slot, device):
@@ -159,15 +159,15 @@ func (e *expected) isResultOf(w proxmox.Write, slot, device string) bool {
 
 // wasElsewhere reports whether a volume was in another slot before a write. Unused slots do not count:
 // one may name a volume that is gone, and whose name PVE has given out again.
-func (e *expected) wasElsewhere(w proxmox.Write, slot, device string) bool {
+func (e *Expected) wasElsewhere(w proxmox.Write, slot, device string) bool {
 	return slices.ContainsFunc(e.kind.Attached(w.Before.WantedValues()), func(other string) bool {
-		return other != slot && !slices.Contains(w.Update.Delete, other) && e.isSame(slot, w.Before.Wanted(other), device)
+		return other != slot && !slices.Contains(w.Update.Delete, other) && e.IsSame(slot, w.Before.Wanted(other), device)
 	})
 }
 
 // fulfils reports whether a device is what PVE stores for a requested value. It names a new volume, reads
 // the size of an existing one, and completes other devices, for example with a MAC address.
-func (e *expected) fulfils(slot, requested, device string) bool {
+func (e *Expected) fulfils(slot, requested, device string) bool {
 	wanted, found := codec.Disk{Volume: codec.VolumeIn(requested)}, codec.Disk{Volume: codec.VolumeIn(device)}
 	switch {
 	case device == "", !guestconfig.IsDrive(slot):

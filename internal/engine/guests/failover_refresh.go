@@ -22,7 +22,7 @@ func (f *Refresh) warnOfFailedRecovery(ctx context.Context, state settings.Docum
 			fmt.Sprintf("HA has given up on %s, and neither starts nor recovers it. The log of its last task on %s has the cause.\n\n"+
 				"Apply ha = { state = \"disabled\" } to clear the error, fix the cause, and then apply ha = { state = \"started\" }.", who, state.Node()))
 	}
-	if len(replicas(state)) == 0 || state.Status() != PowerStopped {
+	if len(ReplicaTargets(state)) == 0 || state.Status() != PowerStopped {
 		return
 	}
 	config := f.Inspection.Config

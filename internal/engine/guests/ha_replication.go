@@ -7,33 +7,35 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// hasServices reports whether a document has HA and replication attributes. A template has none.
-func hasServices(d settings.Document) bool { return d.Types[guestschema.HA.Name] != nil }
+// HasServices reports whether a document has HA and replication attributes. A template has none.
+func HasServices(d settings.Document) bool { return d.Types[guestschema.HA.Name] != nil }
 
-// configuredPaths returns the paths that are set in a configuration.
-func (k *Kind) configuredPaths(config settings.Document) settings.Applied {
+// ConfiguredPaths returns the paths that are set in a configuration.
+func (k *Kind) ConfiguredPaths(config settings.Document) settings.Applied {
 	given := k.Table.ConfiguredPaths(config)
-	if hasServices(config) {
+	if HasServices(config) {
 		maps.Copy(given, guestschema.Services.ConfiguredPaths(config))
 	}
 	return given
 }
 
-// replicas returns a document's replication target nodes.
-func replicas(d settings.Document) []string {
+// ReplicaTargets returns a document's replication target nodes.
+func ReplicaTargets(d settings.Document) []string {
 	return slices.Sorted(maps.Keys(settings.Entries(d.Values[guestschema.Replication.Name])))
 }
 
-// readServices reads a guest's HA and replication settings into its state. Unless all is set, it
+// ReadServices reads a guest's HA and replication settings into its state. Unless all is set, it
 // reads only those that the state already has.
-func readServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
+func ReadServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
 	r := &settings.Reader{Purpose: settings.Refreshing}
 	if all {
 		r.Purpose = settings.Importing
@@ -72,7 +74,7 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 	if err != nil {
 		return err
 	}
-	targets := replicas(state)
+	targets := ReplicaTargets(state)
 	if r.Purpose == settings.Importing {
 		for _, job := range jobs {
 			targets = append(targets, job.Target)
@@ -96,4 +98,37 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 func isStuck(ctx context.Context, client *proxmox.Client, job proxmox.ReplicationJob) bool {
 	nodes, err := client.View.Nodes(ctx)
 	return err == nil && proxmox.AbsenceOf(nodes, job.Target) != ""
+}
+
+// RenamedJobs maps each new key of replication to the removed key whose job it stands for, as when a guest's
+// node and target are swapped. Such a job and its replicas stay. prior has the jobs by their keys so far.
+func RenamedJobs(jobs []proxmox.ReplicationJob, prior map[string]proxmox.ReplicationJob, guest proxmox.Guest, wanted []string) map[string]string {
+	renamed := map[string]string{}
+	for key, job := range proxmox.ReplicationsTo(jobs, guest, wanted) {
+		for old, had := range prior {
+			if had.ID == job.ID && job.Removing == "" && !slices.Contains(wanted, old) {
+				renamed[key] = old
+			}
+		}
+	}
+	return renamed
+}
+
+// SaveJobs saves which jobs a guest's replication stands for.
+func SaveJobs(ctx context.Context, to tfbase.PrivateWriter, jobs proxmox.KnownJobs, diags *diag.Diagnostics) {
+	if jobs == "" {
+		tfbase.DropPrivate(ctx, to, PrivateJobs, diags)
+		return
+	}
+	tfbase.SetPrivate(ctx, to, PrivateJobs, jobs, diags)
+}
+
+// recordJobs saves the jobs that a refresh has found for a state's replication.
+func (f *Refresh) recordJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
+	targets := ReplicaTargets(state)
+	if len(targets) == 0 {
+		SaveJobs(ctx, f.Private, "", f.Diags)
+	} else if jobs, err := f.Client.View.ReplicationJobs(ctx); err == nil { // readServices reports the error.
+		SaveJobs(ctx, f.Private, proxmox.JobsTo(jobs, guest, targets), f.Diags)
+	}
 }

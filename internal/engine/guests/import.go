@@ -74,7 +74,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	}
 	state.SetNode(guest.Node)
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
+	tfbase.SetPrivate(ctx, resp.Private, PrivateImported, true, &resp.Diagnostics)
 	SaveIdentity(ctx, resp.Identity, state, &resp.Diagnostics)
 }
 
@@ -108,7 +108,7 @@ func adoptedUID(state settings.Document) string {
 
 // AwaitsMarker reports whether a guest that has no marker is one whose adoption is not applied yet.
 func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
-	return inspection.Ownership == proxmox.Damaged && isAdopting(state)
+	return inspection.Ownership == proxmox.Damaged && IsAdopting(state)
 }
 
 // ReadImported records the volumes that an imported guest is destroyed with.
@@ -117,8 +117,8 @@ func (k *Kind) ReadImported(state settings.Document, config *guestconfig.Config)
 	state.Values[settings.AppliedName] = adopting.Value(k.importedVolumes(state, config))
 }
 
-// isAdopting reports whether a state is of a guest whose first marker is not written yet.
-func isAdopting(state settings.Document) bool {
+// IsAdopting reports whether a state is of a guest whose first marker is not written yet.
+func IsAdopting(state settings.Document) bool {
 	return settings.IsNull(state.Values["uid"]) && adoptedUID(state) != ""
 }
 
@@ -126,7 +126,7 @@ func isAdopting(state settings.Document) bool {
 // guest that is being adopted keeps its data disks unless its configuration lists them.
 func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Config) []string {
 	slots := k.Attached(config.Current)
-	if !isAdopting(state) {
+	if !IsAdopting(state) {
 		return slots
 	}
 	data := losses.DataDisks(config)
@@ -135,8 +135,8 @@ func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Conf
 
 // saveAdoption saves the identity by which a guest is recognized until its marker is written.
 func saveAdoption(ctx context.Context, private tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
-	tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
-	saveFallbackIdentity(ctx, private, guest, diags)
+	tfbase.SetPrivate(ctx, private, PrivateAdopting, guest.UID, diags)
+	SaveFallbackIdentity(ctx, private, guest, diags)
 }
 
 // search finds the guest that an import ID refers to.
@@ -274,7 +274,7 @@ func (r *Resource) OmitDefaults(ctx context.Context, config *tfsdk.State, diags 
 		return
 	}
 	d.Put(r.Kind.Table.OmitDefaults(d.Object()))
-	if hasServices(d) {
+	if HasServices(d) {
 		d.Put(guestschema.Services.OmitDefaults(d.Object()))
 	}
 	if template, ok := d.Values["template"].(types.Int64); ok && template.ValueInt64() == 0 {

@@ -1,6 +1,5 @@
-// Package guests implements what the VM and container resources share: plan, apply, refresh, import
-// and destroy of a guest whose settings are in a table. A [Kind] adds its table, its texts and its
-// own steps.
+// Package guests has what the plan and the apply of VMs, containers and templates share, and reads such a guest
+// into the state. Its settings are in a table, which a [Kind] names.
 package guests
 
 import (
@@ -9,12 +8,12 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Kind describes what differs between the VM and the container resource.
@@ -49,35 +48,35 @@ type Kind struct {
 	AddressInputs func(d settings.Document, slot string) []attr.Value
 }
 
-// title returns the kind's name for the start of a sentence.
-func (k *Kind) title() string {
+// Title returns the kind's name for the start of a sentence.
+func (k *Kind) Title() string {
 	if k.Kind == guestconfig.KindContainer {
 		return "Container"
 	}
 	return k.String()
 }
 
-// isTemplate reports whether a configuration or a state is that of a template.
-func (k *Kind) isTemplate(d settings.Document) bool {
+// IsTemplate reports whether a configuration or a state is that of a template.
+func (k *Kind) IsTemplate(d settings.Document) bool {
 	if k.OnlyTemplates {
 		return d.Exists()
 	}
 	return settings.IsTrue(d.Values[k.TemplateAttribute])
 }
 
-// capability returns the name of the kind's capability for an action.
-func (k *Kind) capability(action string) string { return strings.ToLower(k.String()) + "." + action }
+// Capability returns the name of the kind's capability for an action.
+func (k *Kind) Capability(action string) string { return strings.ToLower(k.String()) + "." + action }
 
 // isDevice reports whether a configuration key appears in "devices".
 func (k *Kind) isDevice(key string) bool {
 	hasDevice := func(g *settings.Group) bool { return g.InDevices && g.Has(key) }
-	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, hasDevice)
+	return IsDetached(key) || slices.ContainsFunc(k.Table.Groups, hasDevice)
 }
 
-// isVolume reports whether a configuration key contains a volume that is destroyed with the guest.
-func (k *Kind) isVolume(key, value string) bool {
+// IsVolume reports whether a configuration key contains a volume that is destroyed with the guest.
+func (k *Kind) IsVolume(key, value string) bool {
 	hasVolume := func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) }
-	return isDetached(key) || slices.ContainsFunc(k.Table.Groups, hasVolume)
+	return IsDetached(key) || slices.ContainsFunc(k.Table.Groups, hasVolume)
 }
 
 // AllSettings reads all settings in a configuration's values into an object of the table's type.
@@ -90,26 +89,38 @@ func (k *Kind) Describe(state settings.Document) string {
 	return proxmox.NameGuest(k.Kind, state.VMID(), state.Text(k.NameAttribute), "")
 }
 
-// pendingAttributes returns the sorted names of the attributes whose change from prior to planned stays
-// pending until the guest's next start.
-func (k *Kind) pendingAttributes(planned, prior map[string]attr.Value, waits func(settings.Live) bool) []string {
-	var names []string
-	for i := range k.Table.Settings {
-		s := &k.Table.Settings[i]
-		if s.Waits(planned[s.Name], prior[s.Name], waits) {
-			names = append(names, s.Name)
-		}
-	}
+// PVE removes no drive from a protected guest, and writes no mount of a protected container. It
+// checks that against the configuration from before the request. So an update turns protection off in
+// a request of its own, then deletes volumes, and turns it on in the main write.
+
+const ProtectionName = "protection"
+
+// DeviceIn returns what a document has for the device in a slot, or nil.
+func (k *Kind) DeviceIn(d settings.Document, slot string) attr.Value {
 	for _, g := range k.Table.Groups {
-		if g.Waits(planned[g.Name], prior[g.Name], waits) {
-			names = append(names, g.Name)
+		value := d.Values[g.Name]
+		switch {
+		case !g.Has(slot) || settings.IsNull(value):
+		case g.Slots == nil || value.IsUnknown():
+			return value
+		case settings.Entries(value)[slot] != nil:
+			return settings.Entries(value)[slot]
 		}
 	}
-	slices.Sort(names)
-	return names
+	return nil
 }
 
-// progress returns a function that forwards task log lines to Terraform's log.
-func progress(ctx context.Context) func(string) {
-	return func(line string) { tfbase.LogInfo(ctx, line) }
+// SlotAt returns the slot of the device that an attribute belongs to, or "".
+func (k *Kind) SlotAt(at path.Path) string {
+	steps := at.Steps()
+	for _, g := range k.Table.Groups {
+		if !steps[0].Equal(path.PathStepAttributeName(g.Name)) {
+			continue
+		}
+		if slot, isKey := steps[1].(path.PathStepElementKeyString); isKey {
+			return string(slot)
+		}
+		return g.Device
+	}
+	return ""
 }

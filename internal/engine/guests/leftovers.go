@@ -3,7 +3,6 @@ package guests
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -24,17 +22,17 @@ import (
 // has the record, and the refresh keeps the guest in the state. Otherwise their IDs are among the
 // state's known volumes, which the plan and a destroy get even without a refresh or private state.
 
-// isLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
-func isLeftover(known string) bool { return strings.Contains(known, ":") }
+// IsLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
+func IsLeftover(known string) bool { return strings.Contains(known, ":") }
 
-func leftoversIn(known []string) []string {
-	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !isLeftover(each) })
+func LeftoversIn(known []string) []string {
+	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !IsLeftover(each) })
 }
 
 // LeftoversOf returns the volumes that a state has as leftovers.
 func LeftoversOf(state settings.Document) []string {
 	_, known := settings.AppliedIn(state)
-	return leftoversIn(known)
+	return LeftoversIn(known)
 }
 
 // AddLeftover makes the next apply delete a volume of the guest, if it still exists.
@@ -54,7 +52,7 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 		f.Diags.AddWarning("A destroyed guest has left volumes behind", fmt.Sprintf("%s no longer exists, but its destroy left %s. "+
 			"It stays in the state until an apply replaces or destroys it, which deletes them.", who, strings.Join(left, ", ")))
 	case err == nil && f.Inspection.Ownership == proxmox.Gone:
-		orphans := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults))
+		orphans := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.StoragesIn(f.State, f.resource.Data.Defaults))
 		explain.WarnOfOrphans(f.Diags, who, orphans)
 		f.reportStranded(ctx, orphans)
 	case err == nil && f.Inspection.Config != nil && len(LeftoversOf(f.State)) > 0:
@@ -67,16 +65,16 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 // the VMID does not refer to.
 func (f *Refresh) leftoversUnderTakenVMID(ctx context.Context) []string {
 	left := slices.DeleteFunc(LeftoversOf(f.State), f.Inspection.Config.RefersTo)
-	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.storagesIn(f.State, f.resource.Data.Defaults))
+	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.StoragesIn(f.State, f.resource.Data.Defaults))
 	return slices.DeleteFunc(listed, func(volid string) bool { return !slices.Contains(left, volid) })
 }
 
-// storagesIn returns the storages of a guest's own volumes. The state of a template, or of a guest whose
+// StoragesIn returns the storages of a guest's own volumes. The state of a template, or of a guest whose
 // creation timed out, has no devices, so its storages follow from its settings.
-func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
+func (k *Kind) StoragesIn(state settings.Document, defaults tfbase.Defaults) (storages []string) {
 	volids := LeftoversOf(state)
 	for slot, device := range state.Devices() {
-		if value := settings.TextOf(device); k.isOwnVolume(state.VMID(), slot, value) {
+		if value := settings.TextOf(device); k.IsOwnVolume(state.VMID(), slot, value) {
 			volids = append(volids, codec.VolumeIn(value))
 		}
 	}
@@ -86,7 +84,7 @@ func (k *Kind) storagesIn(state settings.Document, defaults tfbase.Defaults) (st
 		}
 	}
 	if state.Devices() == nil {
-		storages = append(storages, cmp.Or(state.Text("storage"), settings.TextOf(settings.Fields(k.deviceIn(state, rootSlot))["storage"]), defaults.Storage))
+		storages = append(storages, cmp.Or(state.Text("storage"), settings.TextOf(settings.Fields(k.DeviceIn(state, RootSlot))["storage"]), defaults.Storage))
 		for _, disk := range slices.AppendSeq(slices.Collect(maps.Values(state.Disks())), maps.Values(state.MountPoints())) {
 			storages = append(storages, settings.TextOf(settings.Fields(disk)["storage"]))
 		}
@@ -106,27 +104,13 @@ func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 }
 
 // SaveOwnership records a guest's ownership state for the plan, unless it is ours: the CLI rewrites
-// every byte of a state after each change. See [Draft.IsLost].
+// every byte of a state after each change. See [guestplan.Draft.IsLost].
 func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxmox.Ownership, diags *diag.Diagnostics) {
 	if ownership == proxmox.Ours {
-		tfbase.DropPrivate(ctx, to, privateOwnership, diags)
+		tfbase.DropPrivate(ctx, to, PrivateOwnership, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, to, privateOwnership, ownership.String(), diags)
-}
-
-// IsLost reports whether the last refresh found that the guest in the state no longer exists.
-func (d *Draft) IsLost() bool {
-	return d.State.Exists() && (d.ownership == proxmox.Gone.String() || d.ownership == proxmox.Unmanaged.String())
-}
-
-// IsTaken reports whether the last refresh found another guest under the state's VMID.
-func (d *Draft) IsTaken() bool { return d.ownership == proxmox.Unmanaged.String() }
-
-// holdsLeftovers reports whether a listed guest is the temporary owner of another's leftovers.
-func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
-	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
-	return err == nil && lifecycle.HoldsLeftovers(config)
+	tfbase.SetPrivate(ctx, to, PrivateOwnership, ownership.String(), diags)
 }
 
 // forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or
@@ -138,7 +122,7 @@ func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Do
 	applied, known := settings.AppliedIn(state)
 	var attached []string
 	for slot, volid := range f.Inspection.Config.Volumes() {
-		if !isDetached(slot) && slices.Contains(known, volid) {
+		if !IsDetached(slot) && slices.Contains(known, volid) {
 			attached = append(attached, volid)
 		}
 	}
@@ -149,55 +133,4 @@ func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Do
 	guest.Node = f.Inspection.Node
 	attached = lifecycle.Reattached(ctx, f.Client, guest, attached)
 	state.Values[settings.AppliedName] = applied.Value(slices.DeleteFunc(known, func(each string) bool { return slices.Contains(attached, each) }))
-}
-
-// planLeftovers plans an update that deletes the leftovers of an earlier apply.
-func (d *Draft) planLeftovers() {
-	if left := leftoversIn(d.Known); len(left) > 0 {
-		d.Plan.SetUnknown(settings.AppliedName)
-		d.SetSlotsUncertain()
-		d.PlanUnusedDeletion("which an earlier apply left behind", left...)
-	}
-}
-
-// withLeftovers returns work, preceded by the deletion of an earlier apply's leftovers, whose names
-// it may need. It records those that work leaves.
-func (a *Apply) withLeftovers(work func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		failed := a.freeLeftovers(ctx)
-		if failed != nil && ctx.Err() != nil {
-			return failed
-		}
-		err := work(ctx)
-		if err == nil && failed != nil { // The update may have turned off protection.
-			err = errors.Join(a.freeLeftovers(ctx), a.read(ctx))
-		}
-		var left *lifecycle.LeftoverError
-		if errors.As(err, &left) && !left.Orphaned && left.VMID == a.Guest.VMID {
-			a.Known = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, left.Volumes))))
-		}
-		return err
-	}
-}
-
-func (a *Apply) freeLeftovers(ctx context.Context) error {
-	if len(leftoversIn(a.Known)) == 0 {
-		return nil
-	}
-	err := a.forgetDetachedSources(ctx)
-	if left := leftoversIn(a.Known); err == nil && len(left) > 0 {
-		err = lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
-	}
-	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
-		a.Known = slices.DeleteFunc(a.Known, isLeftover)
-		return nil
-	}
-	return err
-}
-
-// saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
-func (a *Apply) saveLeftovers(state settings.Document) {
-	if !slices.Equal(LeftoversOf(a.State), leftoversIn(a.Known)) {
-		state.Values[settings.AppliedName] = a.Applied.Value(a.Known)
-	}
 }

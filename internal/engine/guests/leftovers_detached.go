@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -17,9 +16,9 @@ import (
 // The source of a move that outlasts its apply is recorded as a leftover, although the move may still
 // fail. If someone then detaches the disk, nothing shows whether the source is the only copy.
 
-// moveSources returns, by slot, the leftovers that a state still has attached, and that are not to be
+// MoveSources returns, by slot, the leftovers that a state still has attached, and that are not to be
 // deleted on removal.
-func (k *Kind) moveSources(state settings.Document, known []string) map[string]string {
+func (k *Kind) MoveSources(state settings.Document, known []string) map[string]string {
 	sources := map[string]string{}
 	add := func(slot string, device attr.Value) {
 		volid := codec.VolumeIn(settings.TextOf(state.Devices()[slot]))
@@ -40,15 +39,15 @@ func (k *Kind) moveSources(state settings.Document, known []string) map[string]s
 	return sources
 }
 
-// withoutDetachedSources returns the known volumes without the sources that are now unused disks
+// WithoutDetachedSources returns the known volumes without the sources that are now unused disks
 // while their slots are empty, and warns of each.
-func (k *Kind) withoutDetachedSources(state settings.Document, known []string, config *guestconfig.Config, diags *diag.Diagnostics) []string {
+func (k *Kind) WithoutDetachedSources(state settings.Document, known []string, config *guestconfig.Config, diags *diag.Diagnostics) []string {
 	known, slots := slices.Clone(known), map[string]string{}
 	for slot, volid := range config.Volumes() {
 		slots[volid] = slot
 	}
-	for slot, volid := range k.moveSources(state, known) {
-		if now := slots[volid]; config.Get(slot) == "" && isDetached(now) {
+	for slot, volid := range k.MoveSources(state, known) {
+		if now := slots[volid]; config.Get(slot) == "" && IsDetached(now) {
 			known = slices.DeleteFunc(known, func(each string) bool { return each == volid })
 			diags.AddWarning("The source of a move is kept",
 				fmt.Sprintf("An earlier apply did not see the move of %s of %s end, and the disk has been detached since. Its source, %s, is now %s, and may be "+
@@ -62,18 +61,6 @@ func (k *Kind) withoutDetachedSources(state settings.Document, known []string, c
 func (f *Refresh) forgetDetachedSources(state settings.Document) {
 	if len(LeftoversOf(state)) > 0 {
 		applied, known := settings.AppliedIn(state)
-		state.Values[settings.AppliedName] = applied.Value(f.kind.withoutDetachedSources(f.State, known, f.Inspection.Config, f.Diags))
+		state.Values[settings.AppliedName] = applied.Value(f.kind.WithoutDetachedSources(f.State, known, f.Inspection.Config, f.Diags))
 	}
-}
-
-// forgetDetachedSources drops such sources from the leftovers of a plan that no refresh has seen.
-func (a *Apply) forgetDetachedSources(ctx context.Context) error {
-	if len(a.Kind.moveSources(a.State, a.Known)) == 0 {
-		return nil
-	}
-	own, err := a.Client.Gate.Own(ctx, a.Guest)
-	if err == nil {
-		a.Known = a.Kind.withoutDetachedSources(a.State, a.Known, own.Config(), a.Diags)
-	}
-	return err
 }

@@ -12,11 +12,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// sizePaths returns the paths of size_gib for the volumes in a document.
-func (k *Kind) sizePaths(d settings.Document) (paths path.Paths) {
+// SizePaths returns the paths of size_gib for the volumes in a document.
+func (k *Kind) SizePaths(d settings.Document) (paths path.Paths) {
 	for _, g := range k.Table.Groups {
 		switch {
-		case g.Device == rootSlot:
+		case g.Device == RootSlot:
 			paths = append(paths, settings.At(g.Name).AtName("size_gib"))
 		case g.Volume != nil:
 			for _, slot := range slices.Sorted(maps.Keys(settings.Entries(d.Values[g.Name]))) {
@@ -30,8 +30,8 @@ func (k *Kind) sizePaths(d settings.Document) (paths path.Paths) {
 // RecordOutgrown records the sizes that volumes have outgrown: see [tfbase.Outgrown].
 func (f *Refresh) RecordOutgrown(ctx context.Context, state settings.Document) {
 	before, after := tfbase.LoadOutgrown(ctx, f.Private, f.Diags), tfbase.Outgrown{}
-	for _, at := range f.kind.sizePaths(state) {
-		prior, slot := settings.BytesOf(f.State.At(at)), f.kind.slotAt(at)
+	for _, at := range f.kind.SizePaths(state) {
+		prior, slot := settings.BytesOf(f.State.At(at)), f.kind.SlotAt(at)
 		if f.hasOtherVolume(slot) {
 			prior = 0 // That was the size of another volume.
 		}
@@ -47,34 +47,4 @@ func (f *Refresh) hasOtherVolume(slot string) bool {
 	after := codec.Disk{Volume: codec.VolumeIn(f.Inspection.Config.Wanted(slot))}
 	isMoved := before.Storage() != after.Storage() || before.VolumeFormat() != after.VolumeFormat() || f.State.Node() != f.Inspection.Node
 	return !f.kind.OnlyTemplates && before.Volume != after.Volume && (before.Volume == "" || !isMoved)
-}
-
-// fillKeepingOutgrown fills the plan as if ignore_changes listed the sizes that volumes have outgrown. A
-// replacement and a reinstall create volumes, and so get the configured sizes.
-func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, private tfbase.PrivateReader) {
-	outgrown := tfbase.LoadOutgrown(ctx, private, d.Diags)
-	if len(outgrown) == 0 {
-		planner.Fill(ctx)
-		return
-	}
-	configured := d.Config.Clone()
-	kept := slices.DeleteFunc(d.Kind.sizePaths(d.State), func(at path.Path) bool {
-		return !outgrown.Has(at, settings.BytesOf(configured.At(at)), settings.BytesOf(d.State.At(at)))
-	})
-	for _, at := range kept {
-		d.Config.KeepPrior(at, d.State)
-	}
-	planner.Fill(ctx)
-	for _, at := range kept {
-		if d.updatesInPlace() && !d.RunsReinstall {
-			tfbase.WarnOutgrown(d.Diags, at, "volume in "+d.Kind.slotAt(at)+" of "+d.Kind.Describe(d.State),
-				settings.InGiB(settings.BytesOf(configured.At(at))), settings.InGiB(settings.BytesOf(d.State.At(at))))
-			continue
-		}
-		d.Config.KeepPrior(at, configured)
-		d.Plan.KeepPrior(at, configured)
-		if !configured.IsFullyKnown() { // The reinstall may turn out not to be due.
-			d.mayKeep = append(d.mayKeep, at)
-		}
-	}
 }

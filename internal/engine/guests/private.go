@@ -7,10 +7,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // PrivateState is the private state of a read response.
@@ -21,33 +19,33 @@ type PrivateState interface {
 
 // Keys of private state.
 const (
-	// privateTask stores the creation task while it may still be running.
-	privateTask = "task"
-	// privateImported marks a guest that was imported and not changed since.
-	privateImported = "imported"
-	// privateAdopting stores the uid assigned to an unmarked guest, from its import until the
+	// PrivateTask stores the creation task while it may still be running.
+	PrivateTask = "task"
+	// PrivateImported marks a guest that was imported and not changed since.
+	PrivateImported = "imported"
+	// PrivateAdopting stores the uid assigned to an unmarked guest, from its import until the
 	// marker is written.
-	privateAdopting = "adopting"
-	// privateOwnership stores the guest's ownership state at the last refresh, unless it was ours.
-	privateOwnership = "standing"
+	PrivateAdopting = "adopting"
+	// PrivateOwnership stores the guest's ownership state at the last refresh, unless it was ours.
+	PrivateOwnership = "standing"
 	// privateFallbackIdentity stores the fallback identity, which identifies the guest if its marker is lost.
 	privateFallbackIdentity = "birth"
-	// privateOfflineNodes stores the nodes that were offline at the last refresh, if any.
-	privateOfflineNodes = "offline"
-	// privateJobs stores the IDs of the jobs that replication stands for.
-	privateJobs = "jobs"
-	// privateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
-	privateVolumesKnown = "volumes_known"
-	// privateCreationSlots stores an unfinished guest's [creationSlots] until then.
-	privateCreationSlots = "creation_slots"
+	// PrivateOfflineNodes stores the nodes that were offline at the last refresh, if any.
+	PrivateOfflineNodes = "offline"
+	// PrivateJobs stores the IDs of the jobs that replication stands for.
+	PrivateJobs = "jobs"
+	// PrivateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
+	PrivateVolumesKnown = "volumes_known"
+	// PrivateCreationSlots stores an unfinished guest's [CreationSlots] until then.
+	PrivateCreationSlots = "creation_slots"
 	// privateApplied and privateDisks are the legacy location of the applied settings and known
 	// volumes, which are now in the state.
 	privateApplied = "applied"
 	privateDisks   = "disks"
 )
 
-// appliedIn is like [settings.AppliedIn], but falls back to private state if the attribute is null.
-func appliedIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) (settings.Applied, []string) {
+// AppliedIn is like [settings.AppliedIn], but falls back to private state if the attribute is null.
+func AppliedIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) (settings.Applied, []string) {
 	if !settings.IsNull(state.Values[settings.AppliedName]) {
 		return settings.AppliedIn(state)
 	}
@@ -60,14 +58,14 @@ func appliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	return applied, volumes
 }
 
-// knowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [creationSlots].
-func knowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
-	known, _ := tfbase.GetPrivate[bool](ctx, from, privateVolumesKnown, diags)
+// KnowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [CreationSlots].
+func KnowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
+	known, _ := tfbase.GetPrivate[bool](ctx, from, PrivateVolumesKnown, diags)
 	return known || state.Provisioned()
 }
 
-func loadCreationSlots(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) creationSlots {
-	slots, _ := tfbase.GetPrivate[creationSlots](ctx, from, privateCreationSlots, diags)
+func LoadCreationSlots(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) CreationSlots {
+	slots, _ := tfbase.GetPrivate[CreationSlots](ctx, from, PrivateCreationSlots, diags)
 	return slots
 }
 
@@ -79,36 +77,25 @@ type fallbackIdentity struct {
 	MACs       string `json:"macs,omitempty"`
 }
 
-// SaveFallbackIdentity saves the fallback identity of the guest that config belongs to.
-func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
-	saveFallbackIdentity(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
+// saveIdentityOf saves the fallback identity of the guest that config belongs to.
+func saveIdentityOf(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+	SaveFallbackIdentity(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
 
-func saveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
+func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	known := fallbackIdentity{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
 	if known.SMBIOSUUID != "" || known.MACs != "" {
 		tfbase.SetPrivate(ctx, to, privateFallbackIdentity, known, diags)
 	}
 }
 
-// loadTask returns the creation task, or zero if none is known.
-func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
-	text, ok := tfbase.GetPrivate[string](ctx, from, privateTask, diags)
-	if !ok {
-		return codec.UPID{}
-	}
-	upid, err := codec.ParseUPID(text)
-	explain.AddWarning(diags, "read the task that created the guest", err)
-	return upid
-}
-
 // GuestOf returns the guest as recorded in state and private state.
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
 	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
-	jobs, _ := tfbase.GetPrivate[proxmox.KnownJobs](ctx, private, privateJobs, diags)
+	jobs, _ := tfbase.GetPrivate[proxmox.KnownJobs](ctx, private, PrivateJobs, diags)
 	uid := state.UID()
 	if uid == "" {
-		uid, _ = tfbase.GetPrivate[string](ctx, private, privateAdopting, diags)
+		uid, _ = tfbase.GetPrivate[string](ctx, private, PrivateAdopting, diags)
 	}
 	if uid == "" {
 		uid = adoptedUID(state)

@@ -23,8 +23,8 @@ func (k *Kind) Inspect(
 	ctx context.Context, client *proxmox.Client, state settings.Document, private PrivateState, diags *diag.Diagnostics,
 ) (proxmox.Guest, proxmox.Inspection, error) {
 	guest := k.GuestOf(ctx, state, private, diags)
-	if isAdopting(state) {
-		tfbase.SetPrivate(ctx, private, privateAdopting, guest.UID, diags)
+	if IsAdopting(state) {
+		tfbase.SetPrivate(ctx, private, PrivateAdopting, guest.UID, diags)
 	}
 	inspection, err := client.Inspect(ctx, guest)
 	config := inspection.Config
@@ -43,12 +43,12 @@ func (k *Kind) Inspect(
 		return guest, inspection, err
 	}
 	seen := state.Clone()
-	k.reportAddresses(seen, config, guestnet.FoundAddresses{}, nil, false)
+	k.ReportAddresses(seen, config, guestnet.FoundAddresses{}, nil, false)
 	if !maps.Equal(guestnet.MACs(seen), macs) {
 		return guest, inspection, nil
 	}
 	guest.SMBIOSUUID, guest.CTime, guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
-	saveFallbackIdentity(ctx, private, guest, diags)
+	SaveFallbackIdentity(ctx, private, guest, diags)
 	inspection, err = client.Inspect(ctx, guest)
 	return guest, inspection, err
 }

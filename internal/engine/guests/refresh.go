@@ -157,14 +157,14 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
 	if f.Inherited {
-		f.kind.inherit(state, config, settings.IsNull)
+		f.kind.Inherit(state, config, settings.IsNull)
 	}
-	if prior := f.State.Values[tagsName]; sameTags(ctx, f.Client, prior, state.Values[tagsName]) {
-		state.Values[tagsName] = prior
+	if prior := f.State.Values[TagsName]; SameTags(ctx, f.Client, prior, state.Values[TagsName]) {
+		state.Values[TagsName] = prior
 	}
 	found := f.Guest
 	found.Node = f.Inspection.Node
-	f.readErr = errors.Join(r.Err(), readServices(ctx, f.Client, state, found, f.Importing))
+	f.readErr = errors.Join(r.Err(), ReadServices(ctx, f.Client, state, found, f.Importing))
 	f.recordJobs(ctx, state, found)
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
@@ -177,17 +177,17 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		f.kind.ReadImported(state, config)
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
-	cloudInit := loadCloudInit(ctx, f.Private, f.Diags)
+	cloudInit := LoadCloudInit(ctx, f.Private, f.Diags)
 	if len(cloudInit.Keys) > 0 {
-		cloudInit.observe(f.Inspection.Node, f.Inspection.Status)
+		cloudInit.Observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
 		addresses.Booted = len(cloudInit.Keys) == 0
-		cloudInit.save(ctx, f.Private, f.Diags)
+		cloudInit.Save(ctx, f.Private, f.Diags)
 	}
-	f.kind.report(state, config, cloudInit.keys(), false)
-	savePendingVolumes(ctx, f.Private, config, f.Diags)
-	f.kind.reportAddresses(state, config, cloudInit.withhold(addresses), f.State.Values["addresses"], false)
-	f.kind.reportDeprecated(state, nil)
+	f.kind.Report(state, config, cloudInit.SortedKeys(), false)
+	SavePendingVolumes(ctx, f.Private, config, f.Diags)
+	f.kind.ReportAddresses(state, config, cloudInit.Withhold(addresses), f.State.Values["addresses"], false)
+	f.kind.ReportDeprecated(state, nil)
 	return state
 }
 
@@ -204,7 +204,7 @@ func OmitStaleIPConfigs(values map[string]string) {
 func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	explain.AddWarningAs(f.Diags, "Cannot read all settings of the guest", "read all settings of "+f.kind.Describe(state), f.readErr)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
-	SaveFallbackIdentity(ctx, f.Private, f.Inspection.Config, f.Diags)
+	saveIdentityOf(ctx, f.Private, f.Inspection.Config, f.Diags)
 	f.resource.RecordRefreshed(ctx, state, f.Private, f.Diags)
 }
 
@@ -214,7 +214,7 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The adopting run was killed right after writing the marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)
-		tfbase.DropPrivate(ctx, f.Private, privateAdopting, f.Diags)
+		tfbase.DropPrivate(ctx, f.Private, PrivateAdopting, f.Diags)
 		SaveIdentity(ctx, f.resp.Identity, state, f.Diags)
 	}
 }
@@ -259,7 +259,7 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 // ReadReported reads a guest's HA, replication, devices and addresses into a state that has its settings.
 // The error is about what could not be read.
 func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
-	k.report(state, config, nil, false)
-	k.reportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
-	return readServices(ctx, client, state, proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}, true)
+	k.Report(state, config, nil, false)
+	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
+	return ReadServices(ctx, client, state, proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}, true)
 }

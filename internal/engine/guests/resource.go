@@ -2,16 +2,12 @@ package guests
 
 import (
 	"context"
-	"strings"
-	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/claim"
 )
 
 // Resource implements the shared parts of a guest resource. The kind adds the schema.
@@ -35,28 +31,25 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 	}}
 }
 
-func (r *Resource) defaults() tfbase.Defaults {
+func (r *Resource) Defaults() tfbase.Defaults {
 	if r.Data == nil {
 		return tfbase.Defaults{}
 	}
 	return r.Data.Defaults
 }
 
-// StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
-func StopOptions(d settings.Document) (timeout time.Duration, force bool) {
-	attributes := settings.Fields(d.Values["stop"])
-	// The value is already validated. It is missing after an import, where the default is fine.
-	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
-	if err != nil {
-		timeout = time.Minute
-	}
-	flag, known := attributes["force"].(types.Bool)
-	return timeout, !known || flag.IsNull() || flag.ValueBool()
+// Claim returns the guest of a state. VMs, containers and templates share their VMIDs.
+func (r *Resource) Claim(state claim.Value) claim.Thing {
+	return claim.Named("guest", state.At("vmid").Text())
 }
 
-// warn reports the warnings of a task, if it has any. heading names the guest.
-func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
-	if len(warnings) > 0 {
-		diags.AddWarning(summary, heading+":\n"+strings.Join(warnings, "\n"))
-	}
+// SchemaVersion is the state version of both guest resources. Adding an attribute does not change
+// it: the attribute is null in an older state, which causes no diff. Renaming an attribute or
+// changing its type raises it and requires an upgrader from the previous version; an unaffected
+// kind then gets a no-op upgrader.
+const SchemaVersion = 0
+
+// UpgradeState returns the upgraders from each earlier version to the current one.
+func (r *Resource) UpgradeState(context.Context) map[int64]resource.StateUpgrader {
+	return map[int64]resource.StateUpgrader{} // Version 0 is the first.
 }

@@ -15,16 +15,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// rollingFields returns the attributes of a document's rolling_update, or nil.
-func rollingFields(d settings.Document) map[string]attr.Value {
+// RollingFields returns the attributes of a document's rolling_update, or nil.
+func RollingFields(d settings.Document) map[string]attr.Value {
 	return settings.Fields(d.Values[guestschema.RollingName])
 }
 
-// policyOf returns the rolling update policy of a guest. Its group is "" for a guest that has none
+// PolicyOf returns the rolling update policy of a guest. Its group is "" for a guest that has none
 // or is configured not to run. Unknown values count as not set.
-func policyOf(d settings.Document) rolling.Policy {
-	fields := rollingFields(d)
-	if fields == nil || !shouldRun(d) {
+func PolicyOf(d settings.Document) rolling.Policy {
+	fields := RollingFields(d)
+	if fields == nil || !ShouldRun(d) {
 		return rolling.Policy{}
 	}
 	limit, _ := fields["max_unavailable"].(types.Int64)
@@ -56,21 +56,21 @@ func wordsOf(command attr.Value) (words []string) {
 	return words
 }
 
-// clientKeyOf returns the validated key for ready_url from a document with write-only values, or "".
-func clientKeyOf(d settings.Document) string {
-	key, _ := textfile.PrivateKey(settings.TextOf(rollingFields(d)[guestschema.ClientKeyName]))
+// ClientKeyOf returns the validated key for ready_url from a document with write-only values, or "".
+func ClientKeyOf(d settings.Document) string {
+	key, _ := textfile.PrivateKey(settings.TextOf(RollingFields(d)[guestschema.ClientKeyName]))
 	return key
 }
 
-// shouldRun reports whether a guest is not configured as stopped or paused.
-func shouldRun(d settings.Document) bool {
+// ShouldRun reports whether a guest is not configured as stopped or paused.
+func ShouldRun(d settings.Document) bool {
 	power := d.Text("power")
-	return power != PowerStopped && power != PowerPaused && haPower(d) != PowerStopped
+	return power != PowerStopped && power != PowerPaused && HAPower(d) != PowerStopped
 }
 
-// setRolling sets one attribute of a document's rolling_update, if it has one.
-func setRolling(d settings.Document, name string, value attr.Value) {
-	if fields := rollingFields(d); fields != nil {
+// SetRolling sets one attribute of a document's rolling_update, if it has one.
+func SetRolling(d settings.Document, name string, value attr.Value) {
+	if fields := RollingFields(d); fields != nil {
 		fields[name] = value
 		d.Values[guestschema.RollingName] = types.ObjectValueMust(d.Types[guestschema.RollingName].(types.ObjectType).AttrTypes, fields)
 	}
@@ -78,17 +78,17 @@ func setRolling(d settings.Document, name string, value attr.Value) {
 
 // readGroups refreshes the guest's groups from its tags. One that someone has removed shows as drift.
 func (f *Refresh) readGroups(state settings.Document) {
-	_, tags := records.SplitTags(f.Inspection.Config.Wanted(tagsName))
-	setRolling(state, "ready", types.BoolValue(!tags.NotReady))
+	_, tags := records.SplitTags(f.Inspection.Config.Wanted(TagsName))
+	SetRolling(state, "ready", types.BoolValue(!tags.NotReady))
 	if f.Inspection.Ownership.Owned() && !f.isFinished() {
 		return
 	}
-	switch policy := policyOf(state); {
+	switch policy := PolicyOf(state); {
 	case policy.Group == "":
 	case policy.Group != tags.Group:
-		setRolling(state, "group", types.StringValue(tags.Group))
+		SetRolling(state, "group", types.StringValue(tags.Group))
 	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind): // The others would not check it.
-		setRolling(state, "ready", types.BoolNull())
+		SetRolling(state, "ready", types.BoolNull())
 	}
 	if group := state.Text(guestschema.AntiAffinityName); group != "" && group != tags.AntiAffinity {
 		state.Values[guestschema.AntiAffinityName] = tfbase.TextOrNull(tags.AntiAffinity)

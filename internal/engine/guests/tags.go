@@ -11,22 +11,22 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// tagsName is both the attribute name and PVE's key for a guest's tags.
-const tagsName = "tags"
+// TagsName is both the attribute name and PVE's key for a guest's tags.
+const TagsName = "tags"
 
-// sameTags reports whether a and b differ only in case and the cluster ignores case. It queries the
+// SameTags reports whether a and b differ only in case and the cluster ignores case. It queries the
 // cluster only if they differ that way.
-func sameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool {
-	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) || a.Equal(b) || !slices.Equal(inLowerCase(a), inLowerCase(b)) {
+func SameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool {
+	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) || a.Equal(b) || !slices.Equal(InLowerCase(a), InLowerCase(b)) {
 		return false
 	}
 	keepsCase, err := client.View.TagsKeepCase(ctx)
 	return err == nil && !keepsCase
 }
 
-// inLowerCase returns a set's strings lowercased, sorted and deduplicated, as most clusters store
+// InLowerCase returns a set's strings lowercased, sorted and deduplicated, as most clusters store
 // tags.
-func inLowerCase(tags attr.Value) []string {
+func InLowerCase(tags attr.Value) []string {
 	var lower []string
 	for _, tag := range settings.ItemsOf(tags) {
 		lower = append(lower, strings.ToLower(tag))

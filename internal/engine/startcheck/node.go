@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 )
 
 // NodeOf returns the node that a plan is checked on. name is "" if that is not known.
-func NodeOf(ctx context.Context, d *guests.Draft, name string) Node {
+func NodeOf(ctx context.Context, d *guestplan.Draft, name string) Node {
 	if name == "" {
 		return Node{}
 	}

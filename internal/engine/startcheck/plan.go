@@ -12,14 +12,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Check reports the rules that a plan breaks. actual is [guests.Draft.Actual], or what stands for it. A
+// Check reports the rules that a plan breaks. actual is [guestplan.Draft.Actual], or what stands for it. A
 // guest that neverStarts, a template, only gets warnings where its clones can correct the setting.
-func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
+func Check(d *guestplan.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 	if len(d.Replaces) > 0 {
 		return // The successor has a plan of its own.
 	}
@@ -59,7 +60,7 @@ func Check(d *guests.Draft, actual attr.Value, facts Facts, neverStarts bool) {
 
 // warnOfRestart reports the rules that a running guest already breaks, such as by a pending change. They
 // are no errors, because the apply may not need the restart.
-func warnOfRestart(d *guests.Draft, problems []problem) {
+func warnOfRestart(d *guestplan.Draft, problems []problem) {
 	for _, p := range problems {
 		if p.rule.then == failsStart {
 			d.Diags.AddAttributeWarning(pathOf(p), p.rule.summary,
@@ -68,10 +69,10 @@ func warnOfRestart(d *guests.Draft, problems []problem) {
 	}
 }
 
-// Actual returns [guests.Draft.Actual]. A plan without a refresh, such as the one that an apply repeats
+// Actual returns [guestplan.Draft.Actual]. A plan without a refresh, such as the one that an apply repeats
 // with all values known, lacks it. It is then read if the configuration breaks a rule unless an inherited
 // value makes up for it, so that a valid configuration costs no call.
-func Actual(ctx context.Context, d *guests.Draft, node Node) attr.Value {
+func Actual(ctx context.Context, d *guestplan.Draft, node Node) attr.Value {
 	if d.Actual != nil || d.Creates() || d.Client == nil {
 		return d.Actual
 	}
@@ -85,7 +86,7 @@ func Actual(ctx context.Context, d *guests.Draft, node Node) attr.Value {
 	return d.Kind.AllSettings(guests.EffectiveValues(config))
 }
 
-func rulesOf(d *guests.Draft) []rule {
+func rulesOf(d *guestplan.Draft) []rule {
 	if d.Kind.Kind == guestconfig.KindContainer {
 		return containerRules
 	}
@@ -93,7 +94,7 @@ func rulesOf(d *guests.Draft) []rule {
 }
 
 // planned returns the settings that a guest which has actual will have.
-func planned(d *guests.Draft, actual attr.Value) values {
+func planned(d *guestplan.Draft, actual attr.Value) values {
 	all := settings.Planner{Applied: d.Applied, Whole: true}.Object(d.Kind.Table, path.Empty(), d.Config.Object(), actual)
 	return values{table: d.Kind.Table, all: settings.Fields(all), config: d.Config.Values, complete: actual != nil}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -74,7 +75,7 @@ func (d *containerDraft) planTemplateVolumes() {
 		d.Diags.AddWarning("A value is unknown until apply, and may force replacement",
 			"A volume of "+kind.Describe(d.State)+" is unknown, and this plan keeps the template. If it turns out to differ, the apply fails, and the next plan replaces the template.")
 	}
-	if len(guests.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
+	if len(guestplan.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
 		d.Replaces.Append(settings.At(mountGroup.Name))
 	}
 	for slot, size := range volumeValues(d.Config, "size_gib") {
@@ -117,7 +118,7 @@ func (d *containerDraft) checkAsTemplate() {
 }
 
 // checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
-func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guestplan.Checker) {
 	if !isTemplate(d.Config) || !d.Creates() {
 		return
 	}
@@ -147,7 +148,7 @@ func isLinked(d settings.Document) bool {
 }
 
 // checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
-func (d *containerDraft) checkLinked(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkLinked(ctx context.Context, c *guestplan.Checker) {
 	refuse := func(reason string) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
 	}

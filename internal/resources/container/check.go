@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
@@ -132,7 +133,7 @@ func (d *containerDraft) checkCreateOnly() {
 }
 
 // checkTemplate checks that the OS template exists.
-func (d *containerDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkTemplate(ctx context.Context, c *guestplan.Checker) {
 	here := settings.At("template")
 	template := d.Config.Values["template"]
 	if !settings.IsKnown(template) {

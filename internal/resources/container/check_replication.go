@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
 // checkReplicatedVolumes checks that the container's volumes can be replicated.
-func (d *containerDraft) checkReplicatedVolumes(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkReplicatedVolumes(ctx context.Context, c *guestplan.Checker) {
 	root := d.Config.Values["root_volume"]
 	isUndecided := d.HasUnknown("mount_points") || isUnknown(root) || isUnknown(settings.Fields(root)["storage"])
 	if d.Creates() && isUndecided {
@@ -17,7 +17,7 @@ func (d *containerDraft) checkReplicatedVolumes(ctx context.Context, c *guests.C
 	}
 	slots, isUnseen := []string{rootSlot}, d.Creates() && inherits(d.Config) && d.source == nil
 	if isUnseen {
-		slots = append(slots, guests.UnseenVolume)
+		slots = append(slots, guestplan.UnseenVolume)
 	}
 	for slot, mount := range d.Elements("mount_points") {
 		if settings.IsNull(mount["volume"]) {
@@ -30,7 +30,7 @@ func (d *containerDraft) checkReplicatedVolumes(ctx context.Context, c *guests.C
 			return cmp.Or(copiedTo, d.source.Mounts()[slot].Storage())
 		case !isUnseen:
 			return d.Defaults.Storage
-		case slot == rootSlot, slot == guests.UnseenVolume:
+		case slot == rootSlot, slot == guestplan.UnseenVolume:
 			return copiedTo
 		}
 		return ""

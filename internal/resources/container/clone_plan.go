@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -106,7 +107,7 @@ func (d *containerDraft) isNewVolume(slot string) bool {
 }
 
 // checkBackup checks the backup that the container is restored from.
-func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkBackup(ctx context.Context, c *guestplan.Checker) {
 	backup := c.CheckBackup(ctx, storageOfClone(d.Config, d.Defaults))
 	if backup == nil {
 		return
@@ -134,7 +135,7 @@ func (d *containerDraft) checkBackup(ctx context.Context, c *guests.Checker) {
 
 // usesOfRestore returns the capabilities that a restore requires besides reading the backup. PVE 9
 // checks Sys.Modify only in the task, after the container being replaced was destroyed.
-func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) []tfbase.Use {
+func (d *containerDraft) usesOfRestore(ctx context.Context, c *guestplan.Checker) []tfbase.Use {
 	if d.source == nil || d.source.Get("unprivileged") == "1" {
 		return nil
 	}
@@ -148,7 +149,7 @@ func (d *containerDraft) usesOfRestore(ctx context.Context, c *guests.Checker) [
 }
 
 // checkClone checks a clone's node and storages, and warns if it will be migrated.
-func (d *containerDraft) checkClone(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkClone(ctx context.Context, c *guestplan.Checker) {
 	if d.source == nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -15,13 +16,13 @@ import (
 )
 
 // containerApply is the apply of a container.
-type containerApply struct{ *guests.Apply }
+type containerApply struct{ *guestapply.Apply }
 
 // Create unpacks the container from its template, clones it or restores it; configures and starts
 // it; and waits according to wait_for. A container that was created is saved in the state even if a
 // later step fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	begun := r.resourceFor(req.Plan.Raw).BeginCreate(ctx, req, resp)
+	begun := guestapply.BeginCreate(ctx, &r.resourceFor(req.Plan.Raw).Resource, req, resp)
 	if begun == nil {
 		return
 	}

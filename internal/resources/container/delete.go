@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
@@ -40,7 +41,7 @@ func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanReques
 // Delete destroys the container, and then the holders left by an unfinished reinstall. It succeeds
 // if the container is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx, d, cancel := r.resourceFor(req.State.Raw).BeginDelete(ctx, req, resp)
+	ctx, d, cancel := guestapply.BeginDelete(ctx, &r.resourceFor(req.State.Raw).Resource, req, resp)
 	defer cancel()
 	if d == nil {
 		return

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -15,7 +16,7 @@ import (
 
 // describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
-func (d *containerDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+func (d *containerDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (how, refusal string, err error) {
 	target := d.Plan.Node()
 	storages, err := c.Client.View.Storages(ctx, target)
 	if err != nil {
@@ -52,7 +53,7 @@ func isSharedBind(mount codec.Mount) bool {
 
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
-func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guests.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
+func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
 	vmid := d.State.VMID()
 	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), vmid)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
@@ -20,9 +21,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// containerDraft is a container's plan under construction, and its [guests.Planner].
+// containerDraft is a container's plan under construction, and its [guestplan.Planner].
 type containerDraft struct {
-	*guests.Draft
+	*guestplan.Draft
 	// source is the configuration of the container that a new one is cloned or restored from. It is
 	// nil if there is none, or it is unknown.
 	source *guestconfig.Config
@@ -30,7 +31,7 @@ type containerDraft struct {
 
 // ModifyPlan builds the plan, and checks everything that can be checked before the apply.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	r.resourceFor(req.State.Raw, req.Config.Raw).Plan(ctx, req, resp, func(_ context.Context, draft *guests.Draft) guests.Planner {
+	guestplan.Plan(ctx, &r.resourceFor(req.State.Raw, req.Config.Raw).Resource, req, resp, func(_ context.Context, draft *guestplan.Draft) guestplan.Planner {
 		return &containerDraft{Draft: draft}
 	})
 	if req.Plan.Raw.IsNull() && !req.State.Raw.IsNull() && r.Ready() && !resp.Diagnostics.HasError() {
@@ -90,7 +91,7 @@ func (d *containerDraft) Report() {
 }
 
 // CheckCluster checks the plan's prerequisites against the cluster.
-func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) CheckCluster(ctx context.Context, c *guestplan.Checker) {
 	ok := d.checkOperation(ctx, c)
 	node := startcheck.NodeOf(ctx, d.Draft, c.Node)
 	d.checkStart(startcheck.Actual(ctx, d.Draft, node), node)
@@ -110,7 +111,7 @@ func (d *containerDraft) CheckCluster(ctx context.Context, c *guests.Checker) {
 
 // checkOperation checks the source of a new container, or the planned operations on an existing
 // one. It reports whether further checks are possible.
-func (d *containerDraft) checkOperation(ctx context.Context, c *guests.Checker) bool {
+func (d *containerDraft) checkOperation(ctx context.Context, c *guestplan.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false
@@ -288,7 +289,7 @@ func (d *containerDraft) storages() map[string]path.Path {
 }
 
 // uses returns the capabilities that the plan requires besides creating a container.
-func (d *containerDraft) uses(ctx context.Context, c *guests.Checker) []tfbase.Use {
+func (d *containerDraft) uses(ctx context.Context, c *guestplan.Checker) []tfbase.Use {
 	var uses []tfbase.Use
 	switch {
 	case d.Creates() && guests.IsRestored(d.Config):

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -138,7 +138,7 @@ func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 
 // checkReinstall rejects, before anything is changed, a container with anything that could not be
 // restored.
-func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
 	here := settings.At("reinstall")
 	vmid := d.State.VMID()
 	d.checkKept()
@@ -149,7 +149,7 @@ func (d *containerDraft) checkReinstall(ctx context.Context, c *guests.Checker) 
 		return
 	}
 	if config.Get("protection") == "1" && !d.MayTurnProtectionOff() {
-		d.Diags.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", guests.UnprotectRemedy)
+		d.Diags.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", guestplan.UnprotectRemedy)
 	}
 	if lost := unwritable(c, config); len(lost) > 0 {
 		d.Diags.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
@@ -175,7 +175,7 @@ const backupSnapshot = "vzdump"
 
 // checkSnapshots rejects a container with snapshots. A running backup's snapshot is ignored,
 // because the apply waits for the backup.
-func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, config *guestconfig.Config) {
+func (d *containerDraft) checkSnapshots(ctx context.Context, c *guestplan.Checker, config *guestconfig.Config) {
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
 	explain.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
@@ -187,7 +187,7 @@ func (d *containerDraft) checkSnapshots(ctx context.Context, c *guests.Checker, 
 }
 
 // checkRawLines rejects a container with raw lxc.* lines, except those from an OCI image.
-func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkRawLines(ctx context.Context, c *guestplan.Checker) {
 	here, vmid := settings.At("reinstall"), d.State.VMID()
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
 	explain.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
@@ -203,7 +203,7 @@ func (d *containerDraft) checkRawLines(ctx context.Context, c *guests.Checker) {
 
 // checkUnmanagedHA rejects a container whose HA resource is not configured in ha. PVE would refuse
 // to destroy it, but only after it was stopped.
-func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guestplan.Checker) {
 	vmid := d.State.VMID()
 	listed, _, err := c.Client.View.Guest(ctx, vmid)
 	if err != nil || listed.HAState == "" || !settings.IsNull(d.State.Values["ha"]) {
@@ -220,7 +220,7 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guests.Checker
 }
 
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
-func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkACL(ctx context.Context, c *guestplan.Checker) {
 	vmid := d.State.VMID()
 	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
@@ -241,7 +241,7 @@ func (d *containerDraft) checkACL(ctx context.Context, c *guests.Checker) {
 
 // usesOfReinstall returns the capabilities for restoring what the resource did not configure:
 // replication jobs, and mounts of other guests' volumes.
-func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guests.Checker) []tfbase.Use {
+func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guestplan.Checker) []tfbase.Use {
 	var uses []tfbase.Use
 	if targets, err := c.ReplicationTargets(ctx); err == nil && len(targets) > 0 {
 		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
@@ -302,7 +302,7 @@ func (d *containerDraft) checkKept() {
 }
 
 // unwritable returns the keys that the current credentials could not write again.
-func unwritable(c *guests.Checker, config *guestconfig.Config) []string {
+func unwritable(c *guestplan.Checker, config *guestconfig.Config) []string {
 	if c.Client.IsRoot() {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -21,7 +22,7 @@ func isUnlimited(mount codec.Mount) bool {
 }
 
 // storageType returns the type of a storage on the container's node, or "" if it is not known.
-func storageType(ctx context.Context, c *guests.Checker, name string) string {
+func storageType(ctx context.Context, c *guestplan.Checker, name string) string {
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	if i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name }); i >= 0 {
 		return storages[i].Type
@@ -45,7 +46,7 @@ func (d *containerDraft) firstStorage(slot string) string {
 }
 
 // checkUnlimited rejects volumes without a size limit that their storage cannot create or resize.
-func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) {
+func (d *containerDraft) checkUnlimited(ctx context.Context, c *guestplan.Checker) {
 	if !d.checkUnlimitedInSource(ctx, c) {
 		return
 	}
@@ -73,7 +74,7 @@ func (d *containerDraft) checkUnlimited(ctx context.Context, c *guests.Checker) 
 // checkUnlimitedInSource rejects a clone or a restore that would copy a volume without a size limit
 // to a block storage. PVE copies it with the source's size, whatever is configured. It reports
 // whether there is no such volume.
-func (d *containerDraft) checkUnlimitedInSource(ctx context.Context, c *guests.Checker) bool {
+func (d *containerDraft) checkUnlimitedInSource(ctx context.Context, c *guestplan.Checker) bool {
 	if d.source == nil {
 		return true
 	}
@@ -97,7 +98,7 @@ func (d *containerDraft) checkUnlimitedInSource(ctx context.Context, c *guests.C
 }
 
 // recordPlanned records a new container's volumes for the plans of its clones and snapshots.
-func (d *containerDraft) recordPlanned(c *guests.Checker) {
+func (d *containerDraft) recordPlanned(c *guestplan.Checker) {
 	if !d.Creates() {
 		return
 	}

@@ -5,13 +5,14 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 )
 
 // Update changes the container in place, reinstalls it, or resumes an unfinished run.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	begun := r.resourceFor(req.State.Raw).BeginUpdate(ctx, req, resp)
+	begun := guestapply.BeginUpdate(ctx, &r.resourceFor(req.State.Raw).Resource, req, resp)
 	if begun == nil {
 		return
 	}

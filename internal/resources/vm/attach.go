@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -84,7 +84,7 @@ func (d *vmDraft) checkHostDevice(at path.Path, slot string, actual codec.Disk, 
 
 // checkHostDeviceOptions rejects a change to a host device's options by anyone but root@pam,
 // because the device's path is sent with them.
-func (d *vmDraft) checkHostDeviceOptions(c *guests.Checker) {
+func (d *vmDraft) checkHostDeviceOptions(c *guestplan.Checker) {
 	if c.Client.IsRoot() {
 		return
 	}

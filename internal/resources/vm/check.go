@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -160,7 +161,7 @@ func (d *vmDraft) checkRemovals() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
-	for _, slot := range guests.Removed("network", d.Applied, d.Config) {
+	for _, slot := range guestplan.Removed("network", d.Applied, d.Config) {
 		if all := guestnet.SortedSlots(d.State.Addresses()); len(all) > 0 && slot == all[0] {
 			d.Diags.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to this device. "+
 				"Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -121,7 +121,7 @@ func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
 }
 
 // checkImages checks that newly inserted images exist on the VM's node.
-func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkImages(ctx context.Context, c *guestplan.Checker) {
 	for slot, drive := range d.Elements("cdrom") {
 		volume := drive["volume_id"]
 		prior := settings.Fields(d.State.CDROMs()[slot])["volume_id"]
@@ -132,7 +132,7 @@ func (d *vmDraft) checkImages(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-func (d *vmDraft) checkImage(ctx context.Context, c *guests.Checker, here path.Path, volid string) {
+func (d *vmDraft) checkImage(ctx context.Context, c *guestplan.Checker, here path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, here, "use the image "+volid, err)

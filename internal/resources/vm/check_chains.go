@@ -7,13 +7,13 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // warnOfChainsOnOldMachine warns of disks with volume chains, which PVE cannot open for a machine version before 10.0.
-func (d *vmDraft) warnOfChainsOnOldMachine(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) warnOfChainsOnOldMachine(ctx context.Context, c *guestplan.Checker) {
 	vm := cmp.Or(d.template, d.devicesAsConfig())
 	machine := settings.TextOf(settings.Fields(d.Config.Values["machine"])["type"])
 	if !d.Applied.Has(settings.At("machine").AtName("type")) {
@@ -30,7 +30,7 @@ func (d *vmDraft) warnOfChainsOnOldMachine(ctx context.Context, c *guests.Checke
 			return // The check is left to PVE.
 		}
 		isChained := bool(storage.VolumeChains) && (format == "qcow2" || format == "" && storage.Type == "lvm")
-		if isChained && !slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
+		if isChained && !slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
 			d.Diags.AddAttributeWarning(settings.At("machine"), "Volume chains need machine version 10.0 or later",
 				fmt.Sprintf(`Proxmox VE would not start VM %q as %s, because %s is a qcow2 disk on storage %s. Raise the version in machine.type, or set format = "raw" for the disk.`,
 					d.Plan.Name(), machine, slot, name))

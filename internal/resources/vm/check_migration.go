@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -47,7 +47,7 @@ func (d *vmDraft) isOwnSeed(volid string) bool {
 
 // describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
 // prevent that, because it is recreated on the target node.
-func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how, refusal string, err error) {
+func (d *vmDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (how, refusal string, err error) {
 	if d.migration.target != d.Plan.Node() { // The apply chooses among several.
 		d.queryMigration(ctx, d.Plan.Node())
 	}
@@ -92,7 +92,7 @@ func (d *vmDraft) describeMigration(ctx context.Context, c *guests.Checker) (how
 
 // migrationBlocker returns why the migration task would fail even though PVE's precondition check
 // allows the node, or "" if no reason is known.
-func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migration proxmox.Migration) (string, error) {
+func (d *vmDraft) migrationBlocker(ctx context.Context, c *guestplan.Checker, migration proxmox.Migration) (string, error) {
 	if len(migration.LocalDisks) == 0 {
 		return "", nil
 	}
@@ -133,7 +133,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guests.Checker, migra
 // cloudInitNameTaken returns a refusal if the target node has a volume with the name of the VM's local
 // cloud-init drive, as a migration that could not delete its source leaves it. PVE would rename the copy,
 // which turns the drive into a plain image that is never generated again.
-func (d *vmDraft) cloudInitNameTaken(ctx context.Context, c *guests.Checker, migration proxmox.Migration) string {
+func (d *vmDraft) cloudInitNameTaken(ctx context.Context, c *guestplan.Checker, migration proxmox.Migration) string {
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
 		if !volume.IsCloudInit() || d.Unfinished() {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -20,7 +21,7 @@ import (
 
 // checkNode rejects changes to something that the node does not have. PVE would reject them only
 // after the VM is created, or when it starts.
-func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkNode(ctx context.Context, c *guestplan.Checker) {
 	d.EachChange(func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
 		switch {
 		case s.Key == "cpu" && s.Name == "type" && settings.IsNull(d.Config.Values["architecture"]):
@@ -37,7 +38,7 @@ func (d *vmDraft) checkNode(ctx context.Context, c *guests.Checker) {
 
 // checkCPUCount rejects a running VM with more vCPUs than the node has processors, because PVE would
 // not start it. Only some tokens can see the node's processor count.
-func (d *vmDraft) checkCPUCount(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkCPUCount(ctx context.Context, c *guestplan.Checker) {
 	nodes, err := c.Client.View.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == c.Node })
 	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || d.Plan.Power() == guests.PowerStopped {
@@ -52,7 +53,7 @@ func (d *vmDraft) checkCPUCount(ctx context.Context, c *guests.Checker) {
 }
 
 // checkCPUType requires a CPU type that the node supports.
-func (d *vmDraft) checkCPUType(ctx context.Context, c *guests.Checker, at path.Path, model string) {
+func (d *vmDraft) checkCPUType(ctx context.Context, c *guestplan.Checker, at path.Path, model string) {
 	models, err := c.Client.View.CPUModels(ctx, c.Node)
 	if err != nil {
 		c.ExplainNode(ctx, err)
@@ -74,7 +75,7 @@ func (d *vmDraft) checkCPUType(ctx context.Context, c *guests.Checker, at path.P
 
 // checkSnippet requires a snippet to exist, if the token can list snippets. PVE omits all snippets
 // from the list for a token without Datastore.Allocate, but still lets it use them.
-func (d *vmDraft) checkSnippet(ctx context.Context, c *guests.Checker, at path.Path, volid string) {
+func (d *vmDraft) checkSnippet(ctx context.Context, c *guestplan.Checker, at path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
 		explain.AddAttributeError(d.Diags, at, "use the snippet "+volid, err)

@@ -6,11 +6,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 )
 
 // checkReplicatedVolumes checks that the VM's volumes can be replicated.
-func (d *vmDraft) checkReplicatedVolumes(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkReplicatedVolumes(ctx context.Context, c *guestplan.Checker) {
 	if d.Creates() && d.HasUnknown("disks") {
 		return
 	}
@@ -22,7 +22,7 @@ func (d *vmDraft) checkReplicatedVolumes(ctx context.Context, c *guests.Checker)
 		}
 	}
 	if d.Creates() && inherits(d.Plan) && d.source == nil {
-		slots = append(slots, guests.UnseenVolume)
+		slots = append(slots, guestplan.UnseenVolume)
 	}
 	c.CheckReplicatedVolumes(ctx, d.source, slots, d.storageOfNew)
 }

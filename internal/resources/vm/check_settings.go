@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -109,7 +109,7 @@ func integerOf(value attr.Value) int64 {
 // from the order.
 func (d *vmDraft) checkBootOrder() {
 	for _, name := range []string{"network", "cdrom"} {
-		for _, slot := range guests.Removed(name, d.Applied, d.Config) {
+		for _, slot := range guestplan.Removed(name, d.Applied, d.Config) {
 			_, isDisk := d.Config.Disks()[slot]
 			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
 				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")

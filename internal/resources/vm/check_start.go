@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
@@ -30,14 +31,14 @@ func (d *vmDraft) changesRunning() bool {
 }
 
 // checkStartInCluster is [vmDraft.checkStart] with what only the cluster knows.
-func (d *vmDraft) checkStartInCluster(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkStartInCluster(ctx context.Context, c *guestplan.Checker) {
 	node := startcheck.NodeOf(ctx, d.Draft, c.Node)
 	node.OpensByPath = func(slot string) bool { return d.opensByPath(ctx, c, slot) }
 	d.checkStart(startcheck.Actual(ctx, d.Draft, node), startcheck.Facts{Major: majorVersion(ctx, c), Node: node})
 }
 
 // opensByPath is [startcheck.Node.OpensByPath].
-func (d *vmDraft) opensByPath(ctx context.Context, c *guests.Checker, slot string) bool {
+func (d *vmDraft) opensByPath(ctx context.Context, c *guestplan.Checker, slot string) bool {
 	given := settings.Fields(d.Config.Disks()[slot])
 	disk, _ := d.diskInState(slot)
 	disk.Volume = cmp.Or(settings.TextOf(given[vmsettings.HeldName]), lunIn(d.Config, slot), disk.Volume, settings.TextOf(given["attach"]), settings.TextOf(given["host_device"]))
@@ -52,7 +53,7 @@ func (d *vmDraft) opensByPath(ctx context.Context, c *guests.Checker, slot strin
 }
 
 // majorVersion returns a function that reads the major version of the VM's node, or 0 if it cannot.
-func majorVersion(ctx context.Context, c *guests.Checker) func() int {
+func majorVersion(ctx context.Context, c *guestplan.Checker) func() int {
 	return func() int {
 		if c.Node == "" {
 			return 0
@@ -66,7 +67,7 @@ func majorVersion(ctx context.Context, c *guests.Checker) func() int {
 
 // checkMediated warns of mdev on a mapping without mediated devices. It is no error, because the same
 // apply may change the mapping.
-func (d *vmDraft) checkMediated(ctx context.Context, c *guests.Checker, at path.Path) {
+func (d *vmDraft) checkMediated(ctx context.Context, c *guestplan.Checker, at path.Path) {
 	device := settings.Fields(d.Config.At(at))
 	name := settings.TextOf(device["mapping"])
 	if name == "" || !settings.IsKnown(device["mdev"]) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -38,7 +39,7 @@ func (d *vmDraft) resolveTemplate(ctx context.Context) {
 }
 
 // checkTemplate checks the template and the VM to be cloned from it.
-func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkTemplate(ctx context.Context, c *guestplan.Checker) {
 	if isLinked(d.Config) {
 		tfbase.CheckPlannedTemplate(ctx, c.Client, kind.Kind, d.Config.Integer("template"), d.Diags)
 	}
@@ -64,7 +65,7 @@ func (d *vmDraft) checkTemplate(ctx context.Context, c *guests.Checker) {
 
 // checkPassthrough rejects a template or backup with a host PCI or USB device, which only root@pam can
 // clone or restore.
-func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Config) {
+func (d *vmDraft) checkPassthrough(c *guestplan.Checker, template *guestconfig.Config) {
 	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
 		switch {
 		case !isPassthrough(slot, template.Get(slot)) || c.Client.IsRoot():
@@ -80,7 +81,7 @@ func (d *vmDraft) checkPassthrough(c *guests.Checker, template *guestconfig.Conf
 }
 
 // checkBackup checks the backup and the VM to be restored from it.
-func (d *vmDraft) checkBackup(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkBackup(ctx context.Context, c *guestplan.Checker) {
 	if isLinked(d.Config) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "A VM restored from a backup cannot be a linked clone", "Remove linked_clone while restore_from is set.")
 	}
@@ -138,7 +139,7 @@ func origin(template *guestconfig.Config) string {
 }
 
 // usableTemplate returns the template's configuration, or reports why it cannot be cloned.
-func (d *vmDraft) usableTemplate(c *guests.Checker, vmid int) (*guestconfig.Config, bool) {
+func (d *vmDraft) usableTemplate(c *guestplan.Checker, vmid int) (*guestconfig.Config, bool) {
 	here := settings.At("template")
 	if c.Bounds.Contains(vmid) {
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
@@ -260,8 +261,8 @@ func (d *vmDraft) checkTemplateDisk(template *guestconfig.Config, slot string, d
 }
 
 // checkDiskRemovals rejects detaching the boot disk.
-func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guests.Checker) {
-	removed := guests.Removed("disks", d.Applied, d.Config)
+func (d *vmDraft) checkDiskRemovals(ctx context.Context, c *guestplan.Checker) {
+	removed := guestplan.Removed("disks", d.Applied, d.Config)
 	if len(removed) == 0 {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -22,7 +22,7 @@ import (
 
 // checkVolumes rejects volume settings that Proxmox VE would reject, or would silently apply
 // differently.
-func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkVolumes(ctx context.Context, c *guestplan.Checker) {
 	moves := map[string]path.Path{}
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
 		actual, exists := d.diskInState(slot)
@@ -57,7 +57,7 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guests.Checker) {
 }
 
 // recordPlanned records a new VM's disks for the plans of its clones and snapshots.
-func (d *vmDraft) recordPlanned(c *guests.Checker) {
+func (d *vmDraft) recordPlanned(c *guestplan.Checker) {
 	if !d.Creates() {
 		return
 	}
@@ -104,7 +104,7 @@ func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 // checkFormat rejects a format that the volume's storage does not support: on every apply, Proxmox
 // VE would copy the disk into the storage's default format. otherwise is the storage to use if the
 // volume specifies none.
-func (d *vmDraft) checkFormat(ctx context.Context, c *guests.Checker, at path.Path, volume map[string]attr.Value, otherwise string) {
+func (d *vmDraft) checkFormat(ctx context.Context, c *guestplan.Checker, at path.Path, volume map[string]attr.Value, otherwise string) {
 	format := settings.TextOf(volume["format"])
 	if format == "" || isUnknown(volume["storage"]) {
 		return
@@ -128,7 +128,7 @@ func (d *vmDraft) keepsRunning() bool {
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.
-func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.Path, slot string, disk codec.Disk, target string) {
+func (d *vmDraft) checkLiveMove(ctx context.Context, c *guestplan.Checker, at path.Path, slot string, disk codec.Disk, target string) {
 	var reason string
 	switch {
 	case !d.keepsRunning():
@@ -149,7 +149,7 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guests.Checker, at path.
 var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
-func (d *vmDraft) losesIOUring(ctx context.Context, c *guests.Checker, disk codec.Disk, target string) bool {
+func (d *vmDraft) losesIOUring(ctx context.Context, c *guestplan.Checker, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	lacks := func(name string) bool {
 		return storageIn(storages, name).Features().NoIOUring
@@ -195,7 +195,7 @@ func (d *vmDraft) checkBackupEFIDisk(backup *guestconfig.Config) {
 
 // checkMovesOfPending rejects the move of a volume that is only pending on a running VM. PVE would move
 // the volume that the VM still uses in that slot instead.
-func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guestplan.Checker) {
 	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
 		planned, exists := d.diskInState(slot)
 		storage := settings.TextOf(volume["storage"])

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -96,7 +96,7 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 
 // checkCrossNodeClone rejects an impossible clone to a node other than the template's, and warns if the
 // VM has to be migrated there.
-func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guests.Checker, template *guestconfig.Config) {
+func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guestplan.Checker, template *guestconfig.Config) {
 	here := settings.At("node")
 	way, err := findCloneRoute(ctx, c.Client, template, c.Node, d.storage())
 	switch {

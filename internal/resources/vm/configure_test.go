@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -49,10 +50,10 @@ func configured110(values map[string]string) *guestconfig.Config {
 func applying(config, state settings.Document, applied settings.Applied) *vmApply {
 	decided := guests.Decision{Applied: kind.Table.ConfiguredPaths(config), Removed: maps.Clone(applied)}
 	maps.DeleteFunc(decided.Removed, func(at string, _ bool) bool { return decided.Applied[at] })
-	return &vmApply{Apply: &guests.Apply{
+	return &vmApply{Apply: &guestapply.Apply{
 		Kind:     kind,
-		Approved: guests.Approved{Managed: config, Plan: config, State: state, Applied: applied, Decided: decided},
-		Outcome:  guests.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
+		Approved: guestapply.Approved{Managed: config, Plan: config, State: state, Applied: applied, Decided: decided},
+		Outcome:  guestapply.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
 	}}
 }
 
@@ -214,7 +215,7 @@ func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})
 	plan := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 4, "discard": true}}})
-	a := &vmApply{Apply: &guests.Apply{Kind: kind, Approved: guests.Approved{Managed: config, Plan: plan}}}
+	a := &vmApply{Apply: &guestapply.Apply{Kind: kind, Approved: guestapply.Approved{Managed: config, Plan: plan}}}
 	sizes := a.sizes()
 	if len(sizes) != 1 || settings.BytesOf(sizes["scsi0"]) != 20<<30 {
 		t.Errorf("sizes are %v, want only scsi0 with 20 GiB", sizes)

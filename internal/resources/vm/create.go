@@ -5,12 +5,13 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 )
 
 // vmApply carries the state of one create or update of a VM.
 type vmApply struct {
-	*guests.Apply
+	*guestapply.Apply
 	seed seedWork
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
@@ -36,7 +37,7 @@ type vmApply struct {
 // starts the VM, and waits as wait_for specifies. A VM that was created is saved to the state even
 // if a later step fails.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	begun := r.BeginCreate(ctx, req, resp)
+	begun := guestapply.BeginCreate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return
 	}

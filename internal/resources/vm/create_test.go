@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestnet"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -25,7 +25,7 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 			given["description"] = config
 		}
 		d := documentOf(t, given)
-		a := &vmApply{Apply: &guests.Apply{Kind: kind, Approved: guests.Approved{Managed: d, Plan: d}}}
+		a := &vmApply{Apply: &guestapply.Apply{Kind: kind, Approved: guestapply.Approved{Managed: d, Plan: d}}}
 		spec := a.cloneSpec(t.Context(), template, cloneRoute{node: "pve2"})
 		if spec.Description != want || spec.Node != "pve2" || spec.TemplateNode != "pve1" || spec.UID == "" {
 			t.Errorf("spec is %+v", spec)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -63,7 +63,7 @@ func (a *vmApply) failCustomize(ctx context.Context, config *guestconfig.Config,
 	if err != nil {
 		remedy += "\n\nThe seed could not be removed yet: " + err.Error()
 	}
-	return &guests.DiscardedError{Cause: failure.cause, Remedy: remedy}
+	return &guestapply.DiscardedError{Cause: failure.cause, Remedy: remedy}
 }
 
 // recordTaintedBuild notes in the marker of an interrupted build that it is saved to the state, so that

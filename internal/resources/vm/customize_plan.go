@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -100,7 +100,7 @@ func (d *vmDraft) cannotResume(ctx context.Context) bool {
 }
 
 // checkCustomize checks that a new template can boot with its seed.
-func (d *vmDraft) checkCustomize(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkCustomize(ctx context.Context, c *guestplan.Checker) {
 	wanted, ok := customizeOf(ctx, d.Config, d.Diags)
 	if !ok {
 		return

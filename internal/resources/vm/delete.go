@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -16,7 +16,7 @@ import (
 
 // Delete destroys the VM and then its seeds. It succeeds if the VM is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
+	ctx, d, cancel := guestapply.BeginDelete(ctx, &r.Resource, req, resp)
 	defer cancel()
 	if d == nil || !checkHeldSurvive(ctx, d, resp.Private) {
 		return
@@ -36,7 +36,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 
 // cleanup deletes what would outlast the VM, and only its configuration shows.
 type cleanup struct {
-	*guests.Deletion
+	*guestapply.Deletion
 	// snapshots are those that include a proxmox_volume, or nil until they were read. PVE would leave
 	// them inside the volume, where they use space and keep their names taken.
 	snapshots *volumes.HeldSnapshots

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
@@ -95,7 +95,7 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 
 // checkImports checks that images exist on the VM's node, and are no larger than the disks created
 // from them.
-func (d *vmDraft) checkImports(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkImports(ctx context.Context, c *guestplan.Checker) {
 	images := d.freshImages()
 	for slot, disk := range d.Elements("disks") {
 		if image := images[slot]; image != "" {
@@ -104,7 +104,7 @@ func (d *vmDraft) checkImports(ctx context.Context, c *guests.Checker) {
 	}
 }
 
-func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Path, slot, image string, size attr.Value) {
+func (d *vmDraft) checkImport(ctx context.Context, c *guestplan.Checker, at path.Path, slot, image string, size attr.Value) {
 	here := at.AtName("import_from")
 	storage, _, err := codec.SplitVolID(image)
 	if err != nil {
@@ -147,7 +147,7 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guests.Checker, at path.Pa
 }
 
 // checkOwnerOfSource checks the VM whose disk is copied, and reports whether the copy is allowed.
-func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at path.Path, volid string) bool {
+func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guestplan.Checker, at path.Path, volid string) bool {
 	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
 	explain.AddAttributeError(d.Diags, at, "import a disk", err)
 	if interrupts {
@@ -159,7 +159,7 @@ func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guests.Checker, at 
 }
 
 // checkOVA checks the OVA that a disk is extracted from. Storages list the archive, not its disks.
-func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path, archive string, storage proxmox.NodeStorage) {
+func (d *vmDraft) checkOVA(ctx context.Context, c *guestplan.Checker, at path.Path, archive string, storage proxmox.NodeStorage) {
 	var err error
 	_, exists := c.Client.View.PlannedFile(c.Node, archive)
 	if !exists {
@@ -179,7 +179,7 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guests.Checker, at path.Path,
 
 // checkVersionForOVA rejects a disk from an OVA for an existing VM, if PVE would wait for the VM's lock
 // while it holds it. The fix came with an update of 9.1.
-func (d *vmDraft) checkVersionForOVA(ctx context.Context, c *guests.Checker, at path.Path) {
+func (d *vmDraft) checkVersionForOVA(ctx context.Context, c *guestplan.Checker, at path.Path) {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
@@ -193,7 +193,7 @@ func (d *vmDraft) checkVersionForOVA(ctx context.Context, c *guests.Checker, at 
 }
 
 // findStorage finds a storage that the VM's node can use for a content type.
-func (d *vmDraft) findStorage(ctx context.Context, c *guests.Checker, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
+func (d *vmDraft) findStorage(ctx context.Context, c *guestplan.Checker, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
 		c.ExplainNode(ctx, err)

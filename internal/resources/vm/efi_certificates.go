@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -15,7 +15,7 @@ import (
 )
 
 // checkCertificates rejects an ms_cert that PVE would not enroll, and warns before an enrollment.
-func (d *vmDraft) checkCertificates(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkCertificates(ctx context.Context, c *guestplan.Checker) {
 	efi := vmsettings.EFIGroup
 	given, at := settings.Fields(d.Config.Values[efi.Name]), settings.At(efi.Name).AtName(vmsettings.CertificatesName)
 	wanted := given[vmsettings.CertificatesName]
@@ -50,7 +50,7 @@ func (d *vmDraft) checkCertificates(ctx context.Context, c *guests.Checker) {
 }
 
 // configBeforeEnrollment returns the configuration that the VM has or inherits, or nil if it is not known.
-func (d *vmDraft) configBeforeEnrollment(ctx context.Context, c *guests.Checker) *guestconfig.Config {
+func (d *vmDraft) configBeforeEnrollment(ctx context.Context, c *guestplan.Checker) *guestconfig.Config {
 	switch {
 	case !d.Creates():
 		config, err := c.Client.VMs.Pending(ctx, d.State.Node(), d.State.VMID())

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
@@ -95,7 +96,7 @@ func (d *vmDraft) diskName(slot string) string {
 }
 
 // checkHeld checks the disks that are configured with a proxmox_volume.
-func (d *vmDraft) checkHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData) {
+func (d *vmDraft) checkHeld(ctx context.Context, c *guestplan.Checker, data *tfbase.ProviderData) {
 	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
 		if !isHeld(disk) || !d.checkHeldSlot(ctx, slot, disk) {
 			continue
@@ -156,7 +157,7 @@ func (d *vmDraft) checkHeldSlot(ctx context.Context, slot string, disk map[strin
 }
 
 // checkNewHeld checks a volume that the VM does not have yet.
-func (d *vmDraft) checkNewHeld(ctx context.Context, c *guests.Checker, data *tfbase.ProviderData, slot, volid string) {
+func (d *vmDraft) checkNewHeld(ctx context.Context, c *guestplan.Checker, data *tfbase.ProviderData, slot, volid string) {
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
 		lacksHolder := errors.Is(err, volumes.ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone)
@@ -196,7 +197,7 @@ func freeingAdvice(inUse *volumes.VolumeInUseError) string {
 }
 
 // checkVolumeReachable rejects a volume on a node's local storage unless the VM stays on that node.
-func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guests.Checker, slot, volid, node string) {
+func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guestplan.Checker, slot, volid, node string) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.Client.View.IsShared(ctx, node, storage)
 	if err == nil && !shared {
@@ -205,14 +206,14 @@ func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guests.Checker, s
 }
 
 // rejectLocal rejects settings that conflict with a volume on a node's local storage.
-func (d *vmDraft) rejectLocal(c *guests.Checker, slot, node string) {
+func (d *vmDraft) rejectLocal(c *guestplan.Checker, slot, node string) {
 	if conflict := d.localConflict(c, node); conflict != "" {
 		d.Diags.AddAttributeError(heldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
 			fmt.Sprintf("Only node %s has the volume of %s, and Proxmox VE neither migrates nor replicates it with the VM. Keep the VM on %[1]s, without the ha and replication attributes, or put the volume on a shared storage.", node, slot))
 	}
 }
 
-func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
+func (d *vmDraft) localConflict(c *guestplan.Checker, node string) string {
 	switch {
 	case settings.IsKnown(d.Config.Values["ha"]):
 		return "ha"
@@ -226,7 +227,7 @@ func (d *vmDraft) localConflict(c *guests.Checker, node string) string {
 
 // checkFutureVolume checks a volume that this run creates. Its ID is unknown, so it fails only if
 // none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
-func (d *vmDraft) checkFutureVolume(c *guests.Checker, data *tfbase.ProviderData, slot string) {
+func (d *vmDraft) checkFutureVolume(c *guestplan.Checker, data *tfbase.ProviderData, slot string) {
 	volumes, disks := data.Volumes().Await(d.diskName(slot))
 	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
 	switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
@@ -163,7 +164,7 @@ func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanR
 
 // checkHeldSurvive reports whether the VM can be destroyed without losing the data of a
 // proxmox_volume, and whether its replacement, if any, can attach its volumes.
-func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.PrivateState) bool {
+func checkHeldSurvive(ctx context.Context, d *guestapply.Deletion, private guests.PrivateState) bool {
 	attaches, _ := tfbase.GetPrivate[[]string](ctx, private, privateAttaches, d.Diags)
 	tfbase.DropPrivate(ctx, private, privateAttaches, d.Diags) // After an error, the CLI saves the private state.
 	held := heldSlots(d.State, false)                          // The plan has checked what the state shows as moved.
@@ -188,7 +189,7 @@ func checkHeldSurvive(ctx context.Context, d *guests.Deletion, private guests.Pr
 
 // checkAttachable returns an error if the VM that replaces this one could not attach a volume. A
 // volume that this VM does not have may still be adopted, or released by another VM, in this apply.
-func checkAttachable(ctx context.Context, d *guests.Deletion, volid string, has bool) error {
+func checkAttachable(ctx context.Context, d *guestapply.Deletion, volid string, has bool) error {
 	v, err := volumes.LookUpVolume(ctx, d.Client, volid)
 	switch {
 	case errors.Is(err, volumes.ErrNotHeld):

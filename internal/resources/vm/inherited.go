@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -142,7 +143,7 @@ func (a *vmApply) saveInherited(state settings.Document) {
 	planned := settings.Fields(state.Values[effectiveName])
 	actual := settings.Fields(a.State.Values[effectiveName])
 	if a.Latest != nil {
-		guests.SetIfUnknown(state, "storage", bootStorage(a.Latest))
+		guestapply.SetIfUnknown(state, "storage", bootStorage(a.Latest))
 		actual = settings.Fields(effectiveIn(guests.EffectiveValues(a.Latest)))
 	}
 	switch {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -65,7 +66,7 @@ func (d *vmDraft) rejectTakenSlot(slot, volume string) {
 }
 
 // checkLUNs checks the LUNs that the plan attaches, and the privilege for each that it writes.
-func (p vmPlanner) checkLUNs(ctx context.Context, c *guests.Checker) {
+func (p vmPlanner) checkLUNs(ctx context.Context, c *guestplan.Checker) {
 	changed := map[string]bool{}
 	p.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
 		if steps := at.Steps(); s.Source == settings.Configured && steps[0].Equal(path.PathStepAttributeName(vmsettings.DisksGroup.Name)) {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -101,7 +102,7 @@ func (d *vmDraft) planNew() {
 }
 
 // checkNew checks the configuration of a VM without a template.
-func (d *vmDraft) checkNew(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkNew(ctx context.Context, c *guestplan.Checker) {
 	if isLinked(d.Config) {
 		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
 	}

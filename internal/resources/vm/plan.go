@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -18,7 +19,7 @@ import (
 
 // vmDraft is a VM's plan under construction.
 type vmDraft struct {
-	*guests.Draft
+	*guestplan.Draft
 	seed seedPrivate
 	// seedDraft is what the seed was planned from, or nil.
 	seedDraft *seedconfig.Draft
@@ -48,7 +49,7 @@ type vmDraft struct {
 	sourcesKnown      bool
 }
 
-// vmPlanner is the [guests.Planner] of a VM.
+// vmPlanner is the [guestplan.Planner] of a VM.
 type vmPlanner struct {
 	*vmDraft
 	resource *Resource
@@ -58,7 +59,7 @@ type vmPlanner struct {
 
 // ModifyPlan computes the plan, and checks everything that can be checked before a change.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	r.Plan(ctx, req, resp, func(ctx context.Context, draft *guests.Draft) guests.Planner {
+	guestplan.Plan(ctx, &r.Resource, req, resp, func(ctx context.Context, draft *guestplan.Draft) guestplan.Planner {
 		d := &vmDraft{Draft: draft, seed: loadSeedPrivate(ctx, req.Private, draft.Diags), reinstalls: loadReinstalls(ctx, req.Private, draft.Diags)}
 		return vmPlanner{d, r, req, resp}
 	})
@@ -99,7 +100,7 @@ func (p vmPlanner) CheckSettings() {
 
 func (d *vmDraft) Needs() (privileges.Scope, map[string]path.Path) { return d.scope(), d.storages() }
 
-func (p vmPlanner) CheckCluster(ctx context.Context, c *guests.Checker) {
+func (p vmPlanner) CheckCluster(ctx context.Context, c *guestplan.Checker) {
 	p.check(ctx, c)
 	p.checkLUNs(ctx, c)
 	p.checkHeld(ctx, c, p.resource.Data)
@@ -146,7 +147,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 }
 
 // check verifies the plan's prerequisites against the cluster.
-func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) check(ctx context.Context, c *guestplan.Checker) {
 	d.relocates = false
 	ok := d.checkSourceOrChanges(ctx, c)
 	d.checkStartInCluster(ctx, c)
@@ -169,7 +170,7 @@ func (d *vmDraft) check(ctx context.Context, c *guests.Checker) {
 
 // checkSourceOrChanges checks the source of a new VM, or the changes to an existing one. It reports
 // whether the remaining checks can run.
-func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guests.Checker) bool {
+func (d *vmDraft) checkSourceOrChanges(ctx context.Context, c *guestplan.Checker) bool {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return false

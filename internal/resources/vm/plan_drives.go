@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -56,7 +56,7 @@ func (d *vmDraft) planSwappedSlots() {
 		return
 	}
 	r, effects := d.reinstalls, settings.Entries(d.Plan.Values[reinstallationName])
-	swap := guests.PlannedSwap{Old: d.oldDisks(), Originals: r.saved.Originals, Unused: r.saved.Unused}
+	swap := guestplan.PlannedSwap{Old: d.oldDisks(), Originals: r.saved.Originals, Unused: r.saved.Unused}
 	swap.HasUnknownSource = d.Plan.Values[reinstallationName].IsUnknown()
 	swap.HasUnknownChecks = d.mayDecideOldDisksAgain(swap.HasUnknownSource)
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {

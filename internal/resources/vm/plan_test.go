@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -47,7 +47,7 @@ func imports(d *vmDraft) {
 func drafted(t *testing.T, config, state o, change func(*vmDraft)) (*vmDraft, diag.Diagnostics) {
 	t.Helper()
 	var diags diag.Diagnostics
-	d := &vmDraft{Draft: &guests.Draft{Kind: kind, Config: documentOf(t, config), State: documentOf(t, state), Diags: &diags}}
+	d := &vmDraft{Draft: &guestplan.Draft{Kind: kind, Config: documentOf(t, config), State: documentOf(t, state), Diags: &diags}}
 	if d.State.Exists() {
 		d.Actual = kind.AllSettings(has)
 	}
@@ -308,7 +308,7 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 			if announced != test.want {
 				t.Errorf("the plan announces a restart: %t, want %t", announced, test.want)
 			}
-			if kind.Restarts(d.Plan, d.State) != test.want {
+			if guestplan.Restarts(kind, d.Plan, d.State) != test.want {
 				t.Errorf("the update would restart the VM: %t, want %t", !test.want, test.want)
 			}
 		})

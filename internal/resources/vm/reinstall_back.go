@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -80,7 +82,7 @@ func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error
 	}
 	a.HaltGroup("it did not become ready, and was rolled back")
 	notBack, err := a.rollBack(ctx)
-	return &guests.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
+	return &guestapply.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
 }
 
 // rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
@@ -105,7 +107,7 @@ func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.
 func (d *vmDraft) warnBlindRollback() {
-	if rollsBack(d.Plan) && !guests.ChecksReadiness(d.Plan) {
+	if rollsBack(d.Plan) && !guestplan.ChecksReadiness(d.Plan) {
 		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
 			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", kind.Describe(d.State)))
 	}
@@ -116,7 +118,7 @@ func (d *vmDraft) wayBack() string {
 	switch {
 	case d.Decided.RestoresOldDisks:
 		return "They are the disks that it had before its last reinstall."
-	case !d.WillRun(false) || !guests.ChecksReadiness(d.Plan):
+	case !d.WillRun(false) || !guestplan.ChecksReadiness(d.Plan):
 		return "Nothing checks that the new system works, so there is no way back."
 	case rollsBack(d.Plan):
 		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -71,7 +71,7 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 }
 
 // checkTemplateElsewhere checks that a template on another node can be brought to the VM's.
-func (d *vmDraft) checkTemplateElsewhere(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
+func (d *vmDraft) checkTemplateElsewhere(ctx context.Context, c *guestplan.Checker, reject func(cause, remedy string)) {
 	template, node := d.reinstallFrom, c.Node
 	if template == nil || node == "" || template.Node == node {
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -49,10 +49,10 @@ func (d *vmDraft) mayMoveLinkedEFIDisk() bool {
 
 // checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run
 // destroys that template.
-func (d *vmDraft) checkStillLinked(c *guests.Checker) {
+func (d *vmDraft) checkStillLinked(c *guestplan.Checker) {
 	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), d.vm.Volumes()
 	swap, _ := vmreinstall.SwapOf(d.vm)
-	removed := guests.Removed("disks", d.Applied, d.Config)
+	removed := guestplan.Removed("disks", d.Applied, d.Config)
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		mayBeReplaced := !d.sourcesKnown && d.vm.Disks()[slot].Volume != "" && !slices.Contains(keptDisks(d.Plan), slot)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -45,10 +46,10 @@ func (d *vmDraft) decideOldDisks() guests.OldDisks {
 	runs := d.WillRun(!r.saved.Stopped && !r.saved.Kept)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
 	neverTried := r.saved.Stopped && !r.saved.Again && !r.saved.Kept && d.State.Status() == guests.PowerStopped
-	hadChecks := r.saved.Kept || guests.ChecksReadiness(d.State)
+	hadChecks := r.saved.Kept || guestplan.ChecksReadiness(d.State)
 	dropsChecks := hadChecks && !r.replacesDisks(d.Plan)
 	switch {
-	case runs && guests.ChecksReadiness(d.Plan):
+	case runs && guestplan.ChecksReadiness(d.Plan):
 		return guests.DeleteOldDisksOnceReady
 	case runs && dropsChecks, !runs && !neverTried:
 		return guests.KeepOldDisks
@@ -72,7 +73,7 @@ func (d *vmDraft) usesStagedDisk(spare string) bool {
 // checkRevertedRemovals rejects the removal of a disk whose slot gets its old disk back. The plan shows the new
 // disk there, but the apply would remove the old one.
 func (d *vmDraft) checkRevertedRemovals() {
-	for _, slot := range guests.Removed("disks", d.Applied, d.Config) {
+	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
 		if d.Decided.RestoresOldDisks && d.replacesDisk(slot) {
 			d.Diags.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, kind.Describe(d.State)),
 				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -220,7 +221,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	}
 	effects, lines := map[string]attr.Value{}, []string{}
 	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
-		if vmreinstall.IsStaged(d.vm.Get(slot)) || slices.Contains(guests.Removed("disks", d.Applied, d.Config), slot) {
+		if vmreinstall.IsStaged(d.vm.Get(slot)) || slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
 			continue
 		}
 		effect, detail := d.effectOn(slot)
@@ -307,7 +308,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.sources = diskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
-	for _, slot := range guests.Removed("disks", d.Applied, d.Config) {
+	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
 		delete(d.sources, slot)
 	}
 	return err == nil
@@ -332,7 +333,7 @@ func (d *vmDraft) replacesDisk(slot string) bool {
 }
 
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
-func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
 	d.checkOldDisksDeletable()
 	d.checkRevertedRemovals()
 	if d.vm == nil || d.Decided.RestoresOldDisks {
@@ -351,7 +352,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 	case d.sourcesKnown && !d.replacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case d.vm.Get("protection") == "1" && !d.MayTurnProtectionOff():
-		reject("it is protected", guests.UnprotectRemedy)
+		reject("it is protected", guestplan.UnprotectRemedy)
 	case d.vm.Lock() == "suspended":
 		reject("it is hibernated", "Start the VM first.")
 	case len(vmreinstall.SpareSlots(d.vm)) < len(d.sources) && !vmreinstall.HasStaged(d.vm):
@@ -379,7 +380,7 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guests.Checker) {
 }
 
 // checkNewDisks checks the replacement disks.
-func (d *vmDraft) checkNewDisks(ctx context.Context, c *guests.Checker, reject func(cause, remedy string)) {
+func (d *vmDraft) checkNewDisks(ctx context.Context, c *guestplan.Checker, reject func(cause, remedy string)) {
 	swap := vmreinstall.Swap{Swap: records.Swap{Source: sourceDigest(d.Plan), From: sourceDigest(d.State), Copies: true, Phase: records.SwapStaging, Originals: d.vm.Volumes()}}
 	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -25,7 +25,7 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 	} else {
 		d.planGivenSeed(ctx)
 	}
-	if guests.SwapsSharedSeed(d.Config, d.State) {
+	if guestplan.SwapsSharedSeed(d.Config, d.State) {
 		d.Plan.SetUnknown("reboot_required")
 	}
 	if d.Creates() || !d.Differs("seed") {
@@ -131,14 +131,14 @@ func (d *vmDraft) changesSeededDevices(given seedModel) bool {
 	if !d.MACsChange() {
 		return false
 	}
-	slots, removed := maps.Keys(given.Interfaces.Elements()), guests.Removed("network", d.Applied, d.Config)
+	slots, removed := maps.Keys(given.Interfaces.Elements()), guestplan.Removed("network", d.Applied, d.Config)
 	return d.HasUnknown("network") || d.changesMAC(slots) || slices.ContainsFunc(slices.Collect(slots), func(slot string) bool {
 		return guestnet.MACs(d.State)[slot] == "" || slices.Contains(removed, slot) || settings.IsUnknown(d.Plan.Network()[slot])
 	})
 }
 
 // checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.
-func (d *vmDraft) checkSeed(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkSeed(ctx context.Context, c *guestplan.Checker) {
 	given, ok := seedOf(ctx, d.Config.Values["seed"], d.Diags)
 	planned := d.Plan.Seed()
 	if !ok || planned["volume_id"] == nil || !planned["volume_id"].IsUnknown() {

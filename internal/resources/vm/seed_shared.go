@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -29,7 +30,7 @@ func (d *vmDraft) plannedDrives() []string {
 // sharedSeedPlan returns this run's plan of the shared seed that a drive gets or, while that is unknown, has.
 func (d *vmDraft) sharedSeedPlan(slot string) (seedconfig.Change, bool) {
 	from := d.Plan
-	if guests.HasUnknownMedium(d.Plan, slot) {
+	if guestplan.HasUnknownMedium(d.Plan, slot) {
 		from = d.State
 	}
 	name, isSeed := records.ParseSeed(guests.Medium(from, slot))
@@ -42,12 +43,12 @@ func (d *vmDraft) sharedSeedPlan(slot string) (seedconfig.Change, bool) {
 // expectsSeed reports whether a drive's medium is unknown, and there is reason to take it for a seed.
 func (d *vmDraft) expectsSeed(slot string) bool {
 	isUploaded := d.Client != nil && seedconfig.UploadsSharedSeed.IsSet(d.Client.Facts)
-	return guests.HasUnknownMedium(d.Plan, slot) && (isUploaded || slices.Contains(sharedSeedSlots(d.State), slot))
+	return guestplan.HasUnknownMedium(d.Plan, slot) && (isUploaded || slices.Contains(sharedSeedSlots(d.State), slot))
 }
 
-// changesSharedSeed is [guests.SwapsSharedSeed] for a warning, which not every unknown image deserves.
+// changesSharedSeed is [guestplan.SwapsSharedSeed] for a warning, which not every unknown image deserves.
 func (d *vmDraft) changesSharedSeed() bool {
-	return slices.ContainsFunc(d.plannedDrives(), func(slot string) bool { return d.expectsSeed(slot) || guests.GetsKnownSeed(d.Plan, d.State, slot) })
+	return slices.ContainsFunc(d.plannedDrives(), func(slot string) bool { return d.expectsSeed(slot) || guestplan.GetsKnownSeed(d.Plan, d.State, slot) })
 }
 
 // insertsOtherSeed reports whether a drive may get a shared seed that the VM did not have. One that is
@@ -71,7 +72,7 @@ func (d *vmDraft) warnSharedSeedMACs(ctx context.Context) {
 	for _, slot := range d.plannedDrives() {
 		change, isPlanned := d.sharedSeedPlan(slot)
 		isUpdated := change.Plan.VolumeID.IsUnknown()
-		if !isPlanned || !isUpdated && guests.HasUnknownMedium(d.Plan, slot) {
+		if !isPlanned || !isUpdated && guestplan.HasUnknownMedium(d.Plan, slot) {
 			continue
 		}
 		change.Guest = kind.Describe(d.State)

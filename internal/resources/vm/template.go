@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -45,7 +46,7 @@ func (r *Template) Configure(ctx context.Context, req resource.ConfigureRequest,
 // Create creates the template. A guest that was created is saved to the state even if a later step
 // fails.
 func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	begun := r.BeginCreate(ctx, req, resp)
+	begun := guestapply.BeginCreate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return
 	}
@@ -141,7 +142,7 @@ func isConverted(ctx context.Context, client *proxmox.Client, config *guestconfi
 // Update moves the template, and changes settings other than the volumes, on which its clones depend.
 // It also finishes a template that an earlier run left incomplete.
 func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	begun := r.BeginUpdate(ctx, req, resp)
+	begun := guestapply.BeginUpdate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return
 	}
@@ -213,7 +214,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 
 // Delete destroys the template. PVE rejects that while linked clones use its disks.
 func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	ctx, d, cancel := r.BeginDelete(ctx, req, resp)
+	ctx, d, cancel := guestapply.BeginDelete(ctx, &r.Resource, req, resp)
 	defer cancel()
 	if d == nil || !d.PrepareTemplate(ctx) {
 		return
@@ -235,7 +236,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(templateTable, "", a.Plan.Object()))
 	state.Values["vmid"], state.Values["uid"] = types.Int64Value(int64(a.Guest.VMID)), types.StringValue(a.Guest.UID)
 	state.Values["provisioned"] = types.BoolValue(finished)
-	guests.SetIfUnknown(state, "node", a.Guest.Node)
+	guestapply.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Known))
 	}

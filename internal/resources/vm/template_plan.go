@@ -9,17 +9,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// templatePlanner is the [guests.Planner] of a template.
+// templatePlanner is the [guestplan.Planner] of a template.
 type templatePlanner struct{ *vmDraft }
 
 // ModifyPlan computes the plan. Changing an image or a disk forces replacement.
 func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	r.Plan(ctx, req, resp, func(_ context.Context, draft *guests.Draft) guests.Planner {
+	guestplan.Plan(ctx, &r.Resource, req, resp, func(_ context.Context, draft *guestplan.Draft) guestplan.Planner {
 		return templatePlanner{&vmDraft{Draft: draft}}
 	})
 }
@@ -43,7 +43,7 @@ func (p templatePlanner) CheckSettings() {
 	p.checkCloudInitDrive()
 }
 
-func (p templatePlanner) CheckCluster(ctx context.Context, c *guests.Checker) {
+func (p templatePlanner) CheckCluster(ctx context.Context, c *guestplan.Checker) {
 	p.checkManagedTemplate(ctx, c)
 }
 
@@ -207,7 +207,7 @@ func elementsOf(g *settings.Group, value attr.Value) map[string]attr.Value {
 
 // checkManagedTemplate verifies the prerequisites for creating or changing a managed template
 // against the cluster.
-func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkManagedTemplate(ctx context.Context, c *guestplan.Checker) {
 	if d.Creates() {
 		if !c.CheckNew(ctx) {
 			return

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -16,7 +16,7 @@ import (
 // Update changes the VM in place, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	saved := loadSeedPrivate(ctx, req.Private, &resp.Diagnostics)
-	begun := r.BeginUpdate(ctx, req, resp)
+	begun := guestapply.BeginUpdate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return
 	}
@@ -115,6 +115,6 @@ func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
 	a.saveSeed(ctx, state)
 	a.saveInherited(state)
-	guests.SetIfUnknown(state, "status", shownStatus(a.Status(), state))
+	guestapply.SetIfUnknown(state, "status", shownStatus(a.Status(), state))
 	a.Save(ctx, state)
 }

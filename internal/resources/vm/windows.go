@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -33,7 +33,7 @@ func (d *vmDraft) plansWindows() bool {
 }
 
 // checkWindowsPassword reports a password that Windows would get as a hash.
-func (d *vmDraft) checkWindowsPassword(ctx context.Context, c *guests.Checker) {
+func (d *vmDraft) checkWindowsPassword(ctx context.Context, c *guestplan.Checker) {
 	buildsSeed := settings.IsUnknown(d.Plan.Seed()["volume_id"])
 	if buildsSeed && !settings.IsNull(d.Config.Seed()["password_wo"]) && d.plansWindows() {
 		d.Diags.AddAttributeWarning(settings.At("seed").AtName("password_wo"), "Windows cannot use the password of a seed",

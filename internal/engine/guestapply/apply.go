@@ -1,0 +1,490 @@
+package guestapply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/placement"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Apply is one create or update of a guest.
+type Apply struct {
+	Approved
+	Outcome
+
+	Kind     *guests.Kind
+	Client   *proxmox.Client
+	Defaults tfbase.Defaults
+	Diags    *diag.Diagnostics
+	// Private writes the private state.
+	Private tfbase.PrivateWriter
+	// OnHalt, if set, undoes what an earlier apply has prepared for a turn that the member cannot get.
+	OnHalt func(context.Context) error
+	// result and identity point into the response.
+	result   *tfsdk.State
+	identity *tfsdk.ResourceIdentity
+	// placements is shared by the whole run. It is nil in an update.
+	placements *placement.Run
+	// newcomers is shared by the whole run.
+	newcomers *newcomers
+	// interrupted is closed if the user interrupts the run.
+	interrupted <-chan struct{}
+}
+
+// Approved is what an apply is to do. It has no configuration, because the one that the CLI sends
+// with an apply may differ from the plan's.
+type Approved struct {
+	Plan, State settings.Document
+	// Managed contains the planned values that the configuration sets, and its write-only values.
+	Managed settings.Document
+	Decided guests.Decision
+	// Applied is the set of paths that earlier applies recorded.
+	Applied settings.Applied
+
+	// unchanged is the set of configured paths that the plan does not change.
+	unchanged settings.Applied
+	// action names the operation in errors; timeout limits its duration.
+	action  string
+	timeout time.Duration
+}
+
+// Outcome is what has happened so far in an apply.
+type Outcome struct {
+	Guest proxmox.Guest
+	// Unprovisioned is set until the guest has been fully provisioned once, so its first start is still
+	// due.
+	Unprovisioned bool
+	// Known lists the slots of the volumes that are destroyed with the guest.
+	Known []string
+	// Grown contains the sizes that volumes were grown to, by slot.
+	Grown map[string]codec.Size
+	// Latest is the most recently read configuration of the guest.
+	Latest *guestconfig.Config
+	// Started is set once the apply has started or restarted the guest.
+	Started bool
+	// Configured is set once all planned settings have been written.
+	Configured bool
+
+	// task is the creation task, which may still be running. created is set once the guest exists.
+	task    codec.UPID
+	created bool
+	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
+	volumesKnown  bool
+	creationSlots guests.CreationSlots
+	// permission has been granted and not yet used.
+	permission *proxmox.Owned
+	// unspent is the permission of the last configuration write, if that had nothing to change.
+	unspent *proxmox.Owned
+	// completion is prepared by the first start. It is nil if there was no start.
+	completion *proxmox.Completion
+	// reached is the power state that the apply brought the guest to, or "" if it did not change
+	// it.
+	reached string
+	// found caches the addresses if they were read before the apply ended.
+	found *guestnet.FoundAddresses
+	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
+	// running before.
+	staysStopped bool
+	// staged are the new disks of a VM's reinstall, which it may delete again.
+	staged []string
+	// renamed maps the IDs of the guest's volumes before its migration to those after it.
+	renamed map[string]string
+	// hadMoved is set if the guest was found on another node than planned, and left there.
+	hadMoved bool
+	// marked is set once the apply has written the marker to a guest that had none.
+	marked bool
+	// released is set if the guest was removed from HA and replication in order to be recreated.
+	released bool
+	// cloudInit contains the cloud-init changes that wait for the next boot.
+	cloudInit guests.PendingCloudInit
+	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
+	hasNamesake bool
+	// replaced has the guests that the plan replaces.
+	replaced guests.ReplacedNotes
+	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
+	lostNICs []string
+	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
+	stoppedWaiting bool
+	// journal has the calls with which the apply has changed the guest.
+	journal proxmox.Journal
+	turn    turn
+	// readErr is the error for settings that could not be read into the state.
+	readErr error
+}
+
+// BeginCreate starts the Apply for a create request. It returns nil on error.
+func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateRequest, resp *resource.CreateResponse) *Apply {
+	diags := &resp.Diagnostics
+	a := begin(ctx, r, req.Plan, tfbase.WriteOnlyOf(ctx, req.Config, diags), resp.Private, diags)
+	if a == nil {
+		return nil
+	}
+	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placement.Run](r.Data.Facts)
+	a.Unprovisioned, a.creationSlots = true, guests.CreationSlots{}.With(a.configuredVolumes())
+	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
+	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
+}
+
+// BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error.
+func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateRequest, resp *resource.UpdateResponse) *Apply {
+	diags := &resp.Diagnostics
+	a := begin(ctx, r, req.Plan, tfbase.WriteOnlyOf(ctx, req.Config, diags), resp.Private, diags)
+	if a == nil {
+		return nil
+	}
+	a.result, a.identity = &resp.State, resp.Identity
+	a.State = settings.Load(ctx, req.State, diags)
+	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
+	a.Applied, a.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
+	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
+	a.cloudInit = guests.LoadCloudInit(ctx, req.Private, diags)
+	a.action = "update " + r.Kind.Describe(a.State)
+	a.Unprovisioned = !a.State.Provisioned()
+	if a.Unprovisioned {
+		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
+		a.creationSlots = guests.LoadCreationSlots(ctx, req.Private, diags).With(a.configuredVolumes())
+		hadNamesake, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateNamesake, diags)
+		a.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
+	}
+	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
+}
+
+func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
+	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private}
+	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[guests.Decision](ctx, private, diags)
+	if diags.HasError() {
+		return nil
+	}
+	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
+	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), r.ReplacedNotes()
+	guests.ChangingTemplate.Delete(r.Data.Facts, a.Plan.VMID()) // Clones that depend on it are planned after this apply.
+	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
+	return a
+}
+
+func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *Apply {
+	a.timeout = timeout
+	a.Diags.Append(problems...)
+	if a.Diags.HasError() {
+		return nil
+	}
+	return a
+}
+
+// Extend adds to the timeout, for a step that has a limit of its own. It must be called before [Apply.Run].
+func (a *Apply) Extend(by time.Duration) { a.timeout += by }
+
+// DiscardedError reports a new guest that cannot be finished, and that the next apply replaces.
+type DiscardedError struct{ Cause, Remedy string }
+
+func (e *DiscardedError) Error() string { return e.Cause + ". " + e.Remedy }
+
+// WaitError reports a wait that failed or timed out. The guest itself is fully configured.
+type WaitError struct {
+	What string
+	Err  error
+	// last is the result of the last check, or "". limit names the timeout, unless it is the operation's.
+	last, limit string
+}
+
+func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.Err.Error() }
+
+// Unwrap returns the error that ended the wait.
+func (e *WaitError) Unwrap() error { return e.Err }
+
+// outcome describes whether the wait timed out or failed.
+func (e *WaitError) outcome() string {
+	if errors.Is(e.Err, context.DeadlineExceeded) {
+		return "timed out waiting for " + e.What
+	}
+	return "hit an error while waiting for " + e.What
+}
+
+// cause describes why the wait ended.
+func (e *WaitError) cause() string {
+	if e.Err == context.DeadlineExceeded { //nolint:errorlint // An error that wraps it has more to tell.
+		return cmp.Or(e.last, "its first check had not ended")
+	}
+	return e.Err.Error()
+}
+
+// lastWriteError reports that the final write of a create failed: the guest is complete, but its
+// marker still shows it as unfinished.
+type lastWriteError struct {
+	kind guestconfig.Kind
+	err  error
+}
+
+func (e *lastWriteError) Error() string {
+	return fmt.Sprintf("mark the %s as provisioned: %s", e.kind, e.err)
+}
+
+func (e *lastWriteError) Unwrap() error { return e.err }
+
+// Run calls work within the resource's timeout, and reports whether the guest is finished.
+//
+// Terraform saves state only when Create returns, and taints the resource if it returns an error.
+// So a cancellation or timeout after creation has started, and a failed wait, produce a warning
+// instead: the guest is saved in the state, and the next apply finishes it. With on_wait_timeout =
+// "fail", each timeout is an error.
+func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
+	bounded, cancel := a.withDeadline(proxmox.WithJournal(ctx, &a.journal))
+	defer cancel()
+	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
+	if err != nil {
+		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
+		a.warnIfLeftStopped(bounded)
+		a.releaseName(bounded, err)
+	}
+	defer a.announceNewcomer(err)
+	haltCause, haltDetail := rolling.Explain(err)
+	var rolledBack *RolledBackError
+	var waited *WaitError
+	var unwritten *lastWriteError
+	var discarded *DiscardedError
+	var changed *guests.ChangedError
+	var unplanned *proxmox.UnplannedDeletionError
+	onlyWarns := a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail
+	begun := a.Unprovisioned && a.Guest.VMID != 0
+	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.Title(), a.Guest.VMID)
+	switch {
+	case err == nil:
+		return true
+	case haltCause != "":
+		a.Diags.AddError("Cannot "+a.action+": "+haltCause, haltDetail)
+	case errors.As(err, &changed):
+		changed.Report(a.action, a.Diags)
+		changed.ReportOthers(a.action, err, a.Diags)
+	case errors.As(err, &unplanned):
+		(&guests.ChangedError{[]string{unplanned.Error()}}).Report(a.action, a.Diags)
+	case errors.As(err, &discarded):
+		a.Diags.AddError("Cannot "+a.action+": "+discarded.Cause, discarded.Remedy)
+	case errors.As(err, &rolledBack):
+		rolledBack.report(a.action, a.quorumRemedy(), a.Diags)
+	case errors.As(err, &waited) && a.turn.notReady && (a.State.Exists() || !onlyWarns && ctx.Err() == nil):
+		a.reportNotReady(waited)
+	case ctx.Err() != nil && begun:
+		a.Diags.AddWarning("The guest is not fully provisioned: the run was interrupted",
+			unfinished+"the run was interrupted. The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
+	case errors.As(err, &unwritten):
+		a.Diags.AddWarning("The guest is not fully provisioned: its marker could not be updated",
+			unfinished+"its marker could not be updated. The guest is in the state with provisioned = false; the next apply writes the marker, the provider's ownership line in the guest's notes.\n\n"+unwritten.err.Error())
+	case errors.As(err, &waited) && onlyWarns && !a.Unprovisioned:
+		a.Diags.AddWarning("The guest was started, but the provider "+waited.outcome(),
+			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.Title(), a.Guest.VMID, waited.outcome())+
+				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
+		return true
+	case errors.As(err, &waited) && onlyWarns:
+		a.Diags.AddWarning("The guest is not fully provisioned: "+waited.outcome(),
+			unfinished+waited.outcome()+". "+
+				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
+					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.Err))
+	case begun && onlyWarns && len(a.Applied) == 0 && waited == nil && errors.Is(err, context.DeadlineExceeded):
+		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
+			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
+				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
+				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
+	default:
+		explain.AddError(a.Diags, a.action, err, slices.Concat(a.lostNICAdvice(), a.untaintAdvice(), a.predecessorAdvice())...)
+	}
+	return false
+}
+
+// untaintAdvice returns advice on how to keep a new guest whose apply failed after it was created.
+func (a *Apply) untaintAdvice() []string {
+	if !a.created && a.task.IsZero() || a.State.Exists() {
+		return nil
+	}
+	return []string{fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
+		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.Title(), a.Guest.VMID)}
+}
+
+// RecordCreated records a guest that was fully or partly created, and returns err.
+func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
+	if created.Guest.VMID != 0 {
+		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores them.
+		a.Guest = created.Guest
+	}
+	a.permission = created.Own
+	if created.Own != nil && !a.State.Exists() { // The source may have changed since it was read.
+		a.ExpectVolumesOf(created.Own.Config())
+	}
+	if a.placements != nil {
+		a.placements.RecordCreated(a.Guest.VMID)
+	}
+	var interrupted *apierrors.InterruptedError
+	switch {
+	case errors.As(err, &interrupted):
+		a.task = interrupted.UPID
+	case err == nil:
+		a.task, a.created = codec.UPID{}, true
+	}
+	summary, heading := fmt.Sprintf("The %s was created with warnings", a.Kind), fmt.Sprintf("%s %d was created with warnings", a.Kind.Title(), a.Guest.VMID)
+	if err != nil {
+		summary, heading = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind), "While trying to "+a.action
+	}
+	warn(a.Diags, summary, heading, created.Warnings)
+	if len(created.SameName) > 0 {
+		a.hasNamesake = !a.State.Exists()
+		a.warnOfOtherNamesakes(created.SameName)
+	}
+	return err
+}
+
+// Resume waits for a creation that an earlier run started.
+func (a *Apply) Resume(ctx context.Context) error {
+	return a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task))
+}
+
+// Complete marks a new guest as finished in its marker. It must be the last call, so that a run
+// killed earlier leaves a guest that the next run finds.
+func (a *Apply) Complete(ctx context.Context) error {
+	if a.Latest != nil {
+		a.found = new(a.findAddresses(ctx))
+	}
+	before, err := a.Client.Complete(ctx, a.Guest, a.completion)
+	if err != nil {
+		return &lastWriteError{a.Kind.Kind, err}
+	}
+	a.recordIdentity(before)
+	a.Latest = before
+	return nil
+}
+
+// mark writes the marker to an unmarked guest, if that is planned.
+func (a *Apply) mark(ctx context.Context) error {
+	restores := !settings.IsTrue(a.State.Values["marked"]) && settings.IsTrue(a.Plan.Values["marked"])
+	if !restores && !guests.IsAdopting(a.State) {
+		return nil
+	}
+	if err := a.Client.Mark(ctx, a.Guest); err != nil {
+		return fmt.Errorf("write the marker: %w", err)
+	}
+	a.marked = true
+	return nil
+}
+
+// Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
+// or was planned to move. A guest that has moved since the plan stays where it is.
+func (a *Apply) Moves() bool {
+	isNew := a.Unprovisioned && len(a.Applied) == 0 && a.State.Devices() == nil // Its state, if any, has the planned node.
+	return a.isElsewhere() && (isNew || a.Plan.Node() != a.State.Node())
+}
+
+// isElsewhere reports whether the guest is on another node than planned.
+func (a *Apply) isElsewhere() bool {
+	target := a.Plan.Node()
+	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
+}
+
+// Relocate moves the guest to the planned pool and node, a new one without the devices that it drops.
+// It then ends a replication that the plan removes.
+// It obtains a permission for the next change, and returns the configuration that the gate read.
+// storage is the target for volumes that must be copied; "" means the storage of the same name.
+func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
+	a.join(ctx)
+	if err := a.dropInherited(ctx); err != nil {
+		return nil, err
+	}
+	if pool := a.Plan.Pool(); a.State.Exists() && pool != "" && pool != a.State.Pool() {
+		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
+			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
+		}
+	}
+	if a.Moves() {
+		if err := a.migrate(ctx, storage); err != nil {
+			return nil, err
+		}
+	}
+	if err := a.endReplication(ctx); err != nil {
+		return nil, err
+	}
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a.hadMoved = a.isElsewhere()
+	marker, _ := config.Marker()
+	a.staysStopped = marker.Stopped
+	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
+	return config, a.checkRestored(ctx, config)
+}
+
+// Permit obtains a permission for the next change, unless an unused one is left, and returns the
+// configuration that the gate read.
+func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
+	if a.permission == nil {
+		granted, err := a.Client.Gate.Own(ctx, a.Guest)
+		if err != nil {
+			return nil, err
+		}
+		a.permission = granted
+	}
+	a.recordIdentity(a.permission.Config())
+	return a.permission.Config(), nil
+}
+
+// TakePermission returns the unused permission, if any, and clears it.
+func (a *Apply) TakePermission() *proxmox.Owned {
+	permission := a.permission
+	a.permission = nil
+	return permission
+}
+
+// writes returns the calls with which the apply has changed the guest, or may have.
+func (a *Apply) writes() proxmox.Writes { return a.journal.WritesTo(a.Guest.VMID) }
+
+// lastRead returns the guest's configuration at the apply's latest permission, or nil if there was none.
+func (a *Apply) lastRead() *guestconfig.Config { return a.journal.LastRead(a.Guest.VMID) }
+
+// recordIdentity records the guest's node and fallback identity.
+func (a *Apply) recordIdentity(config *guestconfig.Config) {
+	a.Guest.Node = config.Node
+	a.Guest.SMBIOSUUID, a.Guest.CTime, a.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
+}
+
+// read rereads the configuration for the state.
+func (a *Apply) read(ctx context.Context) error {
+	config, err := a.Client.Pending(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
+	if apierrors.IsNotFound(err) { // HA may have moved it.
+		a.permission = nil
+		config, err = a.Permit(ctx)
+		a.permission = nil
+	}
+	if err != nil {
+		return err
+	}
+	a.recordIdentity(config)
+	a.Latest = config
+	return nil
+}
+
+// Progress returns a function that forwards task log lines to Terraform's log.
+func (a *Apply) Progress(ctx context.Context) func(string) { return progress(ctx) }
+
+// progress returns a function that forwards task log lines to Terraform's log.
+func progress(ctx context.Context) func(string) {
+	return func(line string) { tfbase.LogInfo(ctx, line) }
+}

@@ -1,0 +1,79 @@
+package guestapply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// warnOfOtherNamesakes warns of the guests with the new one's name, except those that the plan replaces or has warned of.
+func (a *Apply) warnOfOtherNamesakes(found []string) {
+	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
+		who, _, _ := strings.Cut(other, ` "`) // The name follows the VMID.
+		isWarnedOf := a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
+		return isWarnedOf || a.replaced.Has(who)
+	})
+	if len(others) == 0 {
+		return
+	}
+	a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", a.Kind),
+		fmt.Sprintf("Another %s has the same name as %s %d. ", a.Kind, a.Kind, a.Guest.VMID)+
+			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
+				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(others, "; ")))
+}
+
+// DescriptionFrom returns the description of a guest that is cloned or restored from source: the
+// configured one, or else the source's without its marker.
+func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
+	if settings.IsNull(a.Managed.Values["description"]) {
+		return records.SplitDescription(source.Description())
+	}
+	return a.Plan.Text("description")
+}
+
+// ExpectVolumesOf records that the new guest gets the volumes of a template, container or backup.
+func (a *Apply) ExpectVolumesOf(source *guestconfig.Config) {
+	a.creationSlots = a.creationSlots.With(a.Kind.Attached(guests.AllValues(source)))
+}
+
+// configuredVolumes returns the slots of the configured volumes.
+func (a *Apply) configuredVolumes() (slots []string) {
+	for _, g := range a.Kind.Table.Groups {
+		switch configured := a.Managed.Values[g.Name]; {
+		case g.Volume == nil, settings.IsNull(configured):
+		case g.Slots == nil:
+			slots = append(slots, g.Device)
+		default:
+			slots = slices.AppendSeq(slots, maps.Keys(settings.Entries(configured)))
+		}
+	}
+	return slots
+}
+
+// createdVolumes returns the slots of those volumes of an unfinished guest that come from its creation.
+func (a *Apply) createdVolumes(config *guestconfig.Config) []string {
+	return slices.DeleteFunc(a.Kind.VolumeSlots(guests.AllValues(config)), a.creationSlots.Excludes)
+}
+
+// loadTask returns the creation task, or zero if none is known.
+func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
+	text, ok := tfbase.GetPrivate[string](ctx, from, guests.PrivateTask, diags)
+	if !ok {
+		return codec.UPID{}
+	}
+	upid, err := codec.ParseUPID(text)
+	explain.AddWarning(diags, "read the task that created the guest", err)
+	return upid
+}

@@ -1,0 +1,187 @@
+package guestapply
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Deletion is the deletion of one guest.
+type Deletion struct {
+	Client *proxmox.Client
+	Diags  *diag.Diagnostics
+	State  settings.Document
+	// BeforeDelete is as in [lifecycle.DestroyOptions].
+	BeforeDelete lifecycle.Preparation
+
+	kind     *guests.Kind
+	private  guests.PrivateState
+	groups   *rolling.Run
+	defaults tfbase.Defaults
+}
+
+// BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
+// call the cancel function when done. The Deletion is nil on error.
+func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
+	diags := &resp.Diagnostics
+	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: resp.Private}
+	if d.Client == nil {
+		return ctx, nil, func() {}
+	}
+	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
+	d.defaults = r.Data.Defaults
+	r.Data.AnnounceReplaced(d.State.VMID())
+	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, guests.PrivateSuccessor, diags); replaced {
+		d.Client.IDs.Keep(vmid)
+	}
+	checkSuccessor(ctx, r, d)
+	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
+	recheckUses(ctx, r, d)
+	explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), checkSuccessorBackup(ctx, d.Client, d.State, resp.Private, diags))
+	if diags.HasError() {
+		return ctx, nil, cancel
+	}
+	return ctx, d, cancel
+}
+
+// PrepareTemplate reports whether a template may be destroyed. It also retires the VMID, because
+// clones follow a new template only if its VMID differs.
+func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
+	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	explain.AddError(d.Diags, "destroy "+d.kind.Describe(d.State), err)
+	if inspection.Ownership == proxmox.Ours && !inspection.Config.Template() {
+		d.kind.NoTemplate().Report(d.kind.Describe(d.State), "", d.Diags)
+	}
+	d.Client.IDs.Retire(guest.VMID)
+	return !d.Diags.HasError()
+}
+
+// Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
+// deleted.
+func (d *Deletion) Destroy(ctx context.Context) bool {
+	defer leaving(d.groups, d.kind, d.State)()
+	who, guest := d.kind.Describe(d.State), d.kind.Managed(ctx, d.State, d.private, d.Diags)
+	destroyed, err := lifecycle.Destroy(d.asPlanned(ctx), d.Client, guest.Guest, d.options(ctx, guest))
+	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {
+		err = d.checkGone(ctx)
+	}
+	var refused guests.Refusal
+	var changed *guests.ChangedError
+	switch {
+	case guest.Adopting && proxmox.HasOwnership(err, proxmox.Damaged):
+		d.kind.Unmarked(guest).Report(who, "", d.Diags)
+	case errors.As(err, &changed):
+		changed.Report("destroy "+who, d.Diags)
+	case errors.As(err, &refused):
+		refused.Report(who, "", d.Diags)
+	case err != nil:
+		explain.AddError(d.Diags, "destroy "+who, err)
+	case destroyed.WasGone:
+		explain.WarnOfOrphans(d.Diags, who, lifecycle.Orphans(ctx, d.Client, guest.Guest, d.kind.StoragesIn(d.State, d.defaults)))
+	case destroyed.Unmanaged != nil:
+		d.Diags.AddWarning("A guest was already deleted",
+			who+" was already deleted. "+
+				destroyed.Unmanaged.Error())
+	}
+	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
+	return err == nil
+}
+
+// asPlanned returns a context in which the gate denies any change of a guest that owns a volume which
+// the plan did not show.
+func (d *Deletion) asPlanned(ctx context.Context) context.Context {
+	shown := d.kind.Expect(d.State)
+	shown.Destroys = true
+	compare := shown.Comparing(func(config *guestconfig.Config, _ proxmox.Writes) []string { return shown.Differences(config, nil) })
+	return proxmox.WithJournal(ctx, &proxmox.Journal{Compare: compare})
+}
+
+// options returns how the guest is destroyed, and what is checked right before each step.
+func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifecycle.DestroyOptions {
+	o := lifecycle.DestroyOptions{
+		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
+		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
+	}
+	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
+	// PVE checks the destroy request itself, which is too late if other changes come first.
+	checked := false
+	o.Check = func(config *guestconfig.Config) error {
+		if err := d.kind.CheckVolumes(guest, config); err != nil || checked {
+			return err
+		}
+		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }
+		if changesFirst := o.HA || len(o.Replicas) > 0 || prepares(); !changesFirst {
+			return nil
+		}
+		checked, guest.Node = true, config.Node
+		return checkAccepted(ctx, d.Client, guest)
+	}
+	return o
+}
+
+// checkGone returns an error if the guest that seems unmanaged is the one in the state, without its
+// marker. The CLI sends no private state, and so no fallback identity, for a tainted guest.
+func (d *Deletion) checkGone(ctx context.Context) error {
+	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	if err != nil || inspection.Ownership.Lost() {
+		return err
+	}
+	return inspection.Err(guest)
+}
+
+// recheckUses repeats [guests.Resource.ForeignUses] in the apply of a destroy, unless its plan is recent.
+func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
+	vmid := d.State.VMID()
+	r.AnnounceDestroyed("guest", strconv.Itoa(vmid))
+	checked, _ := tfbase.GetPrivate[int64](ctx, d.private, guests.PrivateUsesChecked, d.Diags)
+	if time.Since(time.Unix(checked, 0)).Abs() < guests.UsesCheckedFor {
+		return
+	}
+	refusals := r.ForeignUses(ctx, vmid, d.Diags)
+	if len(refusals) == 0 {
+		return
+	}
+	// If another guest has the VMID by now, the volumes are that guest's, and the destroy leaves them.
+	if _, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags); err != nil || inspection.Ownership != proxmox.Unmanaged {
+		refusals[0].Report(d.kind.Describe(d.State), "", d.Diags)
+	}
+}
+
+// checkAccepted returns an error if PVE would reject the request that destroys a guest, even after
+// its own HA resource and replication jobs are removed.
+func checkAccepted(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest) error {
+	if granted, err := client.View.Permissions(ctx); err == nil {
+		scope := privileges.Scope{"vmid": {strconv.Itoa(guest.VMID)}}
+		_, lacks := privileges.CheckNeeds(granted, []privileges.Need{privileges.NeedAllocate}, scope, proxmox.Version{})
+		if len(lacks) > 0 && lacks[0].Proof == privileges.Missing {
+			return guests.Refusal{"the API token lacks " + lacks[0].String(), "Nothing was stopped or destroyed. Grant the privilege, and destroy again."}
+		}
+	}
+	var ha string
+	if !guest.HA && !guest.Purge {
+		ha = guests.ListedHA(ctx, client, guest.VMID)
+		// The cluster's list lacks a new HA resource until the manager has processed it.
+		if status, err := client.Status(ctx, guest.Kind, guest.Node, guest.VMID); err == nil && ha == "" && status.HA.Managed {
+			ha = "queued"
+		}
+	}
+	if refused, found := guests.UnmanagedServices(ctx, client, guest, ha); found {
+		return refused
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package guestapply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
+func (a *Apply) dropInherited(ctx context.Context) error {
+	if !a.Unprovisioned || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(guestschema.DropName)) == 0 {
+		return nil
+	}
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	dropped := a.Kind.Dropped(a.Managed, config.Current)
+	if err := guests.CheckBootDiskStays(a.Managed, config, dropped); err != nil || len(dropped) == 0 {
+		return err
+	}
+	volumes := lifecycle.DeletionsIn(config, slices.DeleteFunc(slices.Clone(dropped), func(slot string) bool {
+		return !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot))
+	})...)
+	// The source's protection would prevent removing drives.
+	protected := config.Get("protection") == "1"
+	if protected {
+		if err := a.deleteKeys(ctx, func(key, _ string) bool { return key == "protection" }); err != nil {
+			return err
+		}
+	}
+	if err := a.removeDevices(ctx, dropped, volumes); err != nil {
+		return fmt.Errorf("remove the inherited %s: %w", strings.Join(dropped, ", "), err)
+	}
+	if !protected {
+		return nil
+	}
+	return a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
+	})
+}
+
+// removeDevices removes slots, and deletes the volumes among them.
+func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes proxmox.Deletions) error {
+	if len(volumes) > 0 {
+		if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), volumes); err != nil {
+			return err
+		}
+	}
+	return a.deleteKeys(ctx, func(key, _ string) bool { return slices.Contains(slots, key) })
+}
+
+// deleteKeys deletes the matching keys of the guest's configuration.
+func (a *Apply) deleteKeys(ctx context.Context, matches func(key, value string) bool) error {
+	return a.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+		for _, key := range slices.Sorted(maps.Keys(config.Current)) {
+			if matches(key, config.Get(key)) {
+				update.Delete = append(update.Delete, key)
+			}
+		}
+		return update, nil
+	})
+}

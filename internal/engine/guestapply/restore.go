@@ -1,0 +1,112 @@
+package guestapply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// checkRestored stops a restored guest before its first start if it refers to a volume of another
+// guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
+func (a *Apply) checkRestored(ctx context.Context, config *guestconfig.Config) error {
+	if !a.Unprovisioned || !guests.IsRestored(a.Plan) || a.State.Status() == guests.PowerRunning {
+		return nil
+	}
+	volumes := config.Volumes()
+	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
+		volid := volumes[slot]
+		if codec.HidesOwner(volid) { // The cached list may be older than the restore.
+			a.Client.View.DropDisks(codec.Disk{Volume: volid}.Storage())
+		}
+		owner := a.Client.View.VolumeOwner(ctx, config.Node, volid)
+		configured := func(g *settings.Group) bool {
+			return volumeOf(settings.Entries(a.Managed.Values[g.Name])[slot]) == volid
+		}
+		if owner.MayBeOtherThan(config.VMID) && !slices.ContainsFunc(a.Kind.Table.Groups, configured) {
+			return fmt.Errorf("the restored %s was not started, because %s still refers to %s of %s. "+
+				"In Proxmox VE, detach that volume and attach the restored copy, which is listed as an unused disk", a.Kind, slot, volid, owner)
+		}
+	}
+	return nil
+}
+
+// volumeOf returns the existing volume that a device is configured with, or "".
+func volumeOf(device attr.Value) string { return settings.TextOf(settings.Fields(device)["volume"]) }
+
+// isCopy reports whether a guest was restored from the backup of another guest, as for a test system.
+func isCopy(state settings.Document) bool {
+	return guests.IsRestored(state) && proxmox.BackupVMID(state.Text(guestschema.RestoreFromName)) != strconv.Itoa(state.VMID())
+}
+
+// checkSuccessorBackup returns an error if the backup from which a guest's replacement is to be restored
+// is unknown, can no longer be read, or not without the guest. With create_before_destroy the restore is done by now, and
+// the CLI does not pass the backup to the destroy.
+func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) error {
+	place, restores := tfbase.GetPrivate[guests.BackupPlace](ctx, private, guests.PrivateBackup, diags)
+	if !restores {
+		return nil
+	}
+	tfbase.DropPrivate(ctx, private, guests.PrivateBackup, diags) // After an error, the CLI saves the private state.
+	switch {
+	case place.VolID == "" && isCopy(state):
+		return nil
+	case place.VolID == "":
+		return errors.New("the guest is kept, because the plan could not check the restore of its replacement. " + guests.UncheckedRestoreRemedy)
+	}
+	config, err := client.Storage.BackupConfig(ctx, place.Node, place.VolID)
+	if err != nil {
+		return fmt.Errorf("the guest is kept, because the backup %s for its replacement cannot be read. If it was pruned since the plan, set restore_from to another one: %w", place.VolID, err)
+	}
+	granted, err := client.View.Permissions(ctx)
+	if err != nil {
+		return fmt.Errorf("the guest is kept, because the privileges for the restore of its replacement cannot be read: %w", err)
+	}
+	if vmid := state.VMID(); place.NeedsGuest(granted, vmid) {
+		return fmt.Errorf("the guest is kept, because the backup %s could not be restored once the guest is destroyed. %s", place.VolID, guests.ExplainNeededGuest(vmid))
+	}
+	guests.BackupsRead.Put(client.Facts, place.VolID, config)
+	return nil
+}
+
+// Restore creates the guest from its backup. storage is the target for the volumes; "" means their
+// original storages.
+func (a *Apply) Restore(ctx context.Context, storage string) error {
+	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
+	tfbase.DropPrivate(ctx, a.Private, guests.PrivateBackup, a.Diags) // It is not meant for this guest's own destroy.
+	backup, err := guests.ReadBackup(ctx, a.Client, node, volid)
+	if err != nil {
+		return fmt.Errorf("read the backup %s: %w", volid, err)
+	}
+	if a.Kind.Kind == guestconfig.KindContainer {
+		// PVE defaults to "local", regardless of the container's original storage.
+		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
+	}
+	a.ExpectVolumesOf(backup)
+	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
+		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
+		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
+		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
+	}))
+	_, isRecovery := guests.BackupsRead.Get(a.Client.Facts, volid)
+	if err != nil && isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0 && ctx.Err() == nil {
+		return fmt.Errorf("%w\n\n%s", err, guests.FailedRestoreRemedy(a.Plan.VMID(), volid))
+	}
+	return err
+}

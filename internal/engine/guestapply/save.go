@@ -1,0 +1,208 @@
+package guestapply
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Result returns the state after an apply: the plan, completed with what was read. Attributes
+// specific to VMs or containers may still be unknown.
+func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
+	state := a.Plan.Clone()
+	r := &settings.Reader{Purpose: settings.Settling}
+	if a.Latest != nil {
+		r.Values = guests.EffectiveValues(a.Latest)
+	}
+	if a.Latest != nil && a.Defaults.ReportInherited {
+		a.Kind.Inherit(state, a.Latest, attr.Value.IsUnknown)
+	}
+	state.Put(r.Object(a.Kind.Table, "", state.Object()))
+	a.readErr = r.Err()
+	if a.Latest != nil {
+		a.Kind.Report(state, a.Latest, a.cloudInit.SortedKeys(), true)
+		guests.SavePendingVolumes(ctx, a.Private, a.Latest, a.Diags)
+		a.saveAddresses(ctx, state)
+	} else {
+		a.saveUnread(state)
+	}
+	a.Kind.ReportDeprecated(state, a.Plan.Values["network"])
+	if ready := guests.RollingFields(state)["ready"]; ready != nil && ready.IsUnknown() {
+		guests.SetRolling(state, "ready", types.BoolValue(!a.turn.notReady))
+	}
+	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
+	state.Values["uid"] = types.StringValue(a.Guest.UID)
+	state.Values["provisioned"], state.Values["marked"] = types.BoolValue(finished), types.BoolValue(true)
+	SetIfUnknown(state, "node", a.Guest.Node)
+	return state
+}
+
+// Save writes a result to the response. It leaves no unknown values, whatever the outcome of the
+// apply.
+func (a *Apply) Save(ctx context.Context, state settings.Document) {
+	SetIfUnknown(state, "status", a.Status())
+	if state.Values[settings.AppliedName].IsUnknown() {
+		a.saveApplied(state)
+	}
+	state.SetUnknownsNull()
+	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
+	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.SavePrivate(ctx, state)
+	ownership := proxmox.Ours
+	if !state.Provisioned() {
+		ownership = proxmox.Unfinished
+	}
+	guests.SaveOwnership(ctx, a.Private, ownership, a.Diags)
+	guests.SaveIdentity(ctx, a.identity, state, a.Diags)
+}
+
+// saveUnread fills in unknown devices and addresses from the prior state, for a guest that was not
+// read again.
+func (a *Apply) saveUnread(state settings.Document) {
+	if planned := settings.Entries(state.Values["devices"]); planned != nil {
+		state.Values["devices"] = types.MapValueMust(types.StringType, guests.SettleDevices(planned, a.State.Devices()))
+	}
+	if planned := state.Addresses(); planned != nil {
+		state.Values["addresses"] = types.MapValueMust(guestnet.ElementType, guestnet.Settle(planned, a.State.Addresses()))
+	}
+}
+
+// saveAddresses fills in the addresses that were unknown in the plan.
+func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
+	if !state.Values["addresses_stale"].IsUnknown() {
+		return
+	}
+	found := a.found
+	if found == nil {
+		found = new(a.findAddresses(ctx))
+	}
+	found.Booted, found.Former = a.Started, guestnet.StaticAddresses(a.State)
+	a.Kind.ReportAddresses(state, a.Latest, a.cloudInit.Withhold(*found), a.State.Values["addresses"], true)
+}
+
+// findAddresses queries a running guest for its addresses. It skips the query if the guest was just
+// started without a wait, since it has none yet.
+func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
+	asks := a.Status() == guests.PowerRunning && (guests.Waits(a.Plan) || !a.Started)
+	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
+}
+
+// SetIfUnknown sets a string attribute if it is unknown and value is not empty.
+func SetIfUnknown(d settings.Document, name, value string) {
+	if d.Values[name].IsUnknown() && value != "" {
+		d.Values[name] = types.StringValue(value)
+	}
+}
+
+// SavePrivate writes the private state that goes with a state.
+func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
+	if state.Provisioned() { // Only an unfinished guest needs these keys.
+		a.volumesKnown, a.hasNamesake, a.creationSlots = false, false, nil
+	}
+	if a.marked {
+		tfbase.DropPrivate(ctx, a.Private, guests.PrivateAdopting, a.Diags)
+	}
+	if a.Configured {
+		tfbase.DropPrivate(ctx, a.Private, guests.PrivateImported, a.Diags)
+	}
+	if a.task.IsZero() {
+		tfbase.DropPrivate(ctx, a.Private, guests.PrivateTask, a.Diags)
+	} else {
+		tfbase.SetPrivate(ctx, a.Private, guests.PrivateTask, a.task.String(), a.Diags)
+	}
+	if a.volumesKnown {
+		tfbase.SetPrivate(ctx, a.Private, guests.PrivateVolumesKnown, true, a.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, a.Private, guests.PrivateVolumesKnown, a.Diags)
+	}
+	if a.creationSlots != nil && !a.volumesKnown {
+		tfbase.SetPrivate(ctx, a.Private, guests.PrivateCreationSlots, a.creationSlots, a.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, a.Private, guests.PrivateCreationSlots, a.Diags)
+	}
+	if a.hasNamesake {
+		tfbase.SetPrivate(ctx, a.Private, privateNamesake, true, a.Diags)
+	} else {
+		tfbase.DropPrivate(ctx, a.Private, privateNamesake, a.Diags)
+	}
+	a.cloudInit.Save(ctx, a.Private, a.Diags)
+	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
+}
+
+// saveApplied records which settings were applied, for the next run.
+func (a *Apply) saveApplied(state settings.Document) {
+	if a.Configured {
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
+		return
+	}
+	if a.State.Exists() {
+		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
+	}
+	a.saveLeftovers(state)
+	if created := a.writtenVolumes(); a.volumesKnown && len(created) > 0 && !a.Diags.HasError() {
+		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, created)))))
+	}
+}
+
+// AppliedPaths returns the paths to record as applied: those of the plan, and secrets that it did
+// not see because of ignore_changes.
+func (a *Apply) AppliedPaths() settings.Applied {
+	applied := a.Kind.ConfiguredPaths(a.Managed)
+	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
+	maps.Copy(applied, a.Decided.Applied)
+	return applied
+}
+
+// recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
+func (a *Apply) recordCreatedVolumes() {
+	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.lastRead() != nil {
+		a.Known, a.volumesKnown = append(a.Known, a.createdVolumes(a.lastRead())...), true
+	}
+}
+
+// writtenVolumes returns the configured slots into which the apply has written a volume.
+func (a *Apply) writtenVolumes() (slots []string) {
+	for _, w := range a.writes() {
+		slots = append(slots, a.Kind.VolumeSlots(w.Update.Set)...)
+	}
+	return slices.DeleteFunc(slots, func(slot string) bool { return a.Kind.DeviceIn(a.Managed, slot) == nil })
+}
+
+// knownDisks returns the slots of the volumes that are destroyed with the guest. Until
+// [Apply.recordCreatedVolumes], that includes all from the creation of a new guest.
+func (a *Apply) knownDisks() []string {
+	// A later disk in the slot of a removed one is not ours, even if the detachment is still pending.
+	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
+		if a.Latest == nil || slices.Contains(a.Latest.PendingDestroy, slot) {
+			return false
+		}
+		return a.givesUp(slot) || slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == ""
+	})
+	for _, g := range a.Kind.Table.Groups {
+		if g.Volume != nil {
+			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
+		}
+	}
+	if a.Unprovisioned && !a.volumesKnown && a.Latest != nil {
+		known = append(known, a.createdVolumes(a.Latest)...)
+	}
+	slices.Sort(known)
+	return slices.Compact(known)
+}
+
+// givesUp reports whether the device in a slot was applied, and is no longer configured.
+func (a *Apply) givesUp(slot string) bool {
+	return slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+		return g.Volume != nil && g.Has(slot) && a.Applied.Has(g.PathOf(slot)) && !a.Decided.Applied.Has(g.PathOf(slot))
+	})
+}

@@ -1,0 +1,110 @@
+package guestapply
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
+// node does not know a key. If the plan allows a restart, a refused hotplug stays pending for it.
+func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
+	own, configure := a.TakePermission(), lifecycle.Configure
+	if a.Decided.Restarts {
+		configure = lifecycle.ConfigureForRestart
+	}
+	before, err := configure(ctx, a.Client, a.Guest, own, build)
+	a.unspent = nil
+	if own != nil && !own.Spent() {
+		a.unspent = own
+	}
+	if before != nil {
+		a.recordIdentity(before)
+		a.recoverNICs(ctx, before, err)
+	}
+	return err
+}
+
+// Writer compares the managed values with the guest's. It calls create for the initial value of a
+// slot that the guest lacks.
+func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
+	actual := guests.EffectiveValues(config)
+	w := &settings.Writer{Applied: a.applied(), Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+		return create(g, slot, settings.Fields(planned))
+	}}
+	if a.changesOnly() {
+		w.Unchanged = maps.Clone(a.unchanged)
+		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })
+	}
+	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
+	a.keepLateTags(w)
+	return w, errors.Join(w.Problems...)
+}
+
+// changesOnly reports whether the apply leaves alone what the plan does not change. A guest that is
+// created gets all managed values.
+func (a *Apply) changesOnly() bool { return a.State.Provisioned() }
+
+// Leaves reports whether the apply leaves a configured value alone, even if someone has changed it
+// since the plan.
+func (a *Apply) Leaves(at path.Path) bool {
+	return a.changesOnly() && a.unchanged.Has(at) && !a.isReinstalled(at.String())
+}
+
+// isReinstalled reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
+// get all their managed values.
+func (a *Apply) isReinstalled(at string) bool {
+	return a.Decided.RunsReinstall && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+		isInGroup := at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"[")
+		return g.Volume != nil && isInGroup
+	})
+}
+
+// LeavesAttribute is [Apply.Leaves] for everything in a top-level attribute.
+func (a *Apply) LeavesAttribute(name string) bool {
+	return a.changesOnly() && a.Plan.Values[name].Equal(a.State.Values[name])
+}
+
+// Rewrite lets the apply write a configured value that PVE has changed as a side effect.
+func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
+
+// applied returns the paths that the plan removes, and the configured ones that were applied before
+// or are already in the state. The latter avoids writing out an imported guest's defaults, some of
+// which PVE accepts only from root.
+func (a *Apply) applied() settings.Applied {
+	applied := settings.Applied{}
+	maps.Copy(applied, a.Decided.Removed)
+	for at := range a.Decided.Applied {
+		if a.Applied[at] || a.unchanged[at] {
+			applied[at] = true
+		}
+	}
+	return applied
+}
+
+// ConfigUpdate turns the result of a comparison into one update, and keeps the marker in the
+// description.
+func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker records.Marker) (proxmox.ConfigUpdate, error) {
+	description, err := records.JoinDescription(w.Desired["description"], marker.Succeeding(config.Description()))
+	if err != nil {
+		return proxmox.ConfigUpdate{}, err
+	}
+	if a.State.Exists() && !a.Unprovisioned && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
+		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have lowercased them.
+	}
+	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
+	a.writeGroupTags(w, config)
+	return w.Update(), nil
+}

@@ -1,0 +1,139 @@
+package guestplan
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// addressAttributes lists the attributes that report addresses.
+var addressAttributes = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
+
+// planAddresses marks the addresses that may change as unknown: those of all network devices if the
+// power state changes.
+func (d *Draft) planAddresses() {
+	devices, changed := d.Plan.Addresses(), d.nicsChange()
+	if changed && (devices == nil || d.HasUnknown("network")) {
+		d.Plan.SetUnknown(addressAttributes...)
+		return
+	}
+	for _, slot := range Removed("network", d.Applied, d.Config) {
+		delete(devices, slot)
+	}
+	starts := d.changesPower() || d.reinstallChangesPower()
+	state := d.listedState()
+	for slot, device := range devices {
+		fields, open := settings.Fields(device), guestnet.Families
+		reconfigured := d.changesCloudInitOf(state, slot)
+		changesAtBoot := reconfigured || d.addressIsPending(slot) || d.changesNetworkConfig()
+		switch {
+		case !d.newMAC(slot).IsNull():
+			fields["mac"] = types.StringUnknown()
+		case starts, d.addressesMayChange(state, slot), changesAtBoot && !d.isNotRestarted():
+		case d.RunsReinstall && d.State.Status() != guests.PowerStopped:
+			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
+		case reconfigured, d.RunsReinstall:
+			open = nil
+		default:
+			continue
+		}
+		if open != nil {
+			fields[guestnet.InterfaceName] = types.StringUnknown()
+		}
+		for _, family := range open {
+			fields[family] = types.ListUnknown(types.StringType)
+		}
+		devices[slot], changed = types.ObjectValueMust(guestnet.ElementType.AttrTypes, fields), true
+	}
+	if !changed {
+		return
+	}
+	for slot := range d.Plan.Network() {
+		if devices[slot] == nil {
+			devices[slot] = guestnet.UnknownElement
+		}
+	}
+	d.Plan.SetUnknown("addresses_stale")
+	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)
+	for _, family := range guestnet.Families {
+		d.Plan.Values[family+"_address"] = guestnet.FirstAddress(devices, family)
+	}
+}
+
+// planUnfinishedAddresses marks all addresses as unknown, but lists the network devices if it knows them.
+func (d *Draft) planUnfinishedAddresses() {
+	d.Plan.SetUnknown(addressAttributes...)
+	devices, dropped := d.State.Addresses(), d.Config.Values[guestschema.DropName]
+	if devices == nil || d.HasUnknown("network") || !settings.IsFullyKnown(dropped) {
+		return
+	}
+	gone := Removed("network", d.Applied, d.Config)
+	if d.Unfinished() && len(d.Applied) == 0 {
+		gone = d.Kind.Dropped(d.Config, guests.DevicesIn(d.State))
+	}
+	maps.Copy(devices, d.Config.Network())
+	maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool { return slices.Contains(gone, slot) })
+	for slot := range devices {
+		devices[slot] = guestnet.UnknownElement
+	}
+	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)
+}
+
+// addressesMayChange reports whether a network device's addresses may change without a boot.
+func (d *Draft) addressesMayChange(state settings.Document, slot string) bool {
+	return !slices.EqualFunc(d.Kind.AddressInputs(d.Plan, slot), d.Kind.AddressInputs(state, slot), settings.IsSame)
+}
+
+// changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
+func (d *Draft) changesCloudInitOf(state settings.Document, slot string) bool {
+	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(state, slot), settings.IsSame)
+}
+
+// changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
+func (d *Draft) changesNetworkConfig() bool {
+	differs := func(name string) bool { return !settings.IsSame(d.Plan.Seed()[name], d.State.Seed()[name]) }
+	return d.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(d.Plan, d.State))
+}
+
+// cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
+// does not.
+func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
+	of := func(name string) attr.Value {
+		group := d.Values[name]
+		if all := settings.Fields(group)["interfaces"]; all != nil {
+			group = all
+		}
+		if group != nil && group.IsUnknown() {
+			return group
+		}
+		return settings.Entries(group)[slot]
+	}
+	return []attr.Value{of("cloud_init"), of("seed")}
+}
+
+// addressIsPending reports whether an earlier update may have changed the address that a network
+// device gets at the next boot.
+func (d *Draft) addressIsPending(slot string) bool {
+	pending := d.State.RebootRequired()
+	return slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
+}
+
+// isNotRestarted reports whether a guest that is up is certainly not restarted.
+func (d *Draft) isNotRestarted() bool {
+	return d.State.Status() != guests.PowerStopped && !d.RunsReinstall && !Restarts(d.Kind, d.Plan, d.listedState())
+}
+
+// isOnlyStatic reports whether a list of addresses contains just the device's configured one.
+func (d *Draft) isOnlyStatic(slot string, list attr.Value) bool {
+	prior := settings.ItemsOf(list)
+	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
+}

@@ -1,0 +1,78 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+const linkedClone = "linked_clone"
+
+// PlanLinked plans linked_clone, which matters only at creation. forces tells whether another value
+// forces replacement, which it does not if the guest's source is unknown.
+func (d *Draft) PlanLinked(forces bool) {
+	config, state := d.Config.Values[linkedClone], d.State.Values[linkedClone]
+	switch {
+	case d.Creates():
+		d.Plan.Values[linkedClone] = config
+	case settings.IsNull(config), d.KeepUndecided(linkedClone, forces):
+	default:
+		d.Plan.Values[linkedClone] = config
+		if forces && settings.IsTrue(config) != settings.IsTrue(state) {
+			d.Replaces.Append(settings.At(linkedClone))
+		}
+	}
+}
+
+// WarnOfUnusedSource warns of a change of the attributes that name a restored guest's other source. It would
+// replace any other guest.
+func (d *Draft) WarnOfUnusedSource(names ...string) {
+	if !d.updatesInPlace() || !guests.IsRestored(d.State) || d.RunsReinstall {
+		return
+	}
+	for _, name := range names {
+		if settings.IsKnown(d.Plan.Values[name]) && d.Differs(name) {
+			d.Diags.AddAttributeWarning(settings.At(name), "A new source does not change a restored guest",
+				d.Kind.Describe(d.State)+" keeps the system from its backup, although "+name+" changes. To create the guest again from the new source, remove restore_from and use -replace.")
+		}
+	}
+}
+
+// checkTemplateDestroy checks the linked clones of a template that the plan destroys.
+func checkTemplateDestroy(ctx context.Context, r *guests.Resource, from tfsdk.State, diags *diag.Diagnostics) {
+	if state := settings.Load(ctx, from, diags); r.Kind.IsTemplate(state) {
+		checkLinkedClones(ctx, r, state.VMID(), diags)
+	}
+}
+
+// checkTemplateReplacement checks that a replaced template can be destroyed, and warns if its clones
+// will not follow the new one.
+func checkTemplateReplacement(ctx context.Context, r *guests.Resource, d *Draft) {
+	switch {
+	case d.Client == nil:
+	case d.Kind.IsTemplate(d.State) && len(d.Replaces) > 0:
+		checkLinkedClones(ctx, r, d.State.VMID(), d.Diags)
+		d.warnSameVMID()
+	case d.Kind.IsTemplate(d.Config) && d.Creates():
+		// With -replace, only this second plan sees the replacement, and the CLI drops its
+		// warnings.
+		var diags diag.Diagnostics
+		checkLinkedClones(ctx, r, d.Predecessor, &diags)
+		d.Diags.Append(diags.Errors()...)
+		r.Data.Replacements().Defer(diags.Warnings())
+	}
+}
+
+func (d *Draft) warnSameVMID() {
+	if !d.Kind.IsTemplate(d.Config) || !d.Config.Values["vmid"].Equal(d.State.Values["vmid"]) {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
+		fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.VMID())+
+			"Clones follow their template when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
+}

@@ -1,0 +1,130 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planDestroy checks the destroy of a guest, or its replacement because of a configuration change.
+func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	diags := &resp.Diagnostics
+	state, config := settings.Load(ctx, req.State, diags), settings.Load(ctx, req.Config, diags)
+	if diags.HasError() || !state.Exists() || state.Status() == guests.StatusGone {
+		return
+	}
+	guest := r.Kind.Managed(ctx, state, req.Private, diags)
+	l := losses.Loss{Guest: guest, Replaced: config.Exists(), KeepsID: config.VMID() == guest.VMID}
+	if r.Ready() {
+		if !r.Data.RequireQuorum(ctx, diags) {
+			return
+		}
+		r.Data.Replacements().Take(guest.VMID)
+		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
+		if checkLoss(ctx, r, l, diags) {
+			saveUsesChecked(ctx, resp.Private, diags)
+			return
+		}
+	}
+	rejectLoss(l, refusalsOf(r.Kind, guest, lastKnown(state, guest)), diags)
+}
+
+// lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
+func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.Config {
+	values := map[string]string{}
+	for slot, device := range state.Devices() {
+		values[slot] = settings.TextOf(device)
+	}
+	if settings.IsTrue(state.Values["protection"]) {
+		values["protection"] = "1"
+	}
+	return &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID, Current: values}
+}
+
+// checkLoss rejects a destroy that would fail during the apply, or else warns about what is deleted
+// with the guest. It reports whether the guest could be read.
+func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *diag.Diagnostics) bool {
+	client, guest := r.Data.Client, l.Guest
+	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if apierrors.IsNodeRemoved(err) {
+		if listed, _, _ := client.View.Guest(ctx, guest.VMID); listed.Node == guest.Node { // Otherwise its file was moved or deleted.
+			explain.AddError(diags, "destroy "+l.Who(), err)
+		}
+	}
+	if err != nil {
+		return false // It is gone or unreachable, which the refresh reports.
+	}
+	l.Data, l.Config = r.Data, config
+	var refusals []guests.Refusal
+	switch ownership := proxmox.OwnershipOf(guest.Guest, config); {
+	case ownership == proxmox.Damaged:
+		refusals = []guests.Refusal{r.Kind.Unmarked(guest)}
+	case !ownership.Owned():
+		return true // The apply finds out whether the guest still exists.
+	case !checkInRange(r, guest.VMID, "destroy "+l.Who(), diags):
+		return true
+	case ownership == proxmox.Ours && r.Data.ForTemplates && !config.Template():
+		refusals = []guests.Refusal{r.Kind.NoTemplate()}
+	default:
+		guest.Adopting = false
+		refusals = append(refusalsOf(r.Kind, guest, config), r.ForeignUses(ctx, guest.VMID, diags)...)
+		if refused, found := guests.UnmanagedServices(ctx, client, guest, guests.ListedHA(ctx, client, guest.VMID)); found {
+			refusals = append(refusals, refused)
+		}
+		if err := lifecycle.CheckStorages(ctx, client, config, r.Kind.Content); err != nil {
+			refusals = append(refusals, guests.Refusal{"its storage does not exist", explain.Sentence(err.Error())})
+		}
+	}
+	rejectLoss(l, refusals, diags)
+	if len(refusals) == 0 {
+		l.Warn(ctx, diags)
+	}
+	return true
+}
+
+// checkInRange rejects an action on a guest that a narrowed VMID range no longer contains.
+func checkInRange(r *guests.Resource, vmid int, action string, diags *diag.Diagnostics) bool {
+	err := r.Data.Client.Gate.CheckRange(proxmox.Guest{Kind: r.Kind.Kind, VMID: vmid})
+	explain.AddError(diags, action, err)
+	return err == nil
+}
+
+// rejectLoss reports the refusals.
+func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostics) {
+	for _, refused := range refusals {
+		if l.MayBeForgotten() {
+			diags.AddWarning("A guest cannot be replaced if it is tainted", fmt.Sprintf("%s cannot be destroyed: %s. If a removed block takes it out of the state, "+
+				"there is nothing to do. If the plan shows it as tainted, the apply fails and keeps it.", l.Who(), refused.Cause))
+			continue
+		}
+		refused.Report(l.Who(), l.Advice(), diags)
+	}
+}
+
+// refusalsOf returns why a guest with this configuration cannot be destroyed.
+func refusalsOf(k *guests.Kind, guest tfbase.ManagedGuest, config *guestconfig.Config) []guests.Refusal {
+	if guest.Adopting {
+		return []guests.Refusal{k.Unmarked(guest)}
+	}
+	var refusals []guests.Refusal
+	if err := k.CheckVolumes(guest, config); err != nil {
+		refusals = append(refusals, guests.Refusal{"it has disks that are not configured", fmt.Sprintf("The %s is kept because %s.", k, err)})
+	}
+	if config.Get("protection") == "1" {
+		refusals = append(refusals, guests.Refusal{"it is protected", "Set protection = false and apply that first."})
+	}
+	return refusals
+}

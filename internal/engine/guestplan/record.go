@@ -1,0 +1,64 @@
+package guestplan
+
+import (
+	"context"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Record writes the plan to the response, with its decision if there is anything to apply.
+func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
+	d.listedPlan(ctx).Save(ctx, &resp.Plan.Raw, d.Diags)
+	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
+		return
+	}
+	d.reportForgotten()
+	d.Decided.NeedsRestart = guests.PolicyOf(d.Plan).Group != "" && d.needsRestart()
+	d.Decided.Disconnects = guests.PolicyOf(d.Plan).Group != "" && d.disconnects()
+	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
+	d.Decided.Removed, d.Decided.Namesake = d.removedPaths(), d.namesake
+	if d.updatesInPlace() {
+		d.Decided.Touches = d.touchedSlots()
+	}
+	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
+}
+
+// appliedAfter returns the paths that count as applied once the plan is.
+func (d *Draft) appliedAfter() settings.Applied {
+	applied := d.Kind.ConfiguredPaths(d.Config)
+	if d.State.Provisioned() {
+		for _, at := range d.Kind.Table.RepeatedKept(d.Applied, d.Config, d.State, d.Imported) {
+			applied.Forget(at)
+		}
+	}
+	applied.MarkEmptySlots(d.keptNullEntries)
+	// ignore_changes turns a write-only value into null, and no plan shows that. So a secret is
+	// removed only together with another change of its object.
+	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, prior attr.Value) {
+		if d.Applied.Has(at) && settings.IsSame(planned, prior) {
+			applied[at.String()] = true
+		}
+	})
+	return applied
+}
+
+// removedPaths returns the applied paths that are no longer configured. One that the state lacks as well
+// is left alone, since the plan cannot show its removal. Only secrets are never in a state.
+func (d *Draft) removedPaths() settings.Applied {
+	removed := maps.Clone(d.Applied)
+	maps.DeleteFunc(removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+	if len(removed) == 0 {
+		return removed
+	}
+	shown := d.Kind.ConfiguredPaths(d.State)
+	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, _, _ attr.Value) { shown[at.String()] = true })
+	maps.DeleteFunc(removed, func(at string, _ bool) bool { return !shown[at] })
+	return removed
+}

@@ -1,0 +1,109 @@
+package guestplan
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
+// themselves. It checks the old guest's destroy, unless [planDestroy] already has, and
+// records the new guest's VMID.
+func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.Creates() {
+		d.forgetPredecessor()
+	}
+	if d.Client == nil {
+		return
+	}
+	run := r.Data.Replacements()
+	if !d.Creates() {
+		run.Planned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
+		tfbase.SetPrivate(ctx, resp.Private, guests.PrivatePlanned, d.State.VMID(), d.Diags)
+		r.AddDeferredWarnings(d.Diags)
+		return
+	}
+	vmid := d.Config.VMID()
+	var found diag.Diagnostics
+	if vmid != 0 {
+		tfbase.SetPrivate(ctx, resp.Private, guests.PrivateSuccessor, vmid, d.Diags)
+	}
+	if !d.Config.Values["vmid"].IsUnknown() {
+		r.Data.PlanVMID(ctx, vmid, &found)
+	}
+	if old, second := tfbase.GetPrivate[int](ctx, req.Private, guests.PrivatePlanned, d.Diags); second {
+		r.Data.AnnounceReplaced(old)
+		if guest, unchecked := run.Take(old); unchecked && checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found) {
+			saveUsesChecked(ctx, resp.Private, d.Diags)
+		}
+		d.Diags.Append(found.Errors()...)
+		run.Defer(found.Warnings())
+		return
+	}
+	d.Diags.Append(found...)
+	if vmid != 0 {
+		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // The VMID check reports any error.
+			r.Data.AnnounceReplaced(vmid)
+		}
+	}
+	checkTainted(ctx, r, d, vmid)
+}
+
+// forgetPredecessor drops what the second plan of a replacement has read about the old guest from
+// the first one's private state.
+func (d *Draft) forgetPredecessor() { d.Adopting, d.Imported, d.ownership = "", false, "" }
+
+// checkTainted checks the destroy of a tainted guest. The CLI refreshes it, and then plans a new
+// guest with no reference to it, so the two are matched by VMID or, if none is configured, by name.
+func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
+	name, run := d.Config.Text(r.Kind.NameAttribute), r.Data.Replacements()
+	for _, guest := range run.Unplanned() {
+		byName := vmid == 0 && name != "" && guest.Name == name
+		matches := guest.VMID == vmid || byName
+		if guest.Kind != r.Kind.Kind || !matches {
+			continue
+		}
+		var found diag.Diagnostics
+		checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
+		isNotTainted := byName && (found.HasError() || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
+		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
+			continue
+		}
+		d.Diags.Append(found...)
+		d.tainted = guest.VMID
+		if !byName {
+			d.Predecessor = vmid
+		}
+		if r.Data.ForTemplates {
+			checkLinkedClones(ctx, r, guest.VMID, d.Diags)
+		}
+		return
+	}
+}
+
+// The CLI plans a guest that is not tainted right after its refresh. planGrace is how long a plan
+// waits for that before it fails because of a guest that seems tainted.
+const (
+	planGrace     = 2 * time.Second
+	planGraceStep = 20 * time.Millisecond
+)
+
+// getsPlanned reports whether a refreshed guest is planned with its state within planGrace.
+func getsPlanned(ctx context.Context, r *guests.Resource, vmid int) bool {
+	ctx, cancel := context.WithTimeout(ctx, planGrace)
+	defer cancel()
+	for r.Data.Replacements().IsUnplanned(vmid) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(planGraceStep):
+		}
+	}
+	return true
+}

@@ -1,0 +1,78 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// KeepUndecided plans an attribute of an existing guest whose configured value is unknown, and
+// reports whether it is one. forces tells whether another value would force replacement. The guest
+// is then kept, because the CLI would destroy it even if the value turned out to be the same.
+func (d *Draft) KeepUndecided(name string, forces bool) bool {
+	if d.Creates() || !d.Config.Values[name].IsUnknown() {
+		return false
+	}
+	if !forces || settings.IsNull(d.State.Values[name]) {
+		d.Plan.SetUnknown(name) // The CLI accepts the prior value only if it is not null.
+	}
+	if forces {
+		d.WarnUndecided(settings.At(name))
+	}
+	return true
+}
+
+// WarnUndecided warns that the plan keeps a guest although an unknown value may force its replacement.
+func (d *Draft) WarnUndecided(at path.Path) {
+	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
+		fmt.Sprintf("%s of %s is unknown, and this plan keeps the guest. If the value turns out to differ, this apply does not change the guest, and the next plan replaces it. "+
+			"The apply fails only if this plan also updates the guest; for a saved plan, the CLI calls that an \"inconsistent final plan\". "+
+			"To plan the replacement now, use -replace. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State)))
+}
+
+// HasUnknown reports whether a configured attribute is unknown, or is a map with an unknown entry.
+func (d *Draft) HasUnknown(name string) bool { return guests.HasUnknownEntry(d.Config.Values[name]) }
+
+// replacedTemplate has the VMIDs of templates that this run replaces by one with another VMID.
+var replacedTemplate runfacts.Set[int]
+
+// announceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
+// differs from that of every earlier template.
+func (d *Draft) announceTemplate(ctx context.Context) {
+	createsTemplate := d.Creates() && d.Kind.IsTemplate(d.Config)
+	if !createsTemplate || settings.IsKnown(d.Config.Values["vmid"]) {
+		return
+	}
+	handover.PlanOf(ctx).NewTemplate = settings.IsNull(d.Config.Values["vmid"])
+	if d.Client != nil && d.Predecessor != 0 {
+		replacedTemplate.Add(d.Client.Facts, d.Predecessor)
+	}
+}
+
+// FollowsTemplate reports whether the attribute that names a clone's template is unknown, but
+// certain to change, and warns that this forces replacement. It is certain if the value is the VMID
+// of a new template, or if the run replaces the template that the guest was cloned from.
+func (d *Draft) FollowsTemplate(ctx context.Context, name string) bool {
+	if d.Creates() || !d.Config.Values[name].IsUnknown() {
+		return false
+	}
+	old := d.State.Integer(name)
+	var reason string
+	switch {
+	case d.Client != nil && replacedTemplate.Has(d.Client.Facts, old):
+		reason = fmt.Sprintf("this run replaces template %d, which the guest was cloned from", old)
+	case handover.PlanOf(ctx).IsNewTemplate(name):
+		reason = "it is the VMID of a template that this run creates"
+	default:
+		return false
+	}
+	d.Diags.AddAttributeWarning(settings.At(name), "A guest is destroyed and cloned again, because it gets a new template",
+		fmt.Sprintf("%s is replaced, and loses the data on its disks, because its %s changes: %s. To keep the guest, set lifecycle { ignore_changes = [%[2]s] }.", d.Kind.Describe(d.State), name, reason))
+	return true
+}

@@ -1,0 +1,101 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// keepNullEntries keeps the devices that earlier releases created for null entries. Such a device
+// was applied without any setting, and without the mark that an empty entry now gets.
+func (d *Draft) keepNullEntries() {
+	d.Config.KeepNullEntries(func(at path.Path) bool {
+		if !d.Applied.IsUnmarkedEmptySlot(at) || !settings.IsKnown(d.State.At(at)) {
+			return false
+		}
+		d.keptNullEntries = append(d.keptNullEntries, at)
+		d.Diags.AddAttributeWarning(at, "A null entry stands for an existing device",
+			fmt.Sprintf("%s is null, which means that it is not listed, but an earlier version of the provider created it for %s. It stays as it is. "+
+				"To keep it, set the entry to {}. To remove it, delete the entry from the map and apply; after that it may be null again.", at, d.Kind.Describe(d.State)))
+		return true
+	})
+}
+
+// listedPlan returns the plan with the null entries that the CLI needs.
+//
+// Terraform needs those of the configuration. OpenTofu 1.11 and 1.12 crash on them, unless the map
+// is planned exactly as it is configured or stored. They do accept a plan that omits them.
+func (d *Draft) listedPlan(ctx context.Context) settings.Document {
+	switch cli := handover.PlanOf(ctx); {
+	case d.OnlyImported():
+		return d.Plan
+	case !cli.OmitsNullEntries:
+		return d.Plan.ListedAs(d.Config, d.State)
+	case !d.Changes():
+		cli.HasOtherKeys = cli.HasOtherKeys || d.Config.HasNullEntries() || d.State.HasNullEntries()
+		return d.Plan
+	default:
+		for _, at := range d.keptNullEntries {
+			if in := at.ParentPath(); !d.Plan.At(in).Equal(d.State.At(in)) {
+				d.Diags.AddAttributeError(at, "Cannot change a map in which a null entry stands for an existing device",
+					fmt.Sprintf("OpenTofu cannot plan that. To keep %s, set it to {}. To remove it, delete the entry.", at))
+			}
+		}
+		plan, undecided := d.Plan.Unlisted(d.Config)
+		cli.HasOtherKeys = cli.HasOtherKeys || undecided || d.Config.HasNullEntries()
+		return plan
+	}
+}
+
+// allowPrior leaves unknown what the plan that the apply repeats may keep as it is in the state.
+func (d *Draft) allowPrior(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.State.Exists() && len(resp.RequiresReplace) == 0 && !d.Diags.HasError() {
+		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep)
+	}
+}
+
+// forgetImported removes from the Draft's state what the plan has to drop although the apply leaves
+// it as it is, so that no step mistakes it for a change.
+func (d *Draft) forgetImported() {
+	d.prior = d.State
+	if d.Creates() {
+		return
+	}
+	d.State = d.State.Clone()
+	for _, g := range d.Kind.Table.Groups {
+		if !g.IsComputed() && settings.IsNull(d.Config.Values[g.Name]) && !settings.IsNull(d.State.Values[g.Name]) && !d.Applied.HasBelow(settings.At(g.Name)) {
+			d.State.SetNullAt(g.Name)
+			d.forgets = true
+		}
+	}
+}
+
+// listedState returns the state without the imported slots that the plan drops.
+func (d *Draft) listedState() settings.Document {
+	listed := d.Kind.ConfiguredPaths(d.Plan)
+	maps.Copy(listed, d.Applied)
+	return d.Kind.Table.WithoutUnlisted(listed, d.State)
+}
+
+// reportForgotten warns about values that the plan shows as removed, but that only leave the state.
+func (d *Draft) reportForgotten() {
+	if d.Creates() || len(d.Replaces) > 0 {
+		return
+	}
+	var names []string
+	for _, at := range d.Kind.Table.Forgotten(path.Empty(), d.Applied, d.Plan.Object(), d.prior.Object()) {
+		names = append(names, at.String())
+	}
+	if len(names) > 0 {
+		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",
+			fmt.Sprintf("%s has these from its import or its template, and the configuration does not set them: %s. They leave the state, and the apply does not change them in Proxmox VE. "+
+				"To manage or remove one, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
+	}
+}

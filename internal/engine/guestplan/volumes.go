@@ -1,0 +1,155 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// WithPriorDrives returns a configuration in which each slot has the drive of the prior state. The plan
+// that the apply repeats then decides as the approved one did, and the apply reports the difference.
+func (d *Draft) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config {
+	prior := d.Kind.Expect(d.State)
+	if prior.Devices == nil {
+		return config
+	}
+	shown := *config
+	shown.Current, shown.Pending = maps.Clone(config.Current), maps.Clone(config.Pending)
+	for _, slot := range prior.SlotsOf(config) {
+		if !guestconfig.IsDrive(slot) || prior.IsSame(slot, prior.Devices[slot], config.Wanted(slot)) {
+			continue
+		}
+		delete(shown.Pending, slot)
+		delete(shown.Current, slot)
+		if prior.Devices[slot] != "" {
+			shown.Current[slot] = prior.Devices[slot]
+		}
+	}
+	return &shown
+}
+
+// fillKeepingOutgrown fills the plan as if ignore_changes listed the sizes that volumes have outgrown. A
+// replacement and a reinstall create volumes, and so get the configured sizes.
+func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, private tfbase.PrivateReader) {
+	outgrown := tfbase.LoadOutgrown(ctx, private, d.Diags)
+	if len(outgrown) == 0 {
+		planner.Fill(ctx)
+		return
+	}
+	configured := d.Config.Clone()
+	kept := slices.DeleteFunc(d.Kind.SizePaths(d.State), func(at path.Path) bool {
+		return !outgrown.Has(at, settings.BytesOf(configured.At(at)), settings.BytesOf(d.State.At(at)))
+	})
+	for _, at := range kept {
+		d.Config.KeepPrior(at, d.State)
+	}
+	planner.Fill(ctx)
+	for _, at := range kept {
+		if d.updatesInPlace() && !d.RunsReinstall {
+			tfbase.WarnOutgrown(d.Diags, at, "volume in "+d.Kind.SlotAt(at)+" of "+d.Kind.Describe(d.State),
+				settings.InGiB(settings.BytesOf(configured.At(at))), settings.InGiB(settings.BytesOf(d.State.At(at))))
+			continue
+		}
+		d.Config.KeepPrior(at, configured)
+		d.Plan.KeepPrior(at, configured)
+		if !configured.IsFullyKnown() { // The reinstall may turn out not to be due.
+			d.mayKeep = append(d.mayKeep, at)
+		}
+	}
+}
+
+// planMissingVolumes keeps an update from creating a volume next to one that the guest refers to and
+// that does not exist, as after a container's destroy that failed halfway. PVE chooses a name by the
+// storage's list alone, so two slots would share the new volume. The plan only warns, because it is
+// not told of -replace.
+func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
+	if d.Client == nil || !d.updatesInPlace() || d.RunsReinstall || d.Diags.HasError() {
+		return
+	}
+	_, storages := planner.Needs()
+	if len(storages) == 0 {
+		return
+	}
+	config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return // The refresh or the apply reports it.
+	}
+	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, slices.Collect(maps.Keys(storages)))
+	if len(d.Decided.Missing) > 0 {
+		d.Diags.AddWarning("The guest refers to a volume that does not exist",
+			fmt.Sprintf("%s: %s. The apply fails unless you %s.", d.Kind.Describe(d.State), guests.DescribeMissing(d.Decided.Missing), guests.MissingRemedy))
+	}
+}
+
+// ownVolume returns the volume in a slot if it is destroyed with the guest, or "".
+func (d *Draft) ownVolume(slot string) string {
+	if !d.Kind.IsOwnVolume(d.State.VMID(), slot, d.Device(slot)) {
+		return ""
+	}
+	return codec.VolumeIn(d.Device(slot))
+}
+
+// planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the
+// steps of the guest's kind, which add those of a reinstall.
+func (d *Draft) planVolumes(ctx context.Context) {
+	if !d.updatesInPlace() {
+		return
+	}
+	d.planBlockedDrives()
+	if d.Kind.OnlyTemplates { // Removing one of its volumes forces replacement.
+		return
+	}
+	d.planRemovals()
+	d.warnRefilledSlots()
+	d.warnDeletions(ctx)
+}
+
+// recordListedVolumes plans an update if the configuration newly lists a data disk of an adopted
+// guest, although the state already has its settings. A destroy has no configuration, and learns
+// from that update that the disk is known.
+func (d *Draft) recordListedVolumes() {
+	for _, g := range d.Kind.Table.Groups {
+		if g.Volume == nil {
+			continue
+		}
+		for slot := range settings.Entries(d.Config.Values[g.Name]) {
+			isNew := !slices.Contains(d.Known, slot) && !d.Applied.Has(settings.At(g.Name).AtMapKey(slot))
+			if isNew && d.ownVolume(slot) != "" {
+				d.forgets = true
+			}
+		}
+	}
+}
+
+// forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The
+// state then stops claiming its slot, which someone else may fill or has filled.
+func (d *Draft) forgetVanishedVolumes() {
+	if !d.State.Provisioned() || d.State.Devices() == nil {
+		return
+	}
+	for _, g := range d.Kind.Table.Groups {
+		configured := d.Config.Values[g.Name]
+		if g.Volume == nil || g.Slots == nil || configured.IsUnknown() {
+			continue
+		}
+		for _, slot := range d.Applied.Slots(settings.At(g.Name)) {
+			switch {
+			case settings.Entries(configured)[slot] != nil:
+			case d.Device(slot) == "":
+				d.forgets, d.Decided.Touches = true, append(d.Decided.Touches, slot)
+			case settings.Entries(d.State.Values[g.Name])[slot] == nil: // A refresh has seen the slot empty.
+				d.forgets = true
+			}
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package guests
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// A slot is an address: by the time of a write it may contain another device than the plan showed. So
+// the gate compares what the update touches with the plan at every permission. Drift in anything else
+// stays for the next plan.
+
+// ChangedError reports that a guest is not as the plan showed it.
+type ChangedError struct{ Changes []string }
+
+func (e *ChangedError) Error() string {
+	return "it has changed since the plan: " + strings.Join(e.Changes, "; ")
+}
+
+func (e *ChangedError) Report(action string, diags *diag.Diagnostics) {
+	diags.AddError("Cannot "+action+": it has changed since the plan",
+		losses.Bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want. "+
+			"If you need that flag, run `terraform apply -refresh-only` first.")
+}
+
+// ReportOthers adds the errors that are joined with e in all, such as that of a restart after the refusal.
+func (e *ChangedError) ReportOthers(action string, all error, diags *diag.Diagnostics) {
+	if others := e.othersIn(all); others != nil {
+		diags.AddError("Cannot "+action+": another step failed too", others.Error())
+	}
+}
+
+// othersIn returns the parts of err that do not report the same changes as e, or nil.
+func (e *ChangedError) othersIn(err error) error {
+	var changed *ChangedError
+	if !errors.As(err, &changed) || !slices.Equal(changed.Changes, e.Changes) {
+		return err
+	}
+	var joined interface{ Unwrap() []error }
+	var others []error
+	if errors.As(err, &joined) {
+		for _, each := range joined.Unwrap() {
+			others = append(others, e.othersIn(each))
+		}
+	}
+	return errors.Join(others...)
+}
+
+func NewChangedError(changes []string) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	return &ChangedError{changes}
+}
+
+// Comparing returns a [proxmox.Journal.Compare] that fails with the changes that find describes.
+func (e *Expected) Comparing(find func(*guestconfig.Config, proxmox.Writes) []string) func(*guestconfig.Config, proxmox.Writes) error {
+	return func(config *guestconfig.Config, writes proxmox.Writes) error {
+		if config.VMID != e.vmid || config.Kind != e.kind.Kind || lifecycle.HoldsLeftovers(config) {
+			return nil
+		}
+		e.advance(config, writes)
+		return NewChangedError(find(config, writes))
+	}
+}

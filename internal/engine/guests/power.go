@@ -1,0 +1,92 @@
+package guests
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// HAPower returns the power state that ha.state enforces, or "".
+func HAPower(d settings.Document) string {
+	switch settings.TextOf(settings.Fields(d.Values[guestschema.HA.Name])["state"]) {
+	case proxmox.HAStarted:
+		return PowerRunning
+	case proxmox.HAStopped, proxmox.HADisabled:
+		return PowerStopped
+	}
+	return ""
+}
+
+// WasSeenUp reports whether a state shows a guest that is not stopped. One that was never read has no status.
+func WasSeenUp(state settings.Document) bool {
+	return !slices.Contains([]string{"", PowerStopped, StatusGone}, state.Status())
+}
+
+// ChangesPower reports whether the update changes the guest's power state: when the configured value
+// changes or, with enforce_power, when the actual state differs from it.
+func ChangesPower(plan, state settings.Document) bool {
+	power := plan.Values["power"]
+	enforced := settings.IsTrue(plan.Values["enforce_power"]) && !power.Equal(state.Values["status"])
+	return settings.IsKnown(power) && (!power.Equal(state.Values["power"]) || enforced)
+}
+
+// Stops reports whether the update stops the guest, which it does before any other change.
+func Stops(plan, state settings.Document) bool {
+	return plan.Power() == PowerStopped && (ChangesPower(plan, state) || !state.Provisioned())
+}
+
+// RebootsForCloudInit reports whether the plan may allow a reboot for changes of cloud-init.
+func RebootsForCloudInit(plan settings.Document) bool {
+	return plan.Text("reboot") == guestschema.RebootCloudInit || plan.Values["reboot"].IsUnknown()
+}
+
+// RebootsFor returns the pending keys that count for the plan's reboot setting.
+func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
+	if RebootsForCloudInit(plan) {
+		return pending
+	}
+	return slices.DeleteFunc(slices.Clone(pending), k.isCloudInitKey)
+}
+
+// WarnPending warns about changes that are pending until the guest's next start. waiting has
+// attributes or PVE's keys.
+func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, waiting []string) {
+	// The boot order only matters at the next start anyway.
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
+	if len(waiting) == 0 {
+		return
+	}
+	mode := guestschema.RebootAuto
+	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.isCloudInitKey) {
+		mode = guestschema.RebootCloudInit
+	}
+	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
+		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that. "+
+			"Each guest's reboot_required lists what is pending.",
+			k.Title(), vmid, strings.Join(waiting, ", "), mode))
+}
+
+// Power states of a guest.
+const (
+	PowerRunning = string(lifecycle.PowerRunning)
+	PowerStopped = string(lifecycle.PowerStopped)
+	PowerPaused  = string(lifecycle.PowerPaused)
+)
+
+// StatusGone is the status of a guest that no longer exists but left something behind that
+// its resource must clean up.
+const StatusGone = "gone"
+
+// Waits reports whether a document sets wait_for. Without a wait, a guest that was just started has
+// no addresses yet.
+func Waits(d settings.Document) bool {
+	what := d.WaitFor()
+	return what != "" && what != guestschema.WaitNone
+}

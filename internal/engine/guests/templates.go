@@ -1,0 +1,42 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// ChangingTemplate has the VMIDs of templates whose planned change has not been applied yet, with the
+// planned node of each, or "" if that is unknown.
+var ChangingTemplate runfacts.Map[int, string]
+
+// IsUnfinishedTemplate reports whether a clone's source is still being created, and no template yet. It has no
+// marker until the task that creates it has ended.
+func IsUnfinishedTemplate(source *guestconfig.Config) bool {
+	return !source.Template() && (isCreating(source) || source.Lock() == "create" || source.Lock() == "clone")
+}
+
+// ReadTemplatePlace completes the refreshed state of a template. A volume keeps its configured storage
+// and format, because a migration in PVE can change both, and a difference would replace the template
+// and its clones.
+func (f *Refresh) ReadTemplatePlace(ctx context.Context, state settings.Document) {
+	if state.Pool() != "" {
+		f.findPool(ctx, state)
+	}
+	applied, _ := settings.AppliedIn(state)
+	f.kind.Table.EachIn(path.Empty(), f.State.Object(), state.Object(), f.State.Object(), func(s *settings.Setting, at path.Path, actual, prior attr.Value) {
+		isPlace := s.Source == settings.Structural && (s.Name == "storage" || s.Name == "format")
+		if !isPlace || !applied.Has(at) || !f.State.Provisioned() || !settings.IsKnown(actual) || actual.Equal(prior) {
+			return
+		}
+		state.KeepPrior(at, f.State)
+		f.Diags.AddAttributeWarning(at, "A template's volume was moved in Proxmox VE",
+			fmt.Sprintf("%s of %s is now %s, not %s. The volume stays where it is. Configure %[3]s, which keeps the template and its clones.", at, f.kind.Describe(state), actual, prior))
+	})
+}

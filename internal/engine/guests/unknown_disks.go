@@ -1,0 +1,148 @@
+package guests
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// OnDestroy reports whether an on_destroy option is true.
+func OnDestroy(state settings.Document, option string) bool {
+	return settings.IsTrue(settings.Fields(state.Values["on_destroy"])[option])
+}
+
+// DestroysUnknownDisks reports whether on_destroy allows destroying unknown volumes.
+func DestroysUnknownDisks(d settings.Document) bool {
+	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
+}
+
+// CheckVolumes rejects destroying unknown volumes. The volumes in the [CreationSlots] of an unfinished guest come
+// from its own creation. A VM's unused ones may not: its restore adds all older volumes with the VMID.
+func (k *Kind) CheckVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
+	if guest.AnyDisks {
+		return nil
+	}
+	known := guest.Known
+	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
+		attached, isAdded := k.Attached(AllValues(config)), CreationSlots(guest.CreationSlots).Excludes
+		if k.Kind == guestconfig.KindContainer && !slices.ContainsFunc(attached, isAdded) {
+			return nil
+		}
+		known = slices.Concat(known, slices.DeleteFunc(attached, isAdded))
+	}
+	return k.checkKnown(config, known, nil)
+}
+
+// CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy
+// allows destroying it. The volumes of the kept slots stay, whatever is pending.
+func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known, kept []string) error {
+	if DestroysUnknownDisks(d) {
+		return nil
+	}
+	return k.checkKnown(config, known, kept)
+}
+
+func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) error {
+	var detaching []string
+	for _, slot := range k.DetachedByAStop(config) {
+		volid := codec.VolumeIn(config.Get(slot))
+		if config.Wanted(slot) == "" {
+			known = append(slices.Clip(known), slot) // Its volume is reported as a detached one.
+		}
+		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(known, volid) {
+			detaching = append(detaching, slot+UntilReboot+"="+volid)
+		}
+	}
+	if disks := slices.Concat(k.unknownDisks(config.VMID, AllValues(config), known), detaching); len(disks) > 0 {
+		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
+	}
+	return nil
+}
+
+// unknownDisks returns the volumes that come from neither the template nor the configuration, in
+// PVE's syntax. Detached volumes count as unknown, except leftovers. Other guests' volumes and host devices
+// are omitted, because they survive the guest.
+func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
+	var unknown []string
+	swap, _ := vmreinstall.SwapOf(&guestconfig.Config{Kind: k.Kind, VMID: vmid, Current: values})
+	for _, slot := range k.VolumeSlots(values) {
+		volid := codec.VolumeIn(values[slot])
+		survives := !codec.MayBelongTo(volid, vmid)
+		isKnown := slices.Contains(known, slot)
+		if IsDetached(slot) {
+			isKnown = slices.Contains(known, volid) || slices.Contains(swap.Old, volid)
+		}
+		if !survives && !isKnown && !vmreinstall.IsStaged(values[slot]) {
+			unknown = append(unknown, slot+"="+values[slot])
+		}
+	}
+	return unknown
+}
+
+func IsDetached(slot string) bool { return guestconfig.UnusedSlots.Has(slot) }
+
+// VolumeSlots returns the sorted slots whose volumes are destroyed with the guest.
+func (k *Kind) VolumeSlots(values map[string]string) []string {
+	var slots []string
+	for key, value := range values {
+		if k.IsVolume(key, value) {
+			slots = append(slots, key)
+		}
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+// Attached is like volumeSlots, but omits detached volumes.
+func (k *Kind) Attached(values map[string]string) []string {
+	return slices.DeleteFunc(k.VolumeSlots(values), IsDetached)
+}
+
+// UnknownDisksError reports a guest that was not destroyed because it has unknown volumes.
+type UnknownDisksError struct {
+	Kind guestconfig.Kind
+	// Disks are slot=value pairs in PVE's syntax.
+	Disks []string
+}
+
+func (e *UnknownDisksError) Error() string {
+	var reasons []string
+	for _, group := range []struct {
+		detached bool
+		what     string
+	}{
+		{true, "volumes that were detached, by a change of the configuration or manually, or that a restore found under its VMID, and that it still owns"},
+		{false, "disks that come from neither the template nor the configuration"},
+	} {
+		disks := slices.DeleteFunc(slices.Clone(e.Disks), func(disk string) bool {
+			slot, _, _ := strings.Cut(disk, "=")
+			return (IsDetached(slot) || strings.HasSuffix(slot, UntilReboot)) != group.detached
+		})
+		if len(disks) > 0 {
+			reasons = append(reasons, "it has "+group.what+": "+strings.Join(disks, "; "))
+		}
+	}
+	return strings.Join(reasons, "; and ") + fmt.Sprintf(". Nothing was stopped or destroyed. "+
+		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
+		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
+}
+
+// AllValues returns all values of a configuration, current or pending. Current values take
+// precedence.
+func AllValues(config *guestconfig.Config) map[string]string {
+	values := maps.Clone(config.Pending)
+	if values == nil {
+		values = map[string]string{}
+	}
+	maps.Copy(values, config.Current)
+	return values
+}
