@@ -3,7 +3,8 @@
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -s -w -X main.version=$(VERSION)
-TOOL    := go tool -modfile=tools/go.mod
+FLAGS   := scripts/with-flags.sh
+TOOL    := $(FLAGS) go tool -modfile=tools/go.mod
 
 # What the test targets run: PKG narrows the packages, ACC_RUN the acceptance
 # tests, TESTFLAGS is passed to go test.
@@ -23,7 +24,7 @@ help: ## List the targets
 
 .PHONY: build
 build: ## Build the provider, the lab and the converter into bin/
-	go build -ldflags '$(LDFLAGS)' -o bin/ . ./cmd/pvelab ./cmd/pveconvert
+	$(FLAGS) go build -ldflags '$(LDFLAGS)' -o bin/ . ./cmd/pvelab ./cmd/pveconvert
 
 .PHONY: install
 install: ## Install the provider where init finds it, and the lab and the converter into Go's bin directory
@@ -35,11 +36,11 @@ uninstall: ## Remove what make install has installed, with all its versions of t
 
 .PHONY: demo
 demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
-	scripts/with-cli.sh go run ./internal/suites/live -demo
+	$(FLAGS) scripts/with-cli.sh go run ./internal/suites/live -demo
 
 # go vet runs by itself, in .ci/run.
-GO_TEST  := go test -vet=off -timeout $(TIMEOUT)
-ACC_TEST := TF_ACC=1 scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
+GO_TEST  := $(FLAGS) go test -vet=off -timeout $(TIMEOUT)
+ACC_TEST := TF_ACC=1 $(FLAGS) scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
 
 # The packages that take longest start first, so that none runs alone at the end.
 LONGEST := $(addprefix ./internal/,resources/vm rolling suites/history resources/container suites/contract resources/firewall suites/manual) ./pvelab
@@ -62,8 +63,6 @@ define each
 [ -z "$$failed" ] || { echo "failed:$$failed"; exit 1; }
 endef
 
-# Compiler, tests and CLIs are short-lived, so less garbage collection saves CPU time.
-test test-all unit acc race lint: export GOGC ?= 400
 # The provider connects anew for most calls, and the lab takes no post-quantum key.
 test test-all unit race: export GODEBUG ?= tlsmlkem=0
 
@@ -95,16 +94,15 @@ CHAOS_SECONDS ?= 90
 
 .PHONY: chaos
 chaos: ## Run all fault and kill tests, then histories from fresh seeds
-	TF_ACC=1 scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
+	TF_ACC=1 $(FLAGS) scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
 	failed=0; for pve in 9.2 8.4; do \
-		go test -count=1 -timeout 60m -v ./internal/suites/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
+		$(FLAGS) go test -count=1 -timeout 60m -v ./internal/suites/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
 	done; exit $$failed
 
 # MUTANTS is a regular expression for the names of the mutants to run.
 MUTANTS ?= .
 
 .PHONY: mutants
-mutants: export GOGC ?= 400
 mutants: ## Plant faults in a build of the provider, and fail unless the tests notice each
 	$(GO_TEST) -count=1 -v ./internal/suites/mutants -run TestMutantsAreNoticed -mutants='$(MUTANTS)'
 
@@ -132,11 +130,11 @@ storm: ## Run the fault tests that can run on a real node, there or on the lab
 
 .PHONY: live-test
 live-test: build ## Check whether the node of PROXMOX_ENDPOINT has what the provider needs; change nothing
-	scripts/with-cli.sh go run ./internal/suites/live
+	$(FLAGS) scripts/with-cli.sh go run ./internal/suites/live
 
 .PHONY: lifecycle-test
 lifecycle-test: build ## The same, then create, change and destroy a VM there, and check that an unmanaged VM of the same name is untouched
-	scripts/with-cli.sh go run ./internal/suites/live -lifecycle
+	$(FLAGS) scripts/with-cli.sh go run ./internal/suites/live -lifecycle
 
 # The longest are first.
 RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewall resources/ha lifecycle/...) ./pvelab/... \
@@ -145,12 +143,12 @@ RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewal
 
 # The arithmetic of TLS, compression and regular expressions is many times slower under the race detector,
 # so those packages of the standard library are built without it.
-RACE_FLAGS := -race $(foreach package,crypto/internal/fips140/... compress/flate regexp/...,-gcflags=$(package)=-race=false)
+RACE_FLAGS := -race $(foreach package,crypto/internal/fips140/... compress/flate regexp/...,'-gcflags=$(package)=-dwarf=false -race=false')
 race: export GORACE ?= atexit_sleep_ms=0
 # The skipped tests measure costs in one goroutine.
 .PHONY: race
 race: ## Run the unit tests of the concurrent packages under the race detector (needs cgo)
-	TF_ACC= $(GO_TEST) $(RACE_FLAGS) -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
+	TF_ACC= CGO_ENABLED=1 $(GO_TEST) $(RACE_FLAGS) -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
 
 .PHONY: lint
 lint: ## Check style and the layering of imports
@@ -170,13 +168,13 @@ fmt: ## Format the Go code
 
 .PHONY: docs
 docs: ## Generate docs/ from schema, templates/ and examples/ (no CLI is needed)
-	go generate ./internal/resources/vm ./internal/resources/container
-	scripts/docs.sh
+	$(FLAGS) go generate ./internal/resources/vm ./internal/resources/container
+	$(FLAGS) scripts/docs.sh
 
 .PHONY: docs-check
 docs-check: ## Fail if docs/ is out of date
 	@rm -rf bin/docs
-	scripts/docs.sh bin/docs
+	$(FLAGS) scripts/docs.sh bin/docs
 	diff -ru docs bin/docs
 
 # BENCH narrows the benchmarks, as -bench of go test does.

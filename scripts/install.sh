@@ -29,7 +29,8 @@ if [ ! -d "$HOME/.terraform.d" ] && { [ -d "${XDG_CONFIG_HOME:-}/opentofu" ] || 
 fi
 
 # build sets the version, and builds into bin/. A lock file has the provider's checksum, so the
-# same commit and version of Go give the same bytes in any directory.
+# same commit and version of Go give the same bytes in any directory. The flags include those of
+# with-flags.sh, so that what the tests have compiled is used again.
 build() {
 	version=0.0.1 commit=unknown
 	if [ -e .git ]; then
@@ -41,7 +42,8 @@ build() {
 		echo "use a full clone, or run: git fetch --unshallow"
 	fi
 	echo "Building version $version. The first build takes a few minutes."
-	CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$version+$commit" -o bin/ . ./cmd/pvelab ./cmd/pveconvert
+	CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
+		-ldflags "-s -w -X main.version=$version+$commit" -o bin/ . ./cmd/pvelab ./cmd/pveconvert
 }
 
 # copy PROGRAM DIRECTORY never leaves half a program, and can replace one that is running.
