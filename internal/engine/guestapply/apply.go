@@ -278,7 +278,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		changed.Report(a.action, a.Diags)
 		changed.ReportOthers(a.action, err, a.Diags)
 	case errors.As(err, &unplanned):
-		(&guests.ChangedError{[]string{unplanned.Error()}}).Report(a.action, a.Diags)
+		(&guests.ChangedError{Changes: []string{unplanned.Error()}}).Report(a.action, a.Diags)
 	case errors.As(err, &discarded):
 		a.Diags.AddError("Cannot "+a.action+": "+discarded.Cause, discarded.Remedy)
 	case errors.As(err, &rolledBack):

@@ -169,7 +169,7 @@ func checkAccepted(ctx context.Context, client *proxmox.Client, guest tfbase.Man
 		scope := privileges.Scope{"vmid": {strconv.Itoa(guest.VMID)}}
 		_, lacks := privileges.CheckNeeds(granted, []privileges.Need{privileges.NeedAllocate}, scope, proxmox.Version{})
 		if len(lacks) > 0 && lacks[0].Proof == privileges.Missing {
-			return guests.Refusal{"the API token lacks " + lacks[0].String(), "Nothing was stopped or destroyed. Grant the privilege, and destroy again."}
+			return guests.Refusal{Cause: "the API token lacks " + lacks[0].String(), Remedy: "Nothing was stopped or destroyed. Grant the privilege, and destroy again."}
 		}
 	}
 	var ha string

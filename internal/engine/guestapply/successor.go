@@ -184,7 +184,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 		return
 	}
 	detail := "The guest was not stopped or destroyed, because the guest that replaces it with create_before_destroy is not ready:\n\n" + rolling.Lines(unready)
-	guests.Refusal{"its successor is not ready", detail + doubt}.Report(who, "\n\n"+successorRemedy(vmid), d.Diags)
+	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+successorRemedy(vmid), d.Diags)
 }
 
 // unreadyAmong waits for the checks that are due, and returns the newcomers that are not ready.

@@ -88,7 +88,7 @@ func (c *Checker) CheckMove(ctx context.Context, describe func(context.Context, 
 				"A task is running on it, perhaps a migration to that node: "+err.Error())
 		return true
 	case apierrors.IsNotFound(err) && d.hasLeft(ctx):
-		changed := &guests.ChangedError{[]string{"it is no longer on " + from}}
+		changed := &guests.ChangedError{Changes: []string{"it is no longer on " + from}}
 		changed.Report("migrate "+d.Kind.Describe(d.State), d.Diags)
 	case apierrors.IsUnavailable(err) && d.isOnOfflineNode(ctx):
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s to %s: its node %s is offline", d.Kind, target, from),
@@ -137,7 +137,7 @@ func (d *Draft) explainDeparture(ctx context.Context) {
 		return
 	}
 	*d.Diags = slices.DeleteFunc(*d.Diags, missesGuest)
-	changed := &guests.ChangedError{[]string{"it is no longer on " + d.State.Node()}}
+	changed := &guests.ChangedError{Changes: []string{"it is no longer on " + d.State.Node()}}
 	changed.Report("update "+d.Kind.Describe(d.State), d.Diags)
 }
 

@@ -85,7 +85,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 			refusals = append(refusals, refused)
 		}
 		if err := lifecycle.CheckStorages(ctx, client, config, r.Kind.Content); err != nil {
-			refusals = append(refusals, guests.Refusal{"its storage does not exist", explain.Sentence(err.Error())})
+			refusals = append(refusals, guests.Refusal{Cause: "its storage does not exist", Remedy: explain.Sentence(err.Error())})
 		}
 	}
 	rejectLoss(l, refusals, diags)
@@ -121,10 +121,10 @@ func refusalsOf(k *guests.Kind, guest tfbase.ManagedGuest, config *guestconfig.C
 	}
 	var refusals []guests.Refusal
 	if err := k.CheckVolumes(guest, config); err != nil {
-		refusals = append(refusals, guests.Refusal{"it has disks that are not configured", fmt.Sprintf("The %s is kept because %s.", k, err)})
+		refusals = append(refusals, guests.Refusal{Cause: "it has disks that are not configured", Remedy: fmt.Sprintf("The %s is kept because %s.", k, err)})
 	}
 	if config.Get("protection") == "1" {
-		refusals = append(refusals, guests.Refusal{"it is protected", "Set protection = false and apply that first."})
+		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Set protection = false and apply that first."})
 	}
 	return refusals
 }

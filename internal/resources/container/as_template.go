@@ -3,26 +3,12 @@ package container
 import (
 	"context"
 	"fmt"
-	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
-
-// asTemplate is the attribute that converts a container to a template.
-const asTemplate = "as_template"
-
-func isTemplate(d settings.Document) bool { return settings.IsTrue(d.Values[asTemplate]) }
 
 // resourceFor returns the resource for the container in the first non-null value. A template is managed in
 // the provider's template_range.
@@ -32,7 +18,7 @@ func (r *Resource) resourceFor(values ...tftypes.Value) *Resource {
 		if value.IsNull() || value.As(&attributes) != nil {
 			continue
 		}
-		if attributes[asTemplate].Equal(tftypes.NewValue(tftypes.Bool, true)) {
+		if attributes[ctmodel.AsTemplate].Equal(tftypes.NewValue(tftypes.Bool, true)) {
 			return r.forTemplates()
 		}
 		break
@@ -48,90 +34,6 @@ func (r *Resource) forTemplates() *Resource {
 	return &other
 }
 
-// expectedTemplate has the VMIDs of container templates that this run creates.
-var expectedTemplate runfacts.Set[int]
-
-// planAsTemplate plans whether the container is a template, and announces a new one to its clones.
-func (d *containerDraft) planAsTemplate() {
-	config := d.Config.Values[asTemplate]
-	d.Plan.Values[asTemplate] = config
-	switch {
-	case config.IsUnknown():
-		d.Diags.AddAttributeError(settings.At(asTemplate), "as_template must be known in the plan", "It decides whether the container's VMID comes from vmid_range or template_range. Set it to true or false.")
-	case d.State.Exists() && isTemplate(d.Config) != isTemplate(d.State):
-		d.Replaces.Append(settings.At(asTemplate))
-	case d.Creates() && isTemplate(d.Config) && d.Client != nil:
-		expectedTemplate.Add(d.Client.Facts, d.Config.VMID())
-	}
-}
-
-// planTemplateVolumes forces replacement of a template whose volumes would change, because its
-// linked clones share them.
-func (d *containerDraft) planTemplateVolumes() {
-	if !isTemplate(d.State) || d.Unfinished() {
-		return
-	}
-	if d.HasUnknown("root_volume") || d.HasUnknown(mountGroup.Name) {
-		d.Diags.AddWarning("A value is unknown until apply, and may force replacement",
-			"A volume of "+kind.Describe(d.State)+" is unknown, and this plan keeps the template. If it turns out to differ, the apply fails, and the next plan replaces the template.")
-	}
-	if len(guestplan.Removed(mountGroup.Name, d.Applied, d.Config)) > 0 {
-		d.Replaces.Append(settings.At(mountGroup.Name))
-	}
-	for slot, size := range volumeValues(d.Config, "size_gib") {
-		actual := codec.ParseMount(d.Device(slot))
-		resizes := settings.IsKnown(size) && actual.Size != nil && !actual.Size.Satisfies(settings.BytesOf(size))
-		if resizes || d.changesStorage(slot) || d.Device(slot) == "" {
-			d.Replaces.Append(volumeAt(slot))
-		}
-	}
-}
-
-// expectsTemplate reports whether this run creates a template with the VMID.
-func (d *containerDraft) expectsTemplate(vmid int) bool {
-	return d.Client != nil && expectedTemplate.Has(d.Client.Facts, vmid)
-}
-
-// checkAsTemplate rejects settings that a template cannot have.
-func (d *containerDraft) checkAsTemplate() {
-	if !isTemplate(d.Config) {
-		return
-	}
-	refuse := func(name, reason string) {
-		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
-	}
-	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone", "rolling_update", "anti_affinity"} {
-		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guestschema.WaitNone)) {
-			refuse(name, "A template never runs, and its volumes are full copies that never change.")
-		}
-	}
-	if d.Config.Power() == guests.PowerRunning {
-		refuse("power", "A template never runs.")
-	}
-	for slot, mount := range d.Elements(mountGroup.Name) {
-		isMounted := !d.Creates() && settings.TextOf(mount["volume"]) == codec.VolumeIn(d.Device(slot))
-		if !settings.IsNull(mount["volume"]) && !isMounted {
-			d.Diags.AddAttributeError(volumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
-				"Proxmox VE converts all of a template's volumes, and cannot clone a bind mount. Mount it in the clones.")
-		}
-	}
-}
-
-// checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
-func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guestplan.Checker) {
-	if !isTemplate(d.Config) || !d.Creates() {
-		return
-	}
-	wanted := d.storages()
-	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
-	for _, storage := range storages {
-		if at, used := wanted[storage.Storage]; used && storage.Features().Thick {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
-				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
-		}
-	}
-}
-
 // convert turns a new, configured container into a template.
 func (a *containerApply) convert(ctx context.Context) error {
 	if err := a.Power(ctx, lifecycle.PowerStopped); err != nil {
@@ -141,39 +43,4 @@ func (a *containerApply) convert(ctx context.Context) error {
 		return fmt.Errorf("convert it to a template: %w", err)
 	}
 	return a.Complete(ctx)
-}
-
-func isLinked(d settings.Document) bool {
-	return settings.IsTrue(d.Values["linked_clone"]) && !guests.IsRestored(d)
-}
-
-// checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
-func (d *containerDraft) checkLinked(ctx context.Context, c *guestplan.Checker) {
-	refuse := func(reason string) {
-		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
-	}
-	if !d.source.Template() {
-		refuse("The source is not a template. Convert it to a template")
-		return
-	}
-	storages, err := c.Client.View.Storages(ctx, d.source.Node)
-	if err != nil {
-		explain.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
-		return
-	}
-	configured := volumeValues(d.Config, "storage")
-	for slot, mount := range d.source.Mounts() {
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
-		switch {
-		case i < 0: // checkClone reports it.
-		case storages[i].LacksLinkedClones(kind.Kind, ""):
-			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
-		case mount.IsDirectorySubvolume():
-			refuse(fmt.Sprintf("The source's %s is a subvolume on Btrfs. Create the template's volumes with a size_gib above 0", slot))
-		case isElsewhere(mount, configured[slot]):
-			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
-		case !bool(storages[i].Shared) && c.Node != d.source.Node:
-			refuse(fmt.Sprintf("The template's storage %s is local, so a linked clone must be on the same node. Set node = %q", mount.Storage(), d.source.Node))
-		}
-	}
 }

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
 // configure moves the container to its node, grows and moves its volumes, and then writes the
@@ -76,21 +77,10 @@ func (a *containerApply) addMountPoints(ctx context.Context, config *guestconfig
 	return nil
 }
 
-// volumeValues returns one attribute of each configured volume, by slot.
-func volumeValues(d settings.Document, name string) map[string]attr.Value {
-	values := map[string]attr.Value{rootSlot: settings.Fields(d.Values["root_volume"])[name]}
-	for slot, mount := range d.MountPoints() {
-		if !mount.IsUnknown() {
-			values[slot] = settings.Fields(mount)[name]
-		}
-	}
-	return values
-}
-
 // changedValues returns one attribute of each configured volume for which the apply sets it, by slot.
 func (a *containerApply) changedValues(name string) map[string]attr.Value {
-	values := volumeValues(a.Managed, name)
-	maps.DeleteFunc(values, func(slot string, _ attr.Value) bool { return a.Leaves(volumeAt(slot).AtName(name)) })
+	values := ctmodel.VolumeValues(a.Managed, name)
+	maps.DeleteFunc(values, func(slot string, _ attr.Value) bool { return a.Leaves(ctmodel.VolumeAt(slot).AtName(name)) })
 	return values
 }
 
@@ -99,7 +89,7 @@ func (a *containerApply) changedValues(name string) map[string]attr.Value {
 // written only if they are configured.
 func (a *containerApply) initialSettings(had map[string]string) (map[string]string, error) {
 	w := &settings.Writer{Actual: map[string]string{}, Desired: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
-		if a.State.Exists() && slices.Contains(keptSlots(a.Plan), slot) {
+		if a.State.Exists() && slices.Contains(ctmodel.KeptSlots(a.Plan), slot) {
 			return "", nil // The reinstall moves its volume back.
 		}
 		return a.newDevice(g, slot, settings.Fields(planned))
@@ -110,26 +100,26 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
-			isRemovedVolume := otherVolumes.Has(key) && !stays
+			isRemovedVolume := ctmodel.OtherVolumes.Has(key) && !stays
 			return isRemovedVolume || isFromTemplate(key, a.State.Text("template"))
 		})
-		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(table, path.Empty(), config, kind.AllSettings(had))
+		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(ctmodel.Table, path.Empty(), config, ctmodel.Kind.AllSettings(had))
 		w.Applied = settings.Applied{}
-		table.Walk(path.Empty(), planned, func(at path.Path) { w.Applied[at.String()] = true })
-		table.Walk(path.Empty(), config, func(at path.Path) { delete(w.Applied, at.String()) })
+		ctmodel.Table.Walk(path.Empty(), planned, func(at path.Path) { w.Applied[at.String()] = true })
+		ctmodel.Table.Walk(path.Empty(), config, func(at path.Path) { delete(w.Applied, at.String()) })
 		config = planned
 	}
-	w.Object(table, path.Empty(), "", config, planned)
+	w.Object(ctmodel.Table, path.Empty(), "", config, planned)
 	if err := errors.Join(w.Problems...); err != nil {
 		return nil, err
 	}
 	values := w.Update().Set
-	if values[rootSlot] == "" {
-		value, err := a.newVolume(rootSlot, nil)
+	if values[ctmodel.RootSlot] == "" {
+		value, err := a.newVolume(ctmodel.RootSlot, nil)
 		if err != nil {
 			return nil, err
 		}
-		values[rootSlot] = value
+		values[ctmodel.RootSlot] = value
 	}
 	return values, nil
 }
@@ -141,7 +131,7 @@ func isFromTemplate(key, template string) bool {
 	case "ostype", "arch":
 		return true
 	case "entrypoint", "env", "cmode":
-		return mayBeOCIImage(template)
+		return ctmodel.MayBeOCIImage(template)
 	}
 	return false
 }
@@ -162,9 +152,9 @@ func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpda
 // newDevice returns the initial value of a slot that the container lacks.
 func (a *containerApply) newDevice(g *settings.Group, slot string, planned map[string]attr.Value) (string, error) {
 	switch g {
-	case rootGroup, mountGroup:
+	case ctmodel.RootGroup, ctmodel.MountGroup:
 		return a.newVolume(slot, planned)
-	case networkGroup:
+	case ctmodel.NetworkGroup:
 		return a.newInterface(slot, planned)
 	}
 	return "", nil
@@ -178,7 +168,7 @@ const defaultRootGiB = 4
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
 	given := settings.Fields(a.Managed.MountPoints()[slot])["volume"]
 	if settings.IsKnown(given) {
-		return settings.Prop{Name: "volume", Bare: true}.Put("", rawLine.Encode(settings.TextOf(given)))
+		return settings.Prop{Name: "volume", Bare: true}.Put("", ctmodel.RawLine.Encode(settings.TextOf(given)))
 	}
 	storage := storageOfNew(planned, a.Defaults)
 	if storage == "" {
@@ -188,7 +178,7 @@ func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (
 	switch {
 	case known && settings.IsKnown(size):
 		return codec.NewVolume(storage, strconv.FormatFloat(size.ValueFloat64(), 'f', -1, 64))
-	case slot == rootSlot:
+	case slot == ctmodel.RootSlot:
 		return codec.NewVolume(storage, strconv.Itoa(defaultRootGiB))
 	}
 	return "", fmt.Errorf("there is no volume %s, and a new one needs size_gib", slot)

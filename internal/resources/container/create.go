@@ -9,9 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -31,8 +30,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		begin := a.unpack
 		switch {
 		case guests.IsRestored(a.Plan):
-			begin = func(ctx context.Context) error { return a.Restore(ctx, storageOfClone(a.Managed, a.Defaults)) }
-		case isClone(a.Plan):
+			begin = func(ctx context.Context) error { return a.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults)) }
+		case ctmodel.IsClone(a.Plan):
 			begin = a.clone
 		}
 		if err := begin(ctx); err != nil {
@@ -68,7 +67,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	}
 	// PVE would unpack the template into another guest's volume. The next write mounts those
 	// volumes, and only then sets protection.
-	for slot, volume := range volumeValues(a.Managed, "volume") {
+	for slot, volume := range ctmodel.VolumeValues(a.Managed, "volume") {
 		if a.Client.View.VolumeOwner(ctx, node, settings.TextOf(volume)).MayBeOtherThan(a.Plan.VMID()) {
 			delete(values, slot)
 			delete(values, "protection")
@@ -79,9 +78,9 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	delete(values, "description")
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
-		Name: name, Description: description, Source: sourceDigest(a.Plan),
+		Name: name, Description: description, Source: ctmodel.SourceDigest(a.Plan),
 		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
-		Privileged: !isUnprivileged(a.Plan), Progress: a.Progress(ctx),
+		Privileged: !ctmodel.IsUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }
 
@@ -90,7 +89,7 @@ func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	if isTemplate(a.Plan) {
+	if ctmodel.IsTemplate(a.Plan) {
 		return a.convert(ctx)
 	}
 	if err := a.Start(ctx); err != nil {
@@ -109,10 +108,4 @@ func (a *containerApply) finish(ctx context.Context) error {
 // wait waits for the container's addresses if wait_for is set and the apply started it.
 func (a *containerApply) wait(ctx context.Context) error {
 	return a.Wait(ctx, "the container's addresses")
-}
-
-// hasAddresses is the container's [guests.Kind.Awaited].
-func hasAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, _ string) (bool, error) {
-	found, err := queryAddresses(ctx, client, config)
-	return found.Complete(), err
 }

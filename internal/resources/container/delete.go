@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -26,7 +27,7 @@ func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanReques
 	defer cancel()
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
-	guest := kind.GuestOf(ctx, state, req.Private, diags)
+	guest := ctmodel.Kind.GuestOf(ctx, state, req.Private, diags)
 	if named, err := ctreinstall.MayHaveHolder(ctx, r.Data.Client, guest); err == nil && !named {
 		tfbase.SetPrivate(ctx, resp.Private, privateNoHolder, true, diags)
 		if state.Provisioned() {
@@ -34,7 +35,7 @@ func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanReques
 		}
 	}
 	holders, err := ctreinstall.Holders(ctx, r.Data.Client, guest)
-	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list the volumes that an unfinished reinstall has kept of "+kind.Describe(state), err)
+	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list the volumes that an unfinished reinstall has kept of "+ctmodel.Kind.Describe(state), err)
 	warnOfHeld(state, holders, diags)
 }
 
@@ -46,8 +47,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if d == nil {
 		return
 	}
-	guest := kind.GuestOf(ctx, d.State, req.Private, d.Diags)
-	if isTemplate(d.State) && !d.PrepareTemplate(ctx) {
+	guest := ctmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags)
+	if ctmodel.IsTemplate(d.State) && !d.PrepareTemplate(ctx) {
 		return
 	}
 	mayHaveHolder := !d.State.Provisioned()
@@ -59,7 +60,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	if d.Destroy(ctx) && mayHaveHolder {
 		err := destroyHolders(ctx, d.Client, guest)
-		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+kind.Describe(d.State), err)
+		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+ctmodel.Kind.Describe(d.State), err)
 	}
 }
 

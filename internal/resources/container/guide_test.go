@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/tables"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
 // checked is the table to check against PVE's API and the guide.
 var checked = tables.Table{
-	Group: table, API: "lxc", Guide: "container.details.md",
+	Group: ctmodel.Table, API: "lxc", Guide: "container.details.md",
 	Otherwise: map[string]string{
 		"vmid": "vmid", "node": "node", "pool": "pool", "ostemplate": "template", "unprivileged": "unprivileged", "password": "password_wo", "ssh-public-keys": "ssh_keys",
 		"ha-managed": "ha",

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
 // ImportState finds the container to import, or the template if the VMID is in the provider's
@@ -28,7 +29,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	templates.Import(ctx, req, resp)
 	if !resp.Diagnostics.HasError() {
 		state := settings.Load(ctx, resp.State, &resp.Diagnostics)
-		state.Values[asTemplate] = types.BoolValue(true)
+		state.Values[ctmodel.AsTemplate] = types.BoolValue(true)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	}
 }

@@ -2,144 +2,21 @@ package container
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
-
-// volumeAt returns the attribute path of a volume.
-func volumeAt(slot string) path.Path {
-	if slot == rootSlot {
-		return settings.At("root_volume")
-	}
-	return settings.At("mount_points").AtMapKey(slot)
-}
-
-// isElsewhere reports whether a volume is on a different storage than configured.
-func isElsewhere(volume codec.Mount, storage attr.Value) bool {
-	return settings.IsKnown(storage) && volume.Storage() != "" && volume.Storage() != settings.TextOf(storage)
-}
-
-// changesStorage reports whether the update moves a volume to another storage.
-func (d *containerDraft) changesStorage(slot string) bool {
-	wanted := volumeValues(d.Config, "storage")[slot]
-	if isTemplate(d.State) && !d.Unfinished() && settings.IsSame(wanted, volumeValues(d.State, "storage")[slot]) {
-		return false // A template's volume stays where an operator has moved it.
-	}
-	return isElsewhere(codec.ParseMount(d.Device(slot)), wanted)
-}
-
-// moves maps the slots whose volumes the update moves to the attribute that requests the move.
-func (d *containerDraft) moves() map[string]path.Path {
-	moves := map[string]path.Path{}
-	for slot := range volumeValues(d.Config, "storage") {
-		if d.changesStorage(slot) && d.keepsVolume(slot) {
-			moves[slot] = volumeAt(slot).AtName("storage")
-		}
-	}
-	return moves
-}
-
-// keepsVolume reports whether a slot has the same volume after the update.
-func (d *containerDraft) keepsVolume(slot string) bool {
-	return !d.RunsReinstall || d.effects()[slot] == volumeKept
-}
-
-// stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
-// move its volumes while it runs.
-func stopsToMove(config, plan, state settings.Document) bool {
-	devices := state.Devices()
-	for slot, storage := range volumeValues(config, "storage") {
-		if isElsewhere(codec.ParseMount(settings.TextOf(devices[slot])), storage) {
-			return mayStop(plan, state)
-		}
-	}
-	return false
-}
-
-// mayStopToMove reports whether an unknown storage may make [stopsToMove] true.
-func (d *containerDraft) mayStopToMove() bool {
-	unknown := d.HasUnknown("root_volume") || d.HasUnknown("mount_points")
-	for slot, storage := range volumeValues(d.Config, "storage") {
-		if d.Device(slot) != "" && settings.IsUnknown(storage) {
-			unknown = true
-		}
-	}
-	return unknown && mayStop(d.Plan, d.State)
-}
-
-// mayStop reports whether the container runs, and the plan lets the apply stop and start it.
-func mayStop(plan, state settings.Document) bool {
-	reboot := plan.Values["reboot"]
-	mayReboot := settings.TextOf(reboot) == "auto" || reboot.IsUnknown()
-	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && mayReboot
-}
-
-// planStop warns that the container is stopped while its volumes move.
-func (d *containerDraft) planStop() {
-	if d.RunsReinstall || len(d.Replaces) > 0 {
-		return
-	}
-	d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State)
-	if !d.Decided.StopsToMove && !d.mayStopToMove() {
-		return
-	}
-	d.Plan.SetUnknown("provisioned")
-	if !d.Decided.StopsToMove {
-		d.MayStop()
-		d.Diags.AddAttributeWarning(settings.At("reboot"), "A container may be stopped while its volumes move",
-			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", kind.Describe(d.State)))
-		return
-	}
-	d.Diags.AddAttributeWarning(settings.At("reboot"), "The container will be stopped while its volumes move",
-		fmt.Sprintf("Container %d will be stopped while its volumes move. ", d.State.VMID())+
-			"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
-}
-
-// checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves
-// in a container that must keep running.
-func (d *containerDraft) checkMoves() {
-	if d.Creates() || len(d.Replaces) > 0 {
-		return
-	}
-	volumes := volumeValues(d.Config, "volume")
-	for slot, storage := range volumeValues(d.Config, "storage") {
-		actual, given := codec.ParseMount(d.Device(slot)), volumes[slot]
-		here := volumeAt(slot)
-		switch {
-		case isElsewhere(actual, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.RunsReinstall:
-		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != rawLine.Decode(actual.Volume):
-			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
-				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
-		case settings.IsNull(given) && settings.IsKnown(storage) && !actual.IsVolume() && !d.Unfinished():
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot become a volume: it is a bind mount or a device",
-				fmt.Sprintf("It mounts %s of the node. To get a new, empty volume instead, give the mount point a new slot. To keep it, remove storage and size_gib.", actual.Volume))
-		case !isElsewhere(actual, storage):
-		case settings.IsKnown(given):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
-				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
-		case d.KeepsRunning() && !stopsToMove(d.Config, d.Plan, d.State):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
-				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
-					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",
-					actual.Storage(), guests.PowerStopped))
-		}
-	}
-}
 
 // moveVolumes moves volumes to their configured storages.
 func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Config) error {
 	storages := a.changedValues("storage")
 	for _, slot := range slices.Sorted(maps.Keys(storages)) {
-		if !isElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) || guests.IsOutgoing(config, slot) {
+		if !ctmodel.IsElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) || guests.IsOutgoing(config, slot) {
 			continue
 		}
 		if err := a.Move(ctx, slot, settings.TextOf(storages[slot]), ""); err != nil {

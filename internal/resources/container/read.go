@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -34,7 +35,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	state := f.Read(ctx)
-	if isTemplate(state) {
+	if ctmodel.IsTemplate(state) {
 		f.ReadTemplatePlace(ctx, state)
 	}
 	if f.Importing {
@@ -60,7 +61,7 @@ func warnUndeleted(f *guests.Refresh) {
 		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guestschema.DestroysOnRemoval(mounts[slot]) {
 			f.Diags.AddWarning("A detached volume is kept despite on_removal",
 				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
-					kind.Describe(f.State), volid, unused[0], slot))
+					ctmodel.Kind.Describe(f.State), volid, unused[0], slot))
 		}
 	}
 }
@@ -89,9 +90,9 @@ func warnOfHeld(state settings.Document, holders []ctreinstall.Holder, diags *di
 			held = append(held, slot+" ("+holder.Volumes[slot]+")")
 		}
 		if len(held) > 0 {
-			diags.AddWarning("Destroying "+kind.Describe(state)+" also deletes volumes in a temporary container",
+			diags.AddWarning("Destroying "+ctmodel.Kind.Describe(state)+" also deletes volumes in a temporary container",
 				fmt.Sprintf("An earlier apply has moved volumes of %s to %s, and an update moves them back. A destroy or replacement deletes %s.",
-					kind.Describe(state), holder.Guest, strings.Join(held, ", ")))
+					ctmodel.Kind.Describe(state), holder.Guest, strings.Join(held, ", ")))
 		}
 	}
 }
@@ -102,14 +103,14 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 	holders, err := ctreinstall.Holders(ctx, f.Client, f.Guest)
 	switch {
 	case err != nil:
-		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+kind.Describe(f.State)+" in a temporary container", err)
+		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+ctmodel.Kind.Describe(f.State)+" in a temporary container", err)
 	case len(holders) == 0 && f.KeepForLeftovers(ctx):
 	case len(holders) == 0:
 		f.Diags.AddWarning("A container is gone", f.GoneReason())
 		resp.State.RemoveResource(ctx)
 	default:
 		f.Diags.AddWarning("A container is being reinstalled",
-			kind.Describe(f.State)+" is being reinstalled, and does not exist at the moment. An earlier run did not finish the reinstall. "+
+			ctmodel.Kind.Describe(f.State)+" is being reinstalled, and does not exist at the moment. An earlier run did not finish the reinstall. "+
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
 		warnOfHeld(f.State, holders, f.Diags)
 		f.State.Values["provisioned"] = types.BoolValue(false)

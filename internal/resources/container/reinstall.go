@@ -14,25 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
-
-// sourceDigest returns the marker's progress of a container that is being created: a hash of
-// its template and reinstall trigger.
-func sourceDigest(d settings.Document) string {
-	trigger := settings.TextOf(d.Reinstall()["trigger"])
-	return records.ContainerSource(d.Text("template"), trigger)
-}
-
-// keptSlots returns the sorted mount points that a reinstall keeps.
-func keptSlots(d settings.Document) []string {
-	return settings.ItemsOf(d.Reinstall()["keep"])
-}
-
-func withConfigured(known []string, config, plan settings.Document) []string {
-	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.MountPoints()))
-	return append(slots, keptSlots(plan)...)
-}
 
 // reinstall rebuilds the container, or resumes a reinstall that an earlier run started.
 func (a *containerApply) reinstall(ctx context.Context) error {
@@ -52,12 +35,12 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 			return err
 		}
 	}
-	kept := keptSlots(a.Plan)
+	kept := ctmodel.KeptSlots(a.Plan)
 	if err := a.Release(ctx); err != nil {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: sourceDigest(a.State),
+		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:  a.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
 		Tag:         a.TagSubstitute,
@@ -65,7 +48,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 			return a.renew(ctx, had, config, made)
 		},
 		Check: func(config *guestconfig.Config) error {
-			if err := kind.CheckUnknown(a.Plan, config, withConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
+			if err := ctmodel.Kind.CheckUnknown(a.Plan, config, ctmodel.WithConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
 				return err
 			}
 			return a.CheckDeletions(config)
@@ -90,7 +73,7 @@ func (a *containerApply) successor(ctx context.Context, had map[string]string) (
 	if listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID); err == nil && exists {
 		made.Pool = listed.Pool
 	}
-	for _, slot := range keptSlots(a.Plan) {
+	for _, slot := range ctmodel.KeptSlots(a.Plan) {
 		delete(made.Settings, slot)
 	}
 	return made, nil
@@ -125,7 +108,7 @@ func (a *containerApply) keepLateChanges(made *lifecycle.ContainerSpec, had map[
 		return err
 	}
 	for key := range made.Settings {
-		switch isVolume := key == rootSlot || otherVolumes.Has(key); {
+		switch isVolume := key == ctmodel.RootSlot || ctmodel.OtherVolumes.Has(key); {
 		case isVolume, w.Desired[key] != w.Actual[key]:
 		case had[key] == "" && key != "unprivileged":
 			delete(made.Settings, key)
@@ -161,24 +144,14 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); marker.Creating && marker.Progress == sourceDigest(a.Plan) {
+	if marker, _ := config.Marker(); marker.Creating && marker.Progress == ctmodel.SourceDigest(a.Plan) {
 		return nil // This is already the new container.
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)
-	if lost := slices.DeleteFunc(keys, isFromImage); err == nil && len(lost) > 0 {
-		return fmt.Errorf("it was not reinstalled, since its raw lxc.* lines would be lost: %s. %s", strings.Join(lost, ", "), rawRemedy(config.VMID))
+	if lost := slices.DeleteFunc(keys, ctmodel.IsFromImage); err == nil && len(lost) > 0 {
+		return fmt.Errorf("it was not reinstalled, since its raw lxc.* lines would be lost: %s. %s", strings.Join(lost, ", "), ctmodel.RawRemedy(config.VMID))
 	}
 	return err
-}
-
-// isFromImage reports whether PVE writes a raw key itself when it unpacks an OCI image.
-func isFromImage(key string) bool {
-	return strings.HasPrefix(key, "lxc.init.") || key == "lxc.signal.halt"
-}
-
-func rawRemedy(vmid int) string {
-	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
-		"and add them again before the container starts", vmid)
 }
 
 // errNoNode reports that no node is configured for a new container.

@@ -2,14 +2,16 @@
 package container
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestlookup"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/resources/container/ctplan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -22,7 +24,7 @@ var (
 type Resource struct{ guests.Resource }
 
 // New returns the resource.
-func New() *Resource { return &Resource{guests.NewResource("container", kind)} }
+func New() *Resource { return &Resource{guests.NewResource("container", ctmodel.Kind)} }
 
 // NewList returns the list resource.
 func NewList() tflist.ListResource {
@@ -31,23 +33,12 @@ func NewList() tflist.ListResource {
 }
 
 // NewDataSource returns the data source proxmox_container.
-func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(kind) }
+func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(ctmodel.Kind) }
 
-// kind describes containers to the shared guest engine.
-var kind = &guests.Kind{
-	Kind:              guestconfig.KindContainer,
-	NameAttribute:     "hostname",
-	FallbackIdentity:  fallbackIdentity,
-	Table:             table,
-	Network:           networkGroup,
-	MAC:               settings.Prop{Name: "hwaddr"}.Get,
-	Clones:            isClone,
-	Content:           "rootdir",
-	TemplateAttribute: asTemplate,
-	RenewClones:       "replace the containers",
-	Addresses:         findAddresses,
-	Awaited:           hasAddresses, AddressInputs: addressInputs,
+// ModifyPlan builds the plan, and checks everything that can be checked before the apply.
+func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	ctplan.Plan(ctx, &r.resourceFor(req.State.Raw, req.Config.Raw).Resource, req, resp)
+	if req.Plan.Raw.IsNull() && !req.State.Raw.IsNull() && r.Ready() && !resp.Diagnostics.HasError() {
+		r.planDelete(ctx, req, resp)
+	}
 }
-
-// fallbackIdentity describes what identifies a container that has no marker.
-const fallbackIdentity = "network interfaces' MAC addresses"

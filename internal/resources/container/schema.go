@@ -14,19 +14,20 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 )
 
 // Schema returns the settings of the table, plus the attributes that are not container settings.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := table.WithEffects().Attributes()
+	attributes := ctmodel.Table.WithEffects().Attributes()
 	maps.Copy(attributes, guestschema.Attributes(guestschema.Texts{
 		Kind: "container", ProvisioningSteps: "created (or cloned, restored or reinstalled), configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the node of `clone_from`, else the alphabetically first of `allowed_nodes`",
 		Migration: "together with its volumes on local storages; a running container is shut down and started again on the target node",
 	}))
 	maps.Copy(attributes, sourceAttributes())
 	maps.Copy(attributes, reportedAttributes())
-	maps.Copy(attributes, unsupportedAttributes())
+	maps.Copy(attributes, ctmodel.UnsupportedAttributes())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages an LXC container.\n\nThe container is created from an OS template, cloned or restored from a backup, and is unprivileged by default. " +
@@ -61,12 +62,12 @@ func sourceAttributes() map[string]schema.Attribute {
 				"The source must be a template on LVM-thin, ZFS, Btrfs or Ceph; the clone stays on the template's storage, and on the template's node unless the storage is shared. " +
 				guestschema.LinkedCloneChanges("container"),
 		},
-		asTemplate: schema.BoolAttribute{
+		ctmodel.AsTemplate: schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
 				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the node or volumes of a container that is a template.",
 		},
-		"restore_from": guestschema.RestoreFrom(kind.Kind, "`template` and `clone_from`"),
+		"restore_from": guestschema.RestoreFrom(ctmodel.Kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether user ids in the container are mapped to unprivileged ids on the node, so that root inside is not root on the node. " +
@@ -90,42 +91,6 @@ func reportedAttributes() map[string]schema.Attribute {
 		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on. A volume whose removal is pending has a key such as `mp0_until_reboot`."),
 		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a volume, bind mount or device that the container does not own. " +
 			"The plan for a reinstall shows these values in advance."),
-	}
-}
-
-// unsupportedAttributes returns VM attributes that a container cannot have. They are in the schema so
-// that setting one gives an explanation.
-func unsupportedAttributes() map[string]schema.Attribute {
-	attributes := map[string]schema.Attribute{}
-	for name, reason := range unsupportedReasons {
-		attributes[name] = schema.StringAttribute{
-			Optional: true, MarkdownDescription: "Not supported: " + reason, Validators: []validator.String{unsupportedValidator(reason)},
-		}
-	}
-	return attributes
-}
-
-// unsupportedReasons explains why each of these VM settings does not apply to a container.
-var unsupportedReasons = map[string]string{
-	"bios":       "a container has no firmware: it shares the node's kernel.",
-	"machine":    "a container has no emulated machine: it shares the node's kernel.",
-	"boot_order": "a container boots from its root volume, never from a network or another disk.",
-	"cloud_init": "a container is set up by PVE itself: use the attributes hostname, dns, network and ssh_keys instead.",
-}
-
-// unsupportedValidator is a validator that rejects every value. The string is the reason.
-type unsupportedValidator string
-
-// Description returns the reason.
-func (r unsupportedValidator) Description(context.Context) string { return string(r) }
-
-// MarkdownDescription returns the reason.
-func (r unsupportedValidator) MarkdownDescription(context.Context) string { return string(r) }
-
-// ValidateString rejects every value.
-func (r unsupportedValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
-	if !req.ConfigValue.IsNull() {
-		resp.Diagnostics.AddAttributeError(req.Path, "Containers do not support "+req.Path.String(), string(r))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
 func TestSchema(t *testing.T) {
@@ -44,13 +45,13 @@ func TestSettingsRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := &settings.Reader{Values: values, Purpose: settings.Importing}
-			read := r.Object(table, "", nil)
+			read := r.Object(ctmodel.Table, "", nil)
 			if err := r.Err(); err != nil {
 				t.Fatal(err)
 			}
 			w := &settings.Writer{Actual: map[string]string{}, Desired: map[string]string{}, Applied: settings.Applied{}}
-			table.Walk(path.Empty(), read, func(at path.Path) { w.Applied[at.String()] = true })
-			w.Object(table, path.Empty(), "", read, read)
+			ctmodel.Table.Walk(path.Empty(), read, func(at path.Path) { w.Applied[at.String()] = true })
+			w.Object(ctmodel.Table, path.Empty(), "", read, read)
 			written := w.Update().Set
 			for key, want := range values {
 				if !sameProps(t, written[key], want) {
@@ -92,7 +93,7 @@ func TestInBackup(t *testing.T) {
 		"/srv,mp=/srv,backup=1":                false,
 		"/dev/sdb,mp=/srv,backup=1":            false,
 	} {
-		if got, _ := (inBackup{}).Get(value); (got == "1") != want {
+		if got, _ := (ctmodel.InBackup{}).Get(value); (got == "1") != want {
 			t.Errorf("%s: got %q, want %t", value, got, want)
 		}
 	}
@@ -102,8 +103,8 @@ func TestSourceChangesWithTemplateAndTrigger(t *testing.T) {
 	t.Parallel()
 
 	of := func(template, trigger string) string {
-		reinstall := reinstallGroup.Object(map[string]attr.Value{"keep": types.SetNull(types.StringType), "trigger": types.StringValue(trigger)})
-		return sourceDigest(settings.Document{Values: map[string]attr.Value{"template": types.StringValue(template), "reinstall": reinstall}})
+		reinstall := ctmodel.ReinstallGroup.Object(map[string]attr.Value{"keep": types.SetNull(types.StringType), "trigger": types.StringValue(trigger)})
+		return ctmodel.SourceDigest(settings.Document{Values: map[string]attr.Value{"template": types.StringValue(template), "reinstall": reinstall}})
 	}
 	source, again := of("a", "1"), of("a", "1")
 	if source != again {
@@ -122,7 +123,7 @@ func TestUnknownVolumes(t *testing.T) {
 		"unused0": "l:vm-1-disk-3", "net0": "name=eth0",
 	}
 	config := &guestconfig.Config{VMID: 1, Current: values}
-	err := kind.CheckUnknown(settings.Document{}, config, []string{"mp0", "unused0"}, nil)
+	err := ctmodel.Kind.CheckUnknown(settings.Document{}, config, []string{"mp0", "unused0"}, nil)
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
 		t.Fatalf("got %v, want an UnknownDisksError", err)
@@ -135,10 +136,10 @@ func TestUnknownVolumes(t *testing.T) {
 			t.Errorf("the error does not contain %q: %v", want, err)
 		}
 	}
-	allowed := destroyGroup.Object(map[string]attr.Value{
+	allowed := ctmodel.DestroyGroup.Object(map[string]attr.Value{
 		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
 	})
-	if err := kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, nil, nil); err != nil {
+	if err := ctmodel.Kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, nil, nil); err != nil {
 		t.Error(err)
 	}
 }

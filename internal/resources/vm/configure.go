@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -21,6 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/textfile"
 )
@@ -145,7 +144,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	a.writesDrive = a.writesDrive || setsDrive(update)
 	a.createsEFIDisk = a.createsEFIDisk || codec.RequestsVolume(update.Set[vmsettings.EFIGroup.Device])
 	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)
-	a.postponePassword(config, w.Desired[osTypeKey], update)
+	a.postponePassword(config, w.Desired[vmmodel.OsTypeKey], update)
 	return update, nil
 }
 
@@ -246,7 +245,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
 		return a.VolumeNow(volume), checkUnused(config, slot, a.VolumeNow(volume))
 	}
-	if existing := cmp.Or(heldVolumes(a.Managed)[slot], lunIn(a.Managed, slot), settings.TextOf(planned["host_device"])); existing != "" {
+	if existing := cmp.Or(vmmodel.HeldVolumes(a.Managed)[slot], vmmodel.LUNIn(a.Managed, slot), settings.TextOf(planned["host_device"])); existing != "" {
 		return existing, nil
 	}
 	image, size := settings.TextOf(planned["import_from"]), "0" // PVE requires size 0 with an image.
@@ -290,34 +289,7 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 // storage returns the storage for the guest's new volumes: the VM's storage, or else the one that
 // its boot disk is on or will be created on.
 func (a *vmApply) storage(config *guestconfig.Config) string {
-	return a.storageRule().ofNew(config, "")
-}
-
-// firstStorage returns the storage of the first configured disk that specifies one, or "".
-func firstStorage(config settings.Document) string {
-	disks := config.Disks()
-	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		if storage := settings.TextOf(settings.Fields(disks[slot])["storage"]); storage != "" {
-			return storage
-		}
-	}
-	return ""
-}
-
-// bootStorage returns the storage of a guest's boot disk, or of its first disk if it does not boot
-// from a volume.
-func bootStorage(config *guestconfig.Config) string {
-	disks := config.Disks()
-	maps.DeleteFunc(disks, func(_ string, disk codec.Disk) bool { return codec.IsLUN(disk.Volume) }) // Its storage creates no volumes.
-	if boot, ok := config.BootDisk(); ok && disks[boot].Storage() != "" {
-		return disks[boot].Storage()
-	}
-	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		if storage := disks[slot].Storage(); storage != "" {
-			return storage
-		}
-	}
-	return ""
+	return a.storageRule().OfNew(config, "")
 }
 
 // writePassword sets the password if it is new or its version changed, and deletes one that is no
@@ -331,8 +303,8 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	isDue := a.Unprovisioned || changed || isAdded
 	switch {
 	case settings.IsKnown(password) && isDue:
-		update.Set[passwordKey] = textfile.Decode(settings.TextOf(password))
+		update.Set[vmmodel.PasswordKey] = textfile.Decode(settings.TextOf(password))
 	case settings.IsNull(password) && a.Decided.Removed.Has(here):
-		update.Delete = append(update.Delete, passwordKey)
+		update.Delete = append(update.Delete, vmmodel.PasswordKey)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
 
 // vmApply carries the state of one create or update of a VM.
@@ -24,7 +25,7 @@ type vmApply struct {
 	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.
-	movedDrive driveLocation
+	movedDrive vmmodel.DriveLocation
 	// outdatesImage is set once a setting contained in the cloud-init image has been written.
 	outdatesImage bool
 	// cloudInitWritten contains the settings of the cloud-init drive that were written.
@@ -63,8 +64,8 @@ func (a *vmApply) createVM(ctx context.Context) error {
 	}
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Restore(ctx, a.storageRule().ofClone())
-	case isClone(a.Plan):
+		return a.Restore(ctx, a.storageRule().OfClone())
+	case vmmodel.IsClone(a.Plan):
 		return a.clone(ctx)
 	}
 	return a.build(ctx)

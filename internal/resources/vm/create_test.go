@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -25,8 +26,8 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 			given["description"] = config
 		}
 		d := documentOf(t, given)
-		a := &vmApply{Apply: &guestapply.Apply{Kind: kind, Approved: guestapply.Approved{Managed: d, Plan: d}}}
-		spec := a.cloneSpec(t.Context(), template, cloneRoute{node: "pve2"})
+		a := &vmApply{Apply: &guestapply.Apply{Kind: vmmodel.Kind, Approved: guestapply.Approved{Managed: d, Plan: d}}}
+		spec := a.cloneSpec(t.Context(), template, vmmodel.CloneRoute{Node: "pve2"})
 		if spec.Description != want || spec.Node != "pve2" || spec.TemplateNode != "pve1" || spec.UID == "" {
 			t.Errorf("spec is %+v", spec)
 		}
@@ -41,7 +42,7 @@ func TestHostDeviceSlot(t *testing.T) {
 		"usb0=spice": "", "usb0=host=1234:5678": "usb0", "usb0=mapping=dongle": "", "hostpci0=0000:01:00,pcie=1": "hostpci0", "hostpci0=mapping=gpu": "",
 	} {
 		key, device, _ := strings.Cut(value, "=")
-		if got := hostDeviceSlot(configured110(map[string]string{key: device})); got != want {
+		if got := vmmodel.HostDeviceSlot(configured110(map[string]string{key: device})); got != want {
 			t.Errorf("%s: got slot %q, want %q", value, got, want)
 		}
 	}
@@ -49,7 +50,7 @@ func TestHostDeviceSlot(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	t.Parallel()
-	agent := addressesByMAC(
+	agent := vmmodel.AddressesByMAC(
 		map[string]string{"net0": "virtio=bc:24:11:00:00:01,bridge=vmbr0", "net1": "virtio=BC:24:11:00:00:02,bridge=vmbr0"}, nil,
 		[]proxmox.AgentInterface{
 			{Name: "lo", MAC: "00:00:00:00:00:00", IPs: prefixes("127.0.0.1/8")},
@@ -64,8 +65,8 @@ func TestAddresses(t *testing.T) {
 		want  map[string]string
 	}{
 		"from the agent, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
-		"from cloud-init":        {guestnet.ConfiguredAddresses(addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
-		"from the seed":          {guestnet.ConfiguredAddresses(addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
+		"from cloud-init":        {guestnet.ConfiguredAddresses(vmmodel.Addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
+		"from the seed":          {guestnet.ConfiguredAddresses(vmmodel.Addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
 	} {
 		got := map[string]string{}
 		for slot, addresses := range test.found.Slots {

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/seedconfig"
@@ -29,7 +30,7 @@ func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) err
 	if !recorded {
 		return nil
 	}
-	wanted, ok := customizeOf(ctx, a.Plan, a.Diags)
+	wanted, ok := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
 	if !ok || record.Stage == records.CustomizeFailed || record.Recipe != wanted.Recipe(ctx) {
 		return errors.New("its customization has failed, or differs from the configured one; the next plan replaces it")
 	}
@@ -66,7 +67,7 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 		}
 	}
 	model := wanted.Model(owner)
-	resolver, err := model.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At(customizeName), a.Diags)
+	resolver, err := model.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At(vmmodel.CustomizeName), a.Diags)
 	if err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
-	if name, inserted := records.ParseSeed(mediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
+	if name, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
 		name = records.Seed{Storage: record.Storage, UID: owner, Digest: image.Digest}
 		if _, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, image); err != nil {
 			return fmt.Errorf("cannot upload the seed: %w", err)
@@ -191,7 +192,7 @@ func (a *vmApply) ejectCustomizeSeed(ctx context.Context, record records.Customi
 	record.Stage = stage
 	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
-		if _, inserted := records.ParseSeed(mediumIn(config.Get(record.Slot))); inserted {
+		if _, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); inserted {
 			update.Set[record.Slot] = vmsettings.EmptyDrive
 		}
 		var err error
@@ -211,7 +212,7 @@ func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
 		if tpm := vmsettings.TPMGroup.Device; err == nil && config.Get(tpm) == "" && w.Desired[tpm] != "" {
 			update.Set[tpm] = w.Desired[tpm]
 		}
-		if err != nil || mediumIn(config.Get(slot)) != vmsettings.NoMedium {
+		if err != nil || vmmodel.MediumIn(config.Get(slot)) != vmsettings.NoMedium {
 			return update, err
 		}
 		values := maps.Clone(config.Current)

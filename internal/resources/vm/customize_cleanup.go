@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -25,7 +26,7 @@ func customizeSeeds(ctx context.Context, client *proxmox.Client, guest proxmox.G
 		if name, ok := records.ParseSeed(image.VolID); !ok || name.UID != records.SeedOwner(guest.UID) {
 			continue
 		}
-		users, err := otherUsers(ctx, client, seedImage{guest.Node, image.VolID})
+		users, err := otherUsers(ctx, client, vmmodel.SeedImage{Node: guest.Node, VolID: image.VolID})
 		if err != nil {
 			return nil, err
 		}
@@ -70,11 +71,11 @@ func unfinishedSeed(ctx context.Context, client *proxmox.Client, state settings.
 	if state.Provisioned() || guest.UID == "" {
 		return guest, ""
 	}
-	if config, err := client.View.GuestConfig(ctx, templateKind.Kind, guest.Node, guest.VMID); err == nil && proxmox.OwnershipOf(guest, config).Owned() {
+	if config, err := client.View.GuestConfig(ctx, vmmodel.TemplateKind.Kind, guest.Node, guest.VMID); err == nil && proxmox.OwnershipOf(guest, config).Owned() {
 		record, _ := lifecycle.CustomizationOf(config)
 		return guest, record.Storage
 	}
-	return guest, settings.TextOf(settings.Fields(state.Values[customizeName])["storage"])
+	return guest, settings.TextOf(settings.Fields(state.Values[vmmodel.CustomizeName])["storage"])
 }
 
 // leavesCustomizeSeed reports whether an unfinished template that no longer exists has left its seed.
@@ -84,6 +85,6 @@ func leavesCustomizeSeed(ctx context.Context, client *proxmox.Client, state sett
 		return false
 	}
 	seeds, err := customizeSeeds(ctx, client, guest, storage)
-	explain.AddError(diags, "look for the seed of "+templateKind.Describe(state), err)
+	explain.AddError(diags, "look for the seed of "+vmmodel.TemplateKind.Describe(state), err)
 	return err != nil || len(seeds) > 0
 }

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -21,16 +22,16 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if d == nil || !checkHeldSurvive(ctx, d, resp.Private) {
 		return
 	}
-	knowsOfCopies := loadReinstalls(ctx, req.Private, d.Diags).saved.Copies
+	knowsOfCopies := vmmodel.LoadReinstalls(ctx, req.Private, d.Diags).Saved.Copies
 	d.BeforeDelete = &cleanup{Deletion: d, copiesAreGone: knowsOfCopies}
 	if knowsOfCopies {
-		if err := vmreinstall.DestroyLeftCopies(ctx, d.Client, kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
-			explain.AddError(d.Diags, "destroy "+kind.Describe(d.State), err)
+		if err := vmreinstall.DestroyLeftCopies(ctx, d.Client, vmmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
+			explain.AddError(d.Diags, "destroy "+vmmodel.Kind.Describe(d.State), err)
 			return
 		}
 	}
 	if d.Destroy(ctx) {
-		deleteSeeds(ctx, d.Client, d.State, loadSeedPrivate(ctx, req.Private, d.Diags), d.Diags)
+		deleteSeeds(ctx, d.Client, d.State, vmmodel.LoadSeedPrivate(ctx, req.Private, d.Diags), d.Diags)
 	}
 }
 
@@ -69,5 +70,5 @@ func (c *cleanup) Run(ctx context.Context, guest proxmox.Guest) {
 
 func (c *cleanup) warnOfSnapshots(err error) {
 	explain.AddWarningAs(c.Diags, "Cannot delete the snapshots inside a proxmox_volume",
-		"delete the snapshots of "+kind.Describe(c.State)+", which stay inside its proxmox_volume", err)
+		"delete the snapshots of "+vmmodel.Kind.Describe(c.State)+", which stay inside its proxmox_volume", err)
 }

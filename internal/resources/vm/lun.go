@@ -3,127 +3,16 @@ package vm
 import (
 	"context"
 	"fmt"
-	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-
-	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
-
-const lunInUseRemedy = "Two VMs on one LUN corrupt its data. Detach it there first, in a separate apply. If the guests coordinate their access, set shared = true on the disk"
-
-// isLUN reports whether a disk is configured with an iSCSI LUN.
-func isLUN(disk map[string]attr.Value) bool { return !settings.IsNull(disk[vmsettings.LUNName]) }
-
-// lunIn returns the LUN of a slot, or "" if it has none or that is unknown.
-func lunIn(d settings.Document, slot string) string {
-	return settings.TextOf(settings.Fields(d.Disks()[slot])[vmsettings.LUNName])
-}
-
-func lunAt(slot string) path.Path {
-	return settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot).AtName(vmsettings.LUNName)
-}
-
-// checkLUNSlots rejects the attributes of a volume on a LUN, and a LUN in the slot of another disk.
-func (d *vmDraft) checkLUNSlots() {
-	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
-		if !isLUN(disk) {
-			continue
-		}
-		actual, exists := d.diskInState(slot)
-		prior := settings.Fields(d.State.Disks()[slot])
-		for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device", vmsettings.HeldName} {
-			// A generated configuration repeats what an import has read.
-			isRepeated := actual.Volume == lunIn(d.Config, slot) && settings.IsSame(disk[name], prior[name])
-			if !settings.IsNull(disk[name]) && !isRepeated {
-				d.Diags.AddAttributeError(lunAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is an iSCSI LUN", name, slot),
-					"The provider never resizes, moves or overwrites a LUN. Remove this attribute from the disk.")
-			}
-		}
-		switch {
-		case !exists, codec.IsLUN(actual.Volume), d.Unfinished() && guests.IsRestored(d.Plan):
-		case d.Applied.Has(lunAt(slot)):
-			d.Diags.AddAttributeError(lunAt(slot), "The VM has another disk in place of the LUN in "+slot,
-				fmt.Sprintf("The slot contains %s, as after a move or a restore in Proxmox VE, so the LUN may have other data. "+
-					"To keep that disk, remove the lun attribute. To go back to the LUN, detach %s in Proxmox VE, and apply.", actual.Volume, slot))
-		case len(d.Replaces) == 0:
-			d.rejectTakenSlot(slot, actual.Volume)
-		}
-	}
-}
-
-func (d *vmDraft) rejectTakenSlot(slot, volume string) {
-	d.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN: "+slot+" already has another disk", "The slot contains "+volume+". Choose a free slot.")
-}
-
-// checkLUNs checks the LUNs that the plan attaches, and the privilege for each that it writes.
-func (p vmPlanner) checkLUNs(ctx context.Context, c *guestplan.Checker) {
-	changed := map[string]bool{}
-	p.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
-		if steps := at.Steps(); s.Source == settings.Configured && steps[0].Equal(path.PathStepAttributeName(vmsettings.DisksGroup.Name)) {
-			changed[string(steps[1].(path.PathStepElementKeyString))] = true
-		}
-	})
-	for slot, disk := range p.Elements(vmsettings.DisksGroup.Name) {
-		if isLUN(disk) && p.template != nil && p.template.Get(slot) != "" && !guests.IsRestored(p.Plan) {
-			p.rejectTakenSlot(slot, "a copy of the template's "+codec.VolumeIn(p.template.Get(slot)))
-		}
-		volid := lunIn(p.Config, slot)
-		isNew := volid != codec.VolumeIn(p.Device(slot))
-		use := tfbase.Use{
-			Capability: "vm.lun", Action: "use the LUN " + volid, Scope: privileges.Scope{kind.Content: {codec.Disk{Volume: volid}.Storage()}},
-			Skip: func(need privileges.Need) bool { return need.Object() != kind.Content },
-		}
-		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, p.Diags) && isNew {
-			tfbase.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), p.Diags)
-			p.checkNoStorageOn(ctx, slot, volid)
-			p.checkLUNUsers(ctx, slot, volid, disk["shared"])
-		}
-	}
-}
-
-// checkNoStorageOn rejects a LUN that is the base of an LVM storage.
-func (d *vmDraft) checkNoStorageOn(ctx context.Context, slot, volid string) {
-	storages, err := d.Client.View.StorageConfigs(ctx)
-	explain.AddAttributeError(d.Diags, lunAt(slot), "check whether a storage is built on "+volid, err)
-	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return s.Base == volid }); i >= 0 {
-		d.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN that a storage is built on",
-			fmt.Sprintf("%s has the volume group of storage %s, whose disks the VM would overwrite. Choose another LUN, or create a disk on %[2]s.", volid, storages[i].Storage))
-	}
-}
-
-// checkLUNUsers rejects a LUN that another disk has or gets, unless the disk is shared.
-func (p vmPlanner) checkLUNUsers(ctx context.Context, slot, volid string, shared attr.Value) {
-	switch {
-	case isUnknown(shared), isUnknown(p.Plan.Values["name"]):
-		return
-	case settings.IsTrue(shared):
-		tfbase.ClaimLUN(p.Client, volid, "a disk with shared = true", lunAt(slot), p.Diags)
-		return
-	}
-	tfbase.ClaimLUN(p.Client, volid, fmt.Sprintf("%s of VM %q", slot, p.Plan.Name()), lunAt(slot), p.Diags)
-	for _, use := range tfbase.LUNUses(ctx, p.Client, volid, "attaching it again corrupts its data", lunAt(slot), p.Diags) {
-		// The apply checks that the replaced VM is gone.
-		isReplaced := p.Creates() && (use.User.Name == p.Plan.Name() || p.resource.IsReplaced(use.User.VMID))
-		if isThisDisk := use.User.VMID == p.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
-			p.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+lunInUseRemedy+".")
-		}
-	}
-}
 
 // checkLUNsFree fails, before anything is changed, if another VM has a LUN that the apply attaches.
 func (a *vmApply) checkLUNsFree(ctx context.Context) error {
 	for slot, disk := range a.Managed.Disks() {
-		volid := lunIn(a.Managed, slot)
+		volid := vmmodel.LUNIn(a.Managed, slot)
 		if volid == "" || volid == codec.VolumeIn(settings.TextOf(a.State.Devices()[slot])) || settings.IsTrue(settings.Fields(disk)["shared"]) {
 			continue
 		}
@@ -133,7 +22,7 @@ func (a *vmApply) checkLUNsFree(ctx context.Context) error {
 		}
 		for _, use := range uses {
 			if use.User.VMID != a.Guest.VMID {
-				return fmt.Errorf("%s, so nothing was changed. %s. If this VM replaces that one, remove create_before_destroy", use, lunInUseRemedy)
+				return fmt.Errorf("%s, so nothing was changed. %s. If this VM replaces that one, remove create_before_destroy", use, vmmodel.LUNInUseRemedy)
 			}
 		}
 	}

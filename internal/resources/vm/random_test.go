@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmplan"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -226,8 +227,8 @@ func (r *Random) disks(before o) o {
 
 // bound makes a disk's I/O limits consistent.
 func bound(limits o) {
-	for _, kind := range limitKinds {
-		for _, subject := range limitSubjects {
+	for _, kind := range vmplan.LimitKinds {
+		for _, subject := range vmplan.LimitSubjects {
 			if subject != "" && limits[kind] != nil {
 				delete(limits, kind+subject)
 			}

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -26,7 +27,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			return
 		}
 		f.Diags.AddWarning("A VM no longer exists", f.GoneReason())
-		if !leavesSeeds(ctx, f) && !loadReinstalls(ctx, f.Private, f.Diags).saved.Copies {
+		if !leavesSeeds(ctx, f) && !vmmodel.LoadReinstalls(ctx, f.Private, f.Diags).Saved.Copies {
 			resp.State.RemoveResource(ctx)
 			return
 		}
@@ -64,9 +65,9 @@ func shownStatus(status string, d settings.Document) string {
 // findReplacedCloudInitDrive makes a leftover of the cloud-init drive that a killed apply has replaced
 // with a seed. PVE does not delete it when a running VM's medium changes.
 func findReplacedCloudInitDrive(f *guests.Refresh, state settings.Document) {
-	slot := driveInState(f.State).slot
+	slot := vmmodel.DriveInState(f.State).Slot
 	hasNewSeed := settings.IsNull(f.State.Values["seed"]) && !settings.IsNull(state.Values["seed"])
-	if slot != "" && hasNewSeed && driveLocationOf(f.Inspection.Config).slot == "" {
+	if slot != "" && hasNewSeed && vmmodel.DriveLocationOf(f.Inspection.Config).Slot == "" {
 		guests.AddLeftover(state, codec.VolumeIn(settings.TextOf(f.State.Devices()[slot])))
 	}
 }

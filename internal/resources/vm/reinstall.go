@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -75,7 +75,7 @@ func (a *vmApply) finishSwap(ctx context.Context) error {
 	if err := a.FinishSwap(ctx); err != nil {
 		return err
 	}
-	tfbase.DropPrivate(ctx, a.Private, privateReinstall, a.Diags)
+	tfbase.DropPrivate(ctx, a.Private, vmmodel.PrivateReinstall, a.Diags)
 	return nil
 }
 
@@ -92,7 +92,7 @@ func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks.
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
-	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: sourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
+	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: vmmodel.SourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
 	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source, a.replacedSlots()...)
 	if err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
@@ -108,7 +108,7 @@ func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
 }
 
 func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config) error {
-	template, err := reinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
+	template, err := vmmodel.ReinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
 	if err != nil {
 		return err
 	}
@@ -125,15 +125,15 @@ func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh
 // configuredSlots returns the slots of the configured drives. If the apply fails with a staged disk in one of
 // them, the next plan finds that slot in use.
 func (a *vmApply) configuredSlots() []string {
-	slots := []string{driveLocationIn(a.Managed).slot, settings.TextOf(a.Plan.Seed()["slot"])}
+	slots := []string{vmmodel.DriveLocationIn(a.Managed).Slot, settings.TextOf(a.Plan.Seed()["slot"])}
 	slots = slices.AppendSeq(slots, maps.Keys(a.Managed.Disks()))
 	return slices.AppendSeq(slots, maps.Keys(a.Managed.CDROMs()))
 }
 
 // replacedSlots returns the slots whose disks the plan replaces.
 func (a *vmApply) replacedSlots() (slots []string) {
-	for slot, effect := range settings.Entries(a.Plan.Values[reinstallationName]) {
-		if a.Decided.ReplacesVolumes && settings.TextOf(effect) == diskReplaced {
+	for slot, effect := range settings.Entries(a.Plan.Values[vmmodel.ReinstallationName]) {
+		if a.Decided.ReplacesVolumes && settings.TextOf(effect) == vmmodel.DiskReplaced {
 			slots = append(slots, slot)
 		}
 	}
@@ -143,7 +143,7 @@ func (a *vmApply) replacedSlots() (slots []string) {
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
 // Storage and format default to those of the old disk.
 func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]string, error) {
-	sources, disks := diskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
+	sources, disks := vmmodel.DiskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
 	for _, slot := range a.replacedSlots() {
 		source, found := sources[slot]
 		if !found {
@@ -165,70 +165,4 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]str
 		disks[slot] = disk
 	}
 	return disks, nil
-}
-
-// diskSources returns the disks that a reinstall replaces, by slot, each with the volume that it is
-// copied from: its image, the template's disk, or "" for an empty disk. known lists the slots that
-// the template or the configuration filled. template may be nil.
-func diskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
-	sources := map[string]string{}
-	for slot, disk := range vm.Disks() {
-		given := settings.Fields(config.Disks()[slot])
-		planned := settings.Fields(plan.Disks()[slot])
-		isOwn := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID) && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
-		isKnown := given != nil || slices.Contains(known, slot)
-		if !isOwn || !isKnown || slices.Contains(keptDisks(plan), slot) {
-			continue
-		}
-		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, bootDisk(vm, plan), slot), settings.TextOf(planned["import_from"]))
-		if source != "" || !settings.IsNull(given["size_gib"]) {
-			sources[slot] = source
-		}
-	}
-	return sources
-}
-
-// templateDisk returns the template's volume for a slot of the VM, or "". The VM's boot disk maps
-// to the template's boot disk, whatever its slot, unless both have disks in both slots.
-func templateDisk(vm, template *guestconfig.Config, boot, slot string) string {
-	if template == nil {
-		return ""
-	}
-	switch theirs, _ := template.BootDisk(); {
-	case template.Volumes()[boot] != "" && vm.Volumes()[theirs] != "":
-	case slot == boot:
-		slot = theirs
-	case slot == theirs:
-		return ""
-	}
-	return template.Volumes()[slot]
-}
-
-// reinstallTemplate reads the template that the VM is reinstalled from. It returns nil if the VM
-// has none, or now configures an image instead of a template.
-func reinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
-	usesImage := settings.IsNull(config.Values["template"]) && len(configuredImages(config)) > 0
-	if plan.Integer("template") == 0 || usesImage {
-		return nil, nil
-	}
-	if hasUnknownSource(config) {
-		return nil, errTemplateNotFound // The old VMID may belong to another template by now.
-	}
-	return readTemplate(ctx, client, plan.Integer("template"))
-}
-
-// configuredImages returns the values of import_from, by slot.
-func configuredImages(d settings.Document) map[string]string {
-	images := map[string]string{}
-	for slot, disk := range d.Disks() {
-		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(keptDisks(d), slot) {
-			images[slot] = settings.TextOf(image)
-		}
-	}
-	return images
-}
-
-// sourceDigest identifies what a reinstall creates the disks from, for the marker.
-func sourceDigest(plan settings.Document) string {
-	return records.VMSource(plan.Integer("template"), settings.TextOf(triggerOf(plan)), keptDisks(plan), configuredImages(plan))
 }

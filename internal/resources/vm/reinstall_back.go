@@ -6,19 +6,13 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
-	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/rolling"
 )
-
-func rollsBack(d settings.Document) bool {
-	return settings.IsTrue(d.Reinstall()["rollback"])
-}
 
 // unstageIfHalted deletes the new disks of a VM that gets no turn, or has changed since the plan, so
 // that it is as it was. It returns err.
@@ -75,7 +69,7 @@ func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
-	case !rollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
+	case !vmmodel.RollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
 		a.Diags.AddWarning("The VM's old disks are kept as unused disks",
 			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
@@ -103,25 +97,4 @@ func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 	ctx, cancel = a.Afterwards(expired)
 	defer cancel()
 	return waited, errors.Join(a.finishSwap(ctx), a.TagReady(ctx, a.Decided.SourceDigest))
-}
-
-// warnBlindRollback warns that nothing tells a broken system from a working one.
-func (d *vmDraft) warnBlindRollback() {
-	if rollsBack(d.Plan) && !guestplan.ChecksReadiness(d.Plan) {
-		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
-			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", kind.Describe(d.State)))
-	}
-}
-
-// wayBack tells what happens to a VM that does not become ready with its new disks.
-func (d *vmDraft) wayBack() string {
-	switch {
-	case d.Decided.RestoresOldDisks:
-		return "They are the disks that it had before its last reinstall."
-	case !d.WillRun(false) || !guestplan.ChecksReadiness(d.Plan):
-		return "Nothing checks that the new system works, so there is no way back."
-	case rollsBack(d.Plan):
-		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."
-	}
-	return "If it does not become ready, its old disks are kept; reinstall.rollback would also start it with them. Once it is ready, there is no way back."
 }

@@ -5,15 +5,16 @@ package vm
 //go:generate go test . -run ^TestGuide$ -update
 
 import (
+	"context"
+
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestlookup"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmplan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -26,7 +27,7 @@ var (
 type Resource struct{ guests.Resource }
 
 // New returns the resource.
-func New() *Resource { return &Resource{guests.NewResource("vm", kind)} }
+func New() *Resource { return &Resource{guests.NewResource("vm", vmmodel.Kind)} }
 
 // NewList returns the list resource.
 func NewList() tflist.ListResource {
@@ -35,18 +36,9 @@ func NewList() tflist.ListResource {
 }
 
 // NewDataSource returns the data source proxmox_vm.
-func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(kind) }
+func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(vmmodel.Kind) }
 
-// kind describes how VMs differ from containers.
-var kind = &guests.Kind{
-	Kind:             guestconfig.KindVM,
-	NameAttribute:    "name",
-	FallbackIdentity: vmsettings.FallbackIdentity,
-	Table:            vmsettings.Table,
-	Network:          vmsettings.NetworkGroup,
-	MAC:              vmsettings.NICMAC{}.Get,
-	Clones:           func(settings.Document) bool { return true },
-	Content:          "images",
-	Addresses:        findAddresses,
-	Awaited:          isAwaited, AddressInputs: addressInputs,
+// ModifyPlan computes the plan, and checks everything that can be checked before a change.
+func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	vmplan.Plan(ctx, &r.Resource, req, resp)
 }

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -28,7 +29,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())
-	attributes["seed"], attributes[effectiveName] = seedAttribute(), effectiveAttribute()
+	attributes["seed"], attributes[vmmodel.EffectiveName] = seedAttribute(), effectiveAttribute()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a QEMU virtual machine.\n\nThe VM is cloned from a template, restored from a backup, " +
@@ -52,7 +53,7 @@ func placeAttributes() map[string]schema.Attribute {
 				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. Changing `template` destroys and recreates the VM or, if `reinstall` is set, " +
 				"replaces the VM's disks instead. `template` can be omitted or 0 once the clone exists, and is 0 after an import, because PVE does not record the source of a clone.",
 		},
-		"restore_from": guestschema.RestoreFrom(kind.Kind, "`template`"),
+		"restore_from": guestschema.RestoreFrom(vmmodel.Kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether to create a linked clone instead of a full clone. " +
@@ -84,7 +85,7 @@ func reportedAttributes() map[string]schema.Attribute {
 		"addresses_stale": computed.Bool("Whether `addresses` contains the last known values because the guest agent does not respond. " +
 			"The agent's addresses are matched to network devices by MAC address, so interfaces inside the guest, such as container bridges, are omitted, " +
 			"as are loopback, link-local and multicast addresses. Without an agent, the addresses are those configured for cloud-init."),
-		reinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept`, `replaced`, or `copied` for the EFI disk of a linked clone. Null if the VM was never reinstalled."),
+		vmmodel.ReinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept`, `replaced`, or `copied` for the EFI disk of a linked clone. Null if the VM was never reinstalled."),
 		"devices": computed.StringMap("All drives and network devices by slot, configured here or not, in PVE's configuration syntax. A disk whose removal is pending has a key such as `sata1_until_reboot`. " +
 			"Detached volumes are `unused0` and so on."),
 	}

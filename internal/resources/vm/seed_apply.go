@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -27,8 +28,8 @@ import (
 // seedWork tracks the VM's seed during an apply.
 type seedWork struct {
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
-	wanted *seedModel
-	saved  seedPrivate
+	wanted *vmmodel.SeedModel
+	saved  vmmodel.SeedPrivate
 	// isCurrent is set if the apply has uploaded an image in the current format.
 	isCurrent bool
 	// isRepeated is set if it has uploaded the same seed again: see [seedconfig.Model.RepeatsSecrets].
@@ -47,24 +48,24 @@ type seedWork struct {
 
 // placeSeed uploads the planned image before the guest's configuration refers to it.
 func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (err error) {
-	prior, _ := seedOf(ctx, a.State.Values["seed"], a.Diags)
+	prior, _ := vmmodel.SeedOf(ctx, a.State.Values["seed"], a.Diags)
 	a.seed.stateSlot = prior.Slot.ValueString()
 	a.seed.rememberBootOrder(config)
-	wanted, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags)
+	wanted, ok := vmmodel.SeedOf(ctx, a.Plan.Values["seed"], a.Diags)
 	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok); err != nil {
 		return err
 	}
-	if !ok || !hasSeedImage(a.Plan) {
+	if !ok || !vmmodel.HasSeedImage(a.Plan) {
 		a.seed.saved.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
 		return nil
 	}
-	given, _ := seedOf(ctx, a.Managed.Values["seed"], a.Diags)
+	given, _ := vmmodel.SeedOf(ctx, a.Managed.Values["seed"], a.Diags)
 	a.seed.wanted = &wanted
 	a.seed.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
 		slot := a.seedSlot(config)
 		if slot == "" {
-			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(cloudInitSlots, ", "))
+			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots, ", "))
 		}
 		wanted.Slot = types.StringValue(slot)
 	}
@@ -80,7 +81,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	}
 	name := records.Seed{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
 	wanted.SetImage(name, made.InstanceID, made.Size())
-	a.retireSeed(ctx, seedImage{a.Guest.Node, name.String()})
+	a.retireSeed(ctx, vmmodel.SeedImage{Node: a.Guest.Node, VolID: name.String()})
 	a.seed.saved.CTime = 0
 	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
 	if err != nil {
@@ -91,7 +92,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 }
 
 // buildSeed builds the image for the VM's node and network devices.
-func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, given, prior seedModel) (seedconfig.Image, error) {
+func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, given, prior vmmodel.SeedModel) (seedconfig.Image, error) {
 	resolver, err := given.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At("seed"), a.Diags)
 	if err != nil {
 		return seedconfig.Image{}, err
@@ -110,10 +111,10 @@ func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, giv
 
 // retireSeed records that a new image replaces the one in the state. The new image is listed for
 // deletion too, because a failure before the state is written would leave it behind.
-func (a *vmApply) retireSeed(ctx context.Context, fresh seedImage) {
+func (a *vmApply) retireSeed(ctx context.Context, fresh vmmodel.SeedImage) {
 	old, exists := seedInState(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
 	saved := &a.seed.saved
-	saved.Outdated = slices.DeleteFunc(saved.Outdated, func(each seedImage) bool { return each == fresh || each == old })
+	saved.Outdated = slices.DeleteFunc(saved.Outdated, func(each vmmodel.SeedImage) bool { return each == fresh || each == old })
 	if exists && old != fresh {
 		saved.Outdated = append(saved.Outdated, old)
 	}
@@ -136,7 +137,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 			return slot
 		}
 	}
-	for _, slot := range cloudInitSlots {
+	for _, slot := range vmmodel.CloudInitSlots {
 		_, configured := images[slot]
 		_, isDisk := a.Managed.Disks()[slot]
 		isEmpty := config.Wanted(slot) == "" || drives[slot].Volume == vmsettings.NoMedium
@@ -148,7 +149,7 @@ func (a *vmApply) seedSlot(config *guestconfig.Config) string {
 }
 
 // seedMACs returns the MAC addresses that the network devices will have.
-func (a *vmApply) seedMACs(config *guestconfig.Config, given seedModel) map[string]string {
+func (a *vmApply) seedMACs(config *guestconfig.Config, given vmmodel.SeedModel) map[string]string {
 	macs := map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {
@@ -184,13 +185,13 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 		return nil
 	}
 	slot := a.seed.stateSlot
-	if now[slot] == actual[slot] && a.isOwnSeed(mediumIn(actual[slot])) {
+	if now[slot] == actual[slot] && a.isOwnSeed(vmmodel.MediumIn(actual[slot])) {
 		now[slot] = vmsettings.EmptyDrive
 	}
 	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
 		for _, other := range seedDrives(now, a.Guest.UID, a.Managed) {
 			now[other], a.seed.emptied = vmsettings.EmptyDrive, append(a.seed.emptied, other)
-			if image := (seedImage{a.Guest.Node, mediumIn(actual[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.saved.Outdated, image) {
+			if image := (vmmodel.SeedImage{Node: a.Guest.Node, VolID: vmmodel.MediumIn(actual[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.saved.Outdated, image) {
 				a.seed.saved.Outdated = append(a.seed.saved.Outdated, image)
 			}
 		}
@@ -199,7 +200,7 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 		return nil
 	}
 	slot, volid := a.seed.wanted.Slot.ValueString(), a.seed.wanted.VolumeID.ValueString()
-	if mediumIn(actual[slot]) == volid {
+	if vmmodel.MediumIn(actual[slot]) == volid {
 		now[slot] = actual[slot]
 		return nil
 	}
@@ -211,14 +212,9 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 // document's cdrom.
 func seedDrives(values map[string]string, uid string, d settings.Document) []string {
 	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
-		name, isSeed := records.ParseSeed(mediumIn(values[slot]))
+		name, isSeed := records.ParseSeed(vmmodel.MediumIn(values[slot]))
 		return !isSeed || name.UID != uid || d.CDROMs()[slot] != nil
 	})
-}
-
-func mediumIn(drive string) string {
-	volume, _ := vmsettings.Medium{}.Get(drive)
-	return volume
 }
 
 // isOwnSeed reports whether a volume is one of this guest's seeds.
@@ -240,7 +236,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		explain.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
 		return
 	}
-	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each seedImage) bool {
+	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each vmmodel.SeedImage) bool {
 		named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0
 		if named && a.canAccessSeed(ctx, each) {
 			return false
@@ -256,7 +252,7 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 
 // canAccessSeed reports whether an image is accessible on the guest's node. The same volume ID on the
 // guest's previous node is a different file, unless the storage is shared.
-func (a *vmApply) canAccessSeed(ctx context.Context, prior seedImage) bool {
+func (a *vmApply) canAccessSeed(ctx context.Context, prior vmmodel.SeedImage) bool {
 	if prior.Node == a.Latest.Node {
 		return true
 	}
@@ -270,17 +266,17 @@ func (a *vmApply) keepSeed() {
 	if a.seed.wanted == nil {
 		return
 	}
-	current := seedImage{a.seed.saved.Node, a.seed.wanted.VolumeID.ValueString()}
-	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each seedImage) bool { return each == current })
+	current := vmmodel.SeedImage{Node: a.seed.saved.Node, VolID: a.seed.wanted.VolumeID.ValueString()}
+	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each vmmodel.SeedImage) bool { return each == current })
 }
 
 // saveSeedPrivate writes the seed's private state, which a VM without a seed does not have.
 func (a *vmApply) saveSeedPrivate(ctx context.Context) {
-	if a.seed.saved.isEmpty() {
-		tfbase.DropPrivate(ctx, a.Private, privateSeed, a.Diags)
+	if a.seed.saved.IsEmpty() {
+		tfbase.DropPrivate(ctx, a.Private, vmmodel.PrivateSeed, a.Diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, a.Private, privateSeed, a.seed.saved, a.Diags)
+	tfbase.SetPrivate(ctx, a.Private, vmmodel.PrivateSeed, a.seed.saved, a.Diags)
 }
 
 // saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
@@ -289,10 +285,10 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	a.seed.saved.CurrentFormat, a.seed.saved.LostDigest = a.seed.saved.CurrentFormat || a.seed.isCurrent, ""
 	a.saveSeedPrivate(ctx)
 	if a.seed.wanted != nil {
-		state.Values["seed"] = seedValue(ctx, state, *a.seed.wanted, a.Diags)
+		state.Values["seed"] = vmmodel.SeedValue(ctx, state, *a.seed.wanted, a.Diags)
 		return
 	}
-	planned, ok := seedOf(ctx, state.Values["seed"], a.Diags)
+	planned, ok := vmmodel.SeedOf(ctx, state.Values["seed"], a.Diags)
 	if !ok {
 		return
 	}
@@ -302,7 +298,7 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 			*each = types.StringNull()
 		}
 	}
-	state.Values["seed"] = seedValue(ctx, state, planned, a.Diags)
+	state.Values["seed"] = vmmodel.SeedValue(ctx, state, planned, a.Diags)
 }
 
 // restoreTimeout limits reinserting a seed, which is done even after the update has timed out.
@@ -353,7 +349,7 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 // ejectSeed ejects the VM's seed if it will be uploaded again on the target node, because PVE does
 // not migrate a VM with a local ISO image. It returns the drives' previous values, by slot.
 func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
-	if planned, ok := seedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
+	if planned, ok := vmmodel.SeedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
 		return nil, nil
 	}
 	ejected := map[string]string{}
@@ -361,12 +357,12 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 		a.seed.rememberBootOrder(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
-			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(mediumIn(value)) {
+			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(vmmodel.MediumIn(value)) {
 				update.Set[slot], ejected[slot] = vmsettings.EmptyDrive, value
 			}
 		}
 		for slot, value := range config.Pending {
-			if update.Set[slot] == "" && a.isOwnSeed(mediumIn(value)) {
+			if update.Set[slot] == "" && a.isOwnSeed(vmmodel.MediumIn(value)) {
 				update.Revert, ejected[slot] = append(update.Revert, slot), value
 			}
 		}
@@ -378,9 +374,6 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	return ejected, err
 }
 
-// hasNoMedium reports whether a slot has no device, or an empty drive.
-func hasNoMedium(device string) bool { return device == "" || mediumIn(device) == vmsettings.NoMedium }
-
 // restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
 // node that has the seed.
 func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[string]string) {
@@ -389,7 +382,7 @@ func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
-			if config.Node == fromNode && hasNoMedium(config.Wanted(slot)) {
+			if config.Node == fromNode && vmmodel.HasNoMedium(config.Wanted(slot)) {
 				update.Set[slot] = value
 			}
 		}

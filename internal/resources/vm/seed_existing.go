@@ -5,33 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// seedNeedsDrive reports whether the planned seed may go into a drive that the VM does not have yet.
-func (d *vmDraft) seedNeedsDrive() bool {
-	slot := d.Plan.Seed()["slot"]
-	switch {
-	case !hasSeedImage(d.Plan):
-		return false
-	case settings.IsKnown(slot):
-		return d.Device(settings.TextOf(slot)) == ""
-	case !settings.IsNull(d.Config.Seed()["slot"]) || d.Plan.Values["seed"].IsUnknown():
-		return true
-	}
-	free := func(slot string) bool {
-		_, configured := d.Config.CDROMs()[slot]
-		return !configured && hasNoMedium(d.Device(slot))
-	}
-	if drive := guests.CloudInitDrive(d.State.Devices()); drive != "" && d.Config.CDROMs()[drive] == nil {
-		return false
-	}
-	i := slices.IndexFunc(cloudInitSlots, free)
-	return i >= 0 && d.Device(cloudInitSlots[i]) == ""
-}
 
 // rememberBootOrder records the boot order from before the apply's first write.
 func (s *seedWork) rememberBootOrder(config *guestconfig.Config) {

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
@@ -23,7 +24,7 @@ func (a *vmApply) findObsoleteSeeds(ctx context.Context, config *guestconfig.Con
 	}
 	values := guests.EffectiveValues(config)
 	for _, slot := range slices.Sorted(slices.Values(vmsettings.CDROMGroup.Slots.Found(values))) {
-		volid := mediumIn(values[slot])
+		volid := vmmodel.MediumIn(values[slot])
 		name, isSeed := records.ParseSeed(volid)
 		if !isSeed || a.isOwnSeed(volid) || a.Managed.CDROMs()[slot] != nil {
 			continue

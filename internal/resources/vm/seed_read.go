@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -26,7 +27,7 @@ import (
 // apply recreates it.
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	values := guests.EffectiveValues(f.Inspection.Config)
-	prior, ok := seedOf(ctx, state.Values["seed"], f.Diags)
+	prior, ok := vmmodel.SeedOf(ctx, state.Values["seed"], f.Diags)
 	if !ok && (f.Importing || state.Provisioned()) {
 		findSeed(ctx, f, state, values)
 		return
@@ -37,7 +38,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	}
 	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
-	saved, problem := loadSeedPrivate(ctx, f.Private, f.Diags), ""
+	saved, problem := vmmodel.LoadSeedPrivate(ctx, f.Private, f.Diags), ""
 	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0
 	switch {
 	case err != nil:
@@ -48,7 +49,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		problem = "The seed " + volid + " was deleted"
 	case size != prior.Size.ValueInt64(), unmoved && ctime != saved.CTime:
 		problem = "The seed " + volid + " was changed outside Terraform"
-	case mediumIn(values[prior.Slot.ValueString()]) != volid:
+	case vmmodel.MediumIn(values[prior.Slot.ValueString()]) != volid:
 		problem = "The seed " + volid + " is no longer in its drive"
 	case len(seedDrives(values, f.Guest.UID, state)) > 1:
 		problem = "The VM has a seed in each of the drives " + strings.Join(seedDrives(values, f.Guest.UID, state), ", ")
@@ -58,21 +59,21 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 			// On a shared storage, the image is available on the guest's current node. The node
 			// that it was uploaded to may be down when it has to be deleted.
 			saved.Node, saved.CTime = f.Inspection.Node, ctime
-			tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
+			tfbase.SetPrivate(ctx, f.Private, vmmodel.PrivateSeed, saved, f.Diags)
 		}
 		return
 	}
 	f.Diags.AddWarning("The VM's seed is missing or was changed",
 		problem+". The next apply restores the VM's cloud-init seed.")
 	// The image is dropped from the state but may still exist, so list it for deletion.
-	lost := seedImage{cmp.Or(saved.Node, f.Inspection.Node), volid}
+	lost := vmmodel.SeedImage{Node: cmp.Or(saved.Node, f.Inspection.Node), VolID: volid}
 	if !slices.Contains(saved.Outdated, lost) {
 		saved.Outdated = append(saved.Outdated, lost)
 	}
 	saved.LostDigest = prior.SHA256.ValueString()
-	tfbase.SetPrivate(ctx, f.Private, privateSeed, saved, f.Diags)
+	tfbase.SetPrivate(ctx, f.Private, vmmodel.PrivateSeed, saved, f.Diags)
 	prior.ClearImage()
-	state.Values["seed"] = seedValue(ctx, state, prior, f.Diags)
+	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
 }
 
 // checkDrives warns about configured images that are not on the guest's node, because the guest
@@ -90,7 +91,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 		}
 		f.Diags.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot), "An image in a CD-ROM drive is not on the VM's node",
 			fmt.Sprintf("%s is not on node %s. ", volid, f.Inspection.Node)+
-				kind.Describe(state)+" refers to this image and cannot start on that node. The image was deleted, or the VM was migrated: "+
+				vmmodel.Kind.Describe(state)+" refers to this image and cannot start on that node. The image was deleted, or the VM was migrated: "+
 				"an image on a storage that is not shared has to be on the VM's own node.")
 	}
 }
@@ -100,7 +101,7 @@ func checkDrives(ctx context.Context, f *guests.Refresh, state settings.Document
 // uploads nothing.
 func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, values map[string]string) {
 	for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
-		name, ok := records.ParseSeed(mediumIn(values[slot]))
+		name, ok := records.ParseSeed(vmmodel.MediumIn(values[slot]))
 		isConfiguredImage := !f.Importing && state.CDROMs()[slot] != nil
 		if !ok || name.UID != f.Guest.UID || isConfiguredImage {
 			continue
@@ -109,10 +110,10 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		if err != nil || size == 0 {
 			continue
 		}
-		found := seedModel{Model: seedconfig.NullModel(seedType(state)), Slot: types.StringValue(slot)}
+		found := vmmodel.SeedModel{Model: seedconfig.NullModel(vmmodel.SeedType(state)), Slot: types.StringValue(slot)}
 		found.Storage = types.StringValue(name.Storage)
 		found.SetImage(name, "", size)
-		state.Values["seed"] = seedValue(ctx, state, found, f.Diags)
+		state.Values["seed"] = vmmodel.SeedValue(ctx, state, found, f.Diags)
 		if !f.Importing {
 			return
 		}
@@ -128,14 +129,14 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 
 // seedInState returns the image in a state. It is on the guest's node, unless the private state names
 // another.
-func seedInState(ctx context.Context, state settings.Document, node string, saved seedPrivate, diags *diag.Diagnostics) (seedImage, bool) {
-	prior, ok := seedOf(ctx, state.Values["seed"], diags)
-	return seedImage{cmp.Or(saved.Node, node), prior.VolumeID.ValueString()}, ok && prior.VolumeID.ValueString() != ""
+func seedInState(ctx context.Context, state settings.Document, node string, saved vmmodel.SeedPrivate, diags *diag.Diagnostics) (vmmodel.SeedImage, bool) {
+	prior, ok := vmmodel.SeedOf(ctx, state.Values["seed"], diags)
+	return vmmodel.SeedImage{Node: cmp.Or(saved.Node, node), VolID: prior.VolumeID.ValueString()}, ok && prior.VolumeID.ValueString() != ""
 }
 
 // seedsOf returns the images of the guest in a state: the one in its drive, and those that were
 // replaced.
-func seedsOf(ctx context.Context, state settings.Document, node string, saved seedPrivate, diags *diag.Diagnostics) []seedImage {
+func seedsOf(ctx context.Context, state settings.Document, node string, saved vmmodel.SeedPrivate, diags *diag.Diagnostics) []vmmodel.SeedImage {
 	prior, ok := seedInState(ctx, state, node, saved, diags)
 	if !ok || slices.Contains(saved.Outdated, prior) {
 		return saved.Outdated
@@ -145,7 +146,7 @@ func seedsOf(ctx context.Context, state settings.Document, node string, saved se
 
 // deleteSeeds deletes the images of a deleted guest. If another VM uses an image, such as a copy of
 // the guest, it fails with an error that names that VM.
-func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, saved seedPrivate, diags *diag.Diagnostics) {
+func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, saved vmmodel.SeedPrivate, diags *diag.Diagnostics) {
 	known := seedsOf(ctx, state, state.Node(), saved, diags)
 	for _, each := range append(known, orphanedSeeds(ctx, client, state, known, diags)...) {
 		users, err := otherUsers(ctx, client, each)
@@ -156,23 +157,23 @@ func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Doc
 		if err == nil {
 			err = client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
-		explain.AddError(diags, "delete the seed "+each.VolID+" of "+kind.Describe(state), err)
+		explain.AddError(diags, "delete the seed "+each.VolID+" of "+vmmodel.Kind.Describe(state), err)
 	}
 }
 
 // orphanedSeeds returns the guest's images that no state records. They come from a run that was killed
 // before it saved its upload, or from a tainted guest, whose private state the CLI does not pass to
 // the destroy. Their names contain the guest's uid.
-func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedImage {
-	var strays []seedImage
+func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, known []vmmodel.SeedImage, diags *diag.Diagnostics) []vmmodel.SeedImage {
+	var strays []vmmodel.SeedImage
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
 		if err != nil && !apierrors.IsNoStorage(err) {
-			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+kind.Describe(state)+" that an interrupted run left behind", err)
+			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+vmmodel.Kind.Describe(state)+" that an interrupted run left behind", err)
 		}
 		for _, image := range images {
 			found, ok := records.ParseSeed(image.VolID)
-			stray := seedImage{place.Node, image.VolID}
+			stray := vmmodel.SeedImage{Node: place.Node, VolID: image.VolID}
 			if ok && found.UID == state.UID() && !slices.Contains(known, stray) {
 				strays = append(strays, stray)
 			}
@@ -184,9 +185,9 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 type seedPlace struct{ Node, Storage string }
 
 // seedPlaces returns the storages that contain or used to contain a guest's seeds.
-func seedPlaces(ctx context.Context, state settings.Document, known []seedImage, diags *diag.Diagnostics) []seedPlace {
+func seedPlaces(ctx context.Context, state settings.Document, known []vmmodel.SeedImage, diags *diag.Diagnostics) []seedPlace {
 	var places []seedPlace
-	if prior, ok := seedOf(ctx, state.Values["seed"], diags); ok && prior.Storage.ValueString() != "" {
+	if prior, ok := vmmodel.SeedOf(ctx, state.Values["seed"], diags); ok && prior.Storage.ValueString() != "" {
 		places = append(places, seedPlace{state.Node(), prior.Storage.ValueString()})
 	}
 	for _, each := range known {
@@ -200,7 +201,7 @@ func seedPlaces(ctx context.Context, state settings.Document, known []seedImage,
 
 // otherUsers returns the other VMs that use an image which its own guest no longer uses. The image
 // is not meant for any other VM, so VMs on an unreachable node are ignored.
-func otherUsers(ctx context.Context, client *proxmox.Client, prior seedImage) ([]proxmox.VolumeUser, error) {
+func otherUsers(ctx context.Context, client *proxmox.Client, prior vmmodel.SeedImage) ([]proxmox.VolumeUser, error) {
 	users, err := seedconfig.Users(ctx, client, prior.Node, prior.VolID)
 	if proxmox.IsUncheckedVMs(err) {
 		err = nil
@@ -212,8 +213,8 @@ func otherUsers(ctx context.Context, client *proxmox.Client, prior seedImage) ([
 // stay in the state together with the guest, and the next apply or destroy deletes them. An image
 // that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
-	known := seedsOf(ctx, f.State, f.State.Node(), loadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
-	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each seedImage) bool {
+	known := seedsOf(ctx, f.State, f.State.Node(), vmmodel.LoadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
+	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each vmmodel.SeedImage) bool {
 		if f.Inspection.Config != nil && f.Inspection.Config.SlotOf(each.VolID) != "" {
 			return true
 		}
@@ -229,7 +230,7 @@ func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 		names = append(names, each.VolID+" on "+each.Node)
 	}
 	f.Diags.AddWarning("A VM was deleted, but its seed still exists",
-		kind.Describe(f.State)+" was deleted, but its seed still exists: "+
+		vmmodel.Kind.Describe(f.State)+" was deleted, but its seed still exists: "+
 			strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until an apply replaces or destroys it, which deletes the seed.")
 	return true
 }

@@ -20,6 +20,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmplan"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -30,7 +32,7 @@ type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
 func NewTemplate() resource.Resource {
-	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template", MutableIdentity: true}, Kind: templateKind}}
+	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template", MutableIdentity: true}, Kind: vmmodel.TemplateKind}}
 }
 
 var _ tfbase.Importable = (*Template)(nil)
@@ -51,7 +53,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun}
-	wanted, customizes := customizeOf(ctx, a.Plan, a.Diags)
+	wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
 	if customizes {
 		a.Extend(wanted.Limit() + powerOffTimeout)
 	}
@@ -99,21 +101,21 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	case !inspection.Ownership.Owned() && !guests.AwaitsMarker(state, inspection):
 		diags.AddWarning("A template cannot be read",
-			templateKind.Describe(state)+" cannot be read. "+inspection.Err(guest).Error()+"\n\nIts last known state is kept.")
+			vmmodel.TemplateKind.Describe(state)+" cannot be read. "+inspection.Err(guest).Error()+"\n\nIts last known state is kept.")
 		return
 	}
 	if inspection.Ownership == proxmox.Ours && !inspection.Config.Template() {
 		diags.AddWarning("A template was converted to a VM",
-			templateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
+			vmmodel.TemplateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
 	state = state.Clone()
 	reader := &settings.Reader{Values: guests.EffectiveValues(inspection.Config), Purpose: settings.Refreshing}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
 		guests.OmitStaleIPConfigs(reader.Values)
-		templateKind.ReadImported(state, inspection.Config)
+		vmmodel.TemplateKind.ReadImported(state, inspection.Config)
 	}
-	state.Put(reader.Object(templateTable, "", state.Object()))
+	state.Put(reader.Object(vmmodel.TemplateTable, "", state.Object()))
 	state.SetNode(inspection.Node)
 	f.ReadTemplatePlace(ctx, state)
 	f.RecordOutgrown(ctx, state)
@@ -147,7 +149,7 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun}
-	if wanted, customizes := customizeOf(ctx, a.Plan, a.Diags); customizes && a.Unprovisioned {
+	if wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags); customizes && a.Unprovisioned {
 		a.Extend(wanted.Limit() + powerOffTimeout)
 	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
@@ -221,7 +223,7 @@ func (r *Template) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	guest, storage := unfinishedSeed(ctx, d.Client, d.State)
 	if d.Destroy(ctx) && storage != "" {
-		explain.AddError(d.Diags, "destroy "+templateKind.Describe(d.State), deleteCustomizeSeeds(ctx, d.Client, guest, storage))
+		explain.AddError(d.Diags, "destroy "+vmmodel.TemplateKind.Describe(d.State), deleteCustomizeSeeds(ctx, d.Client, guest, storage))
 	}
 }
 
@@ -233,7 +235,7 @@ func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequ
 // saveTemplate writes the planned and the computed values to the state.
 func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identity *tfsdk.ResourceIdentity, finished bool) {
 	state := a.Plan.Clone()
-	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(templateTable, "", a.Plan.Object()))
+	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(vmmodel.TemplateTable, "", a.Plan.Object()))
 	state.Values["vmid"], state.Values["uid"] = types.Int64Value(int64(a.Guest.VMID)), types.StringValue(a.Guest.UID)
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guestapply.SetIfUnknown(state, "node", a.Guest.Node)
@@ -250,11 +252,16 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 // configured ones, and those known from its import.
 func templateVolumes(config settings.Document, known []string) []string {
 	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.Disks()))
-	for _, g := range volumeGroups {
+	for _, g := range vmmodel.VolumeGroups {
 		if !settings.IsNull(config.Values[g.Name]) {
 			slots = append(slots, g.Device)
 		}
 	}
 	slices.Sort(slots)
 	return slices.Compact(slots)
+}
+
+// ModifyPlan computes the plan. Changing an image or a disk forces replacement.
+func (r *Template) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	vmplan.PlanTemplate(ctx, &r.Resource, req, resp)
 }

@@ -3,52 +3,22 @@ package vm
 import (
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// templateTable contains the VM settings that clones inherit, and the sources of the template's
-// disks.
-var templateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Setting) bool {
-	if s.IsDerived() || slices.Contains([]string{"host_device", vmsettings.HeldName, vmsettings.LUNName, vmsettings.CertificatesName}, s.Name) {
-		return true
-	}
-	kept := []string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}
-	return s.Source == settings.Local && !slices.Contains(kept, s.Name)
-}, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
-
-// configuredOnly changes a table so that it reports only configured settings.
-func configuredOnly(g *settings.Group) *settings.Group {
-	for i := range g.Settings {
-		g.Settings[i].Filled = false
-	}
-	for _, sub := range g.Groups {
-		configuredOnly(sub)
-	}
-	return g
-}
-
-// templateKind is the VM kind with fewer settings.
-var templateKind = &guests.Kind{
-	Kind: guestconfig.KindVM, NameAttribute: "name", FallbackIdentity: vmsettings.FallbackIdentity, Table: templateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
-	OnlyTemplates: true, RenewClones: "change reinstall.trigger of the VMs",
-}
-
 // Schema describes the resource.
 func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	attributes := templateTable.Attributes()
+	attributes := vmmodel.TemplateTable.Attributes()
 	disks := attributes["disks"].(schema.MapNestedAttribute)
 	disks.MarkdownDescription = "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …): imported from images (`import_from`) and grown to `size_gib`, " +
 		"or empty. Options such as `ssd` are updated in place. Changing a disk's image, size, storage or format destroys and recreates the template."
@@ -74,9 +44,9 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			MarkdownDescription: "The template's resource pool. Defaults to the provider's `defaults.pool` at creation. Changing this moves the template, " +
 				"and requires `Pool.Allocate` on both pools. Removing it leaves the template in its pool.",
 		},
-		customizeName: customizeAttribute(),
-		"uid":         computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
-		"provisioned": computed.Bool("Whether the provider has finished building the template. While this is `false`, the next apply resumes the build."),
+		vmmodel.CustomizeName: customizeAttribute(),
+		"uid":                 computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
+		"provisioned":         computed.Bool("Whether the provider has finished building the template. While this is `false`, the next apply resumes the build."),
 		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration. A setting that " +
 			"is later removed from the configuration is reset to PVE's default."),
 		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),

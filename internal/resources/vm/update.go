@@ -7,15 +7,13 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // Update changes the VM in place, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	saved := loadSeedPrivate(ctx, req.Private, &resp.Diagnostics)
+	saved := vmmodel.LoadSeedPrivate(ctx, req.Private, &resp.Diagnostics)
 	begun := guestapply.BeginUpdate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return
@@ -95,19 +93,6 @@ var awaited = map[string]string{
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
 	return a.Wait(ctx, awaited[a.Plan.WaitFor()])
-}
-
-// isAwaited is the VM's [guests.Kind.Awaited].
-func isAwaited(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error) {
-	switch what {
-	case vmsettings.WaitAgent:
-		err := client.VMs.AgentPing(ctx, config.Node, config.VMID)
-		return err == nil, err
-	case vmsettings.WaitCloudInit:
-		return client.VMs.CloudInitDone(ctx, config.Node, config.VMID)
-	}
-	found, err := agentAddresses(ctx, client, config, d)
-	return found.Complete(), err
 }
 
 // save writes the planned and the computed values to the state.

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -28,7 +29,7 @@ func (a *vmApply) volumes() []volume {
 	for slot, config := range settings.Entries(a.Managed.Values[vmsettings.DisksGroup.Name]) {
 		all = append(all, volume{slot, settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot), settings.Fields(config)})
 	}
-	for _, g := range volumeGroups {
+	for _, g := range vmmodel.VolumeGroups {
 		if config := a.Managed.Values[g.Name]; !settings.IsNull(config) {
 			all = append(all, volume{g.Device, settings.At(g.Name), settings.Fields(config)})
 		}
@@ -41,9 +42,6 @@ func (a *vmApply) volumes() []volume {
 	})
 	return all
 }
-
-// volumeGroups are the devices other than disks that have a volume.
-var volumeGroups = []*settings.Group{vmsettings.EFIGroup, vmsettings.TPMGroup}
 
 // move is a volume that needs a different storage or format. An empty field means no change.
 type move struct{ slot, storage, format string }

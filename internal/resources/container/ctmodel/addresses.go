@@ -1,0 +1,77 @@
+package ctmodel
+
+import (
+	"context"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// findAddresses returns the configured static addresses. Dynamic addresses are read from the
+// running container, in one API call.
+func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, asks bool) guestnet.FoundAddresses {
+	found := configuredAddresses(config)
+	if !hasDynamicAddresses(found.Given) {
+		return found
+	}
+	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) { return queryAddresses(ctx, client, config) })
+}
+
+// configuredAddresses returns the static addresses, and the names of the interfaces.
+func configuredAddresses(config *guestconfig.Config) guestnet.FoundAddresses {
+	found := guestnet.ConfiguredAddresses(Addressing(config))
+	for key, value := range guests.EffectiveValues(config) {
+		if NetworkGroup.Has(key) {
+			found.Interfaces[key], _ = settings.Prop{Name: "name"}.Get(value)
+		}
+	}
+	return found
+}
+
+// queryAddresses returns the addresses that a running container reports, plus the configured ones.
+func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guestnet.FoundAddresses, error) {
+	found, slots := configuredAddresses(config), map[string]string{}
+	for key, value := range guests.EffectiveValues(config) {
+		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && NetworkGroup.Has(key) {
+			slots[strings.ToUpper(mac)] = key
+		}
+	}
+	interfaces, err := client.Containers.Interfaces(ctx, config.Node, config.VMID)
+	found.AddByMAC(slots, interfaces)
+	return found, err
+}
+
+// Addressing returns the addressing of each interface that configures any.
+func Addressing(config *guestconfig.Config) map[string]guestnet.Addressing {
+	given := map[string]guestnet.Addressing{}
+	for key, value := range guests.EffectiveValues(config) {
+		how := guestnet.AddressingOf(value)
+		hasAddress := how.Dynamic || len(how.Static) > 0
+		if NetworkGroup.Has(key) && hasAddress {
+			given[key] = how
+		}
+	}
+	return given
+}
+
+// hasDynamicAddresses reports whether any interface has addresses that only the container can report.
+func hasDynamicAddresses(given map[string]guestnet.Addressing) bool {
+	for _, each := range given {
+		if each.Dynamic {
+			return true
+		}
+	}
+	return false
+}
+
+// addressInputs returns the values that an interface's addresses depend on.
+func addressInputs(d settings.Document, slot string) []attr.Value {
+	device := settings.Fields(d.Network()[slot])
+	return []attr.Value{device["mac_address"], device["ipv4"], device["ipv6"], device["name"]}
+}

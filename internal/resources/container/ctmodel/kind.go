@@ -1,0 +1,35 @@
+package ctmodel
+
+import (
+	"context"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// hasAddresses is the container's [guests.Kind.Awaited].
+func hasAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, _ string) (bool, error) {
+	found, err := queryAddresses(ctx, client, config)
+	return found.Complete(), err
+}
+
+// Kind describes containers to the shared guest engine.
+var Kind = &guests.Kind{
+	Kind:              guestconfig.KindContainer,
+	NameAttribute:     "hostname",
+	FallbackIdentity:  fallbackIdentity,
+	Table:             Table,
+	Network:           NetworkGroup,
+	MAC:               settings.Prop{Name: "hwaddr"}.Get,
+	Clones:            IsClone,
+	Content:           "rootdir",
+	TemplateAttribute: AsTemplate,
+	RenewClones:       "replace the containers",
+	Addresses:         findAddresses,
+	Awaited:           hasAddresses, AddressInputs: addressInputs,
+}
+
+// fallbackIdentity describes what identifies a container that has no marker.
+const fallbackIdentity = "network interfaces' MAC addresses"

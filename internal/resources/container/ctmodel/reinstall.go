@@ -1,0 +1,38 @@
+package ctmodel
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// SourceDigest returns the marker's progress of a container that is being created: a hash of
+// its template and reinstall trigger.
+func SourceDigest(d settings.Document) string {
+	trigger := settings.TextOf(d.Reinstall()["trigger"])
+	return records.ContainerSource(d.Text("template"), trigger)
+}
+
+// KeptSlots returns the sorted mount points that a reinstall keeps.
+func KeptSlots(d settings.Document) []string {
+	return settings.ItemsOf(d.Reinstall()["keep"])
+}
+
+func WithConfigured(known []string, config, plan settings.Document) []string {
+	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.MountPoints()))
+	return append(slots, KeptSlots(plan)...)
+}
+
+// IsFromImage reports whether PVE writes a raw key itself when it unpacks an OCI image.
+func IsFromImage(key string) bool {
+	return strings.HasPrefix(key, "lxc.init.") || key == "lxc.signal.halt"
+}
+
+func RawRemedy(vmid int) string {
+	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
+		"and add them again before the container starts", vmid)
+}

@@ -1,0 +1,80 @@
+package ctmodel
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// Addressing methods of an interface.
+const (
+	methodDHCP   = "dhcp"
+	methodManual = "manual"
+	methodAuto   = "auto"
+)
+
+var NetworkGroup = &settings.Group{
+	Name: "network", Slots: settings.Numbered("net"), Live: settings.Immediate, InDevices: true,
+	Doc: "The network interfaces, by slot (`net0` …). They can be added, changed and removed while the container runs.",
+	Settings: []settings.Setting{
+		{
+			Name: "name", Live: settings.Immediate, Place: settings.Prop{Name: "name"}, Kept: true,
+			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
+			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
+		},
+		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
+		{
+			Name: "mac_address", Live: settings.Immediate, Place: settings.Prop{Name: "hwaddr"}, Kept: true, Filled: true,
+			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
+			Doc:  "The MAC address. Defaults to one that Proxmox VE generates.",
+		},
+		{
+			Name: "bridge", Live: settings.Immediate, Place: settings.Prop{Name: "bridge"}, Kept: true,
+			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Doc:  "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
+		},
+		{
+			Name: "vlan", Live: settings.Immediate, Place: settings.Prop{Name: "tag"}, Form: guestschema.VLAN,
+			Doc: "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source.",
+		},
+		{
+			Name: "trunks", Live: settings.Immediate, Place: settings.Prop{Name: "trunks"},
+			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
+				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "must be a VLAN ID such as 20"))}},
+			Doc: "The VLAN IDs whose traffic reaches the container with its tags (VLAN trunks), such as `[\"10\", \"20\"]`. Ranges are not supported.",
+		},
+		{
+			Name: "firewall", Live: settings.Immediate, Place: settings.Prop{Name: "firewall"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the Proxmox VE firewall filters this interface.",
+		},
+		{
+			Name: "rate_mbps", Live: settings.Immediate, Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
+			Doc: "The rate limit in MB per second. Defaults to unlimited.",
+		},
+		{
+			Name: "mtu", Live: settings.AtRestartUnlisted, Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},
+			Doc: "The MTU in bytes. Defaults to the bridge's MTU.",
+		},
+		{
+			Name: "link_down", Live: settings.Immediate, Place: settings.Prop{Name: "link_down"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether the link is disconnected.",
+		},
+		{
+			Name: "host_managed", Live: settings.Immediate, Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",
+			Doc: "Whether the node configures the addresses, including DHCP, for a container without its own network management. Requires PVE 9.1. " +
+				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
+		},
+	},
+	Groups: guestschema.AddressGroups(settings.Immediate,
+		guestschema.Methods{Names: []string{methodDHCP, methodManual}, Doc: "`dhcp`, or `manual` to configure the address inside the container."},
+		guestschema.Methods{Names: []string{methodDHCP, methodAuto, methodManual}, Doc: "`dhcp`, `auto` (SLAAC), or `manual`."},
+	),
+}

@@ -1,0 +1,2 @@
+// Package ctplan plans and checks proxmox_container. It changes nothing in Proxmox VE.
+package ctplan

@@ -1,0 +1,121 @@
+package ctplan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+)
+
+// describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
+// call for containers, and it does not cover storages.
+func (d *containerDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (how, refusal string, err error) {
+	target := d.Plan.Node()
+	storages, err := c.Client.View.Storages(ctx, target)
+	if err != nil {
+		return "", "", err
+	}
+	mounts := maps.Collect(d.volumes())
+	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
+	if refusal := firstBindMount(mounts); refusal != "" {
+		return "", refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet", nil
+	}
+	copied, refusal := volumesToCopy(mounts, storages)
+	if refusal == "" {
+		refusal, err = d.unmigratableVolume(ctx, c, mounts, storages)
+	}
+	if refusal != "" || err != nil {
+		return "", refusal, err
+	}
+	how = "The container is not running, so it is migrated offline."
+	if d.State.Status() == guests.PowerRunning {
+		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started on the target node."
+	}
+	if len(copied) > 0 {
+		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
+	}
+	return how, "", nil
+}
+
+// isSharedBind reports whether a bind mount or a device is marked as present on all nodes.
+func isSharedBind(mount codec.Mount) bool {
+	flag, _ := mount.Get("shared")
+	shared, _ := codec.ParseBool(flag)
+	return shared && !mount.IsVolume()
+}
+
+// unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
+// that only after it has shut the container down.
+func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
+	vmid := d.State.VMID()
+	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), vmid)
+	if err != nil {
+		return "", err
+	}
+	volids := slices.Collect(maps.Keys(snapshots))
+	effects := d.effects()
+	for slot, mount := range mounts {
+		if !d.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
+			volids = append(volids, mount.Volume)
+		}
+	}
+	slices.Sort(volids)
+	for _, volid := range volids {
+		name := codec.Mount{Volume: volid}.Storage()
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		if i < 0 {
+			return fmt.Sprintf("the target node has no storage %s, which a snapshot uses", name), nil
+		}
+		features := storages[i].Features()
+		names := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
+		switch {
+		case bool(storages[i].Shared):
+		case codec.IsForeign(volid, vmid):
+			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
+		case !features.MigratesContainers:
+			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
+		case linkedVolume.MatchString(volid):
+			return volid + " is a linked clone on a local storage; move it to another storage first", nil
+		case len(names) > 0 && !features.MigratesSnapshots:
+			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(names, ", ")), nil
+		}
+	}
+	return "", nil
+}
+
+// linkedVolume matches the volume ID of a linked clone, which starts with the template's volume.
+var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
+
+// firstBindMount describes the container's first bind mount or device, or returns "".
+func firstBindMount(mounts map[string]codec.Mount) string {
+	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
+		if mount := mounts[slot]; !mount.IsVolume() {
+			return fmt.Sprintf("%s mounts the node's path %s", slot, mount.Volume)
+		}
+	}
+	return ""
+}
+
+// volumesToCopy returns the volumes that are copied when a container moves to a node with these storages,
+// or why it cannot move.
+func volumesToCopy(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
+	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
+		mount := mounts[slot]
+		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
+		if i < 0 || !bool(storages[i].Enabled) || !bool(storages[i].Active) || !storages[i].Allows(ctmodel.Kind.Content) {
+			return nil, fmt.Sprintf("the target node has no storage %s for container volumes", mount.Storage())
+		}
+		if !bool(storages[i].Shared) {
+			copied = append(copied, mount.Volume)
+		}
+	}
+	return copied, ""
+}

@@ -1,0 +1,131 @@
+package ctplan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planUndo plans to undo an unfinished reinstall that the configuration no longer asks for, if the
+// old container still exists.
+func (d *containerDraft) planUndo(ctx context.Context) {
+	if !d.Unfinished() || d.Client == nil || len(d.Replaces) > 0 || d.HasUnknown("template") || d.HasUnknown("reinstall") {
+		return
+	}
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.VMID(), Node: d.State.Node(), UID: d.State.UID()}
+	if named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
+		d.planReturn(ctx)
+		return
+	}
+	holders, _ := ctreinstall.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
+	d.HasHolder = len(holders) > 0
+	if !d.HasHolder {
+		d.planReturn(ctx)
+	}
+	d.checkStillKept(holders)
+	if d.HasHolder && d.IsTaken() {
+		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",
+			fmt.Sprintf("The apply fails unless you free VMID %d. The kept volumes are safe in %s: back them up before you replace or destroy this container.",
+				guest.VMID, holders[0].Guest))
+		return
+	}
+	if len(holders) != 1 || !d.isReverted(holders[0]) {
+		return
+	}
+	here := settings.At("reinstall")
+	switch intact, err := ctreinstall.CanUndoReinstall(ctx, d.Client, guest); {
+	case err != nil:
+		explain.AddAttributeError(d.Diags, here, "check whether the reinstall of "+ctmodel.Kind.Describe(d.State)+" can be undone", err)
+	case intact:
+		d.Decided.UndoesReinstall, d.Decided.ReplacesVolumes = true, false
+		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
+			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
+				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
+	case d.isLostSinceRefresh(ctx, guest):
+		d.Diags.AddAttributeError(here, "Cannot undo the reinstall of "+ctmodel.Kind.Describe(d.State)+": it has changed since the plan",
+			"The old container no longer exists. Plan again, without -refresh=false, and check that the new plan does what you want.")
+	default:
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
+			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
+				"The container is created from the configured template, with its kept volumes.", guest.VMID))
+	}
+}
+
+func (d *containerDraft) isLostSinceRefresh(ctx context.Context, guest proxmox.Guest) bool {
+	inspection, err := d.Client.Inspect(ctx, guest)
+	return err == nil && inspection.Ownership.Lost() && !d.IsLost()
+}
+
+// checkStillKept rejects a slot that was added to reinstall.keep while the reinstall was unfinished,
+// if the old container had nothing there.
+func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
+	for _, holder := range holders {
+		for _, slot := range ctmodel.KeptSlots(d.Plan) {
+			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && d.Device(slot) == "" {
+				d.rejectMissingKept(slot)
+			}
+		}
+	}
+}
+
+// planResumedDeletions names the volumes of an old container that an unfinished reinstall has yet to
+// destroy.
+func (d *containerDraft) planResumedDeletions(ctx context.Context) {
+	mayResume := d.Unfinished() && d.Client != nil && len(d.Replaces) == 0 && !settings.IsNull(d.Plan.Values["reinstall"])
+	if !mayResume || d.Decided.UndoesReinstall {
+		return
+	}
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
+	if err != nil {
+		return // It is gone, or the apply reports the error.
+	}
+	marker, _ := config.Marker()
+	isNew := marker.Creating && marker.Progress == ctmodel.SourceDigest(d.Plan)
+	if !isNew && (d.Decided.ReplacesVolumes || d.HasHolder) {
+		d.ResumesReinstall = true
+		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
+			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
+		d.planReinstallDeletions()
+		d.checkUnmanagedVolumes(config)
+	}
+}
+
+// planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
+// from a source that the configuration no longer asks for. The state still has the old one.
+func (d *containerDraft) planReturn(ctx context.Context) {
+	if d.Decided.ReplacesVolumes || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+		return
+	}
+	vmid := d.State.VMID()
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), vmid)
+	if err != nil {
+		return // The apply reports it.
+	}
+	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, marker.Progress) {
+		d.Decided.ReplacesVolumes = true
+		d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is reinstalled",
+			fmt.Sprintf("An unfinished reinstall has created container %d from another template or trigger. "+
+				"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted.", vmid))
+	}
+}
+
+// isReverted reports whether the configuration asks for the container as it was before the holder's
+// reinstall. The state does not suffice: an interrupted run saves what it planned.
+func (d *containerDraft) isReverted(holder ctreinstall.Holder) bool {
+	switch {
+	case settings.IsNull(d.Plan.Values["reinstall"]):
+		return true
+	case holder.OldSource != "":
+		return holder.OldSource == ctmodel.SourceDigest(d.Plan)
+	}
+	return ctmodel.SourceDigest(d.Plan) == ctmodel.SourceDigest(d.State)
+}

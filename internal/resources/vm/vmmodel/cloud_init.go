@@ -1,0 +1,98 @@
+package vmmodel
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+)
+
+// CloudInitSlots are the slots for a cloud-init drive, in PVE's order of preference.
+var CloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
+
+// DriveLocation is the actual or configured location of a cloud-init drive. An empty field accepts any
+// value. Both are empty for a VM without the drive.
+type DriveLocation struct{ Slot, Storage string }
+
+func DriveLocationIn(d settings.Document) DriveLocation {
+	cloudInit := settings.Fields(d.Values[vmsettings.CloudInitGroup.Name])
+	return DriveLocation{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
+}
+
+// DriveLocationOf finds a VM's cloud-init drive, including a pending one, which also keeps Proxmox VE
+// from adding a second.
+func DriveLocationOf(config *guestconfig.Config) DriveLocation {
+	for _, values := range []map[string]string{config.Current, config.Pending} {
+		for slot, value := range values {
+			if drive, err := codec.ParseDisk(value); guestconfig.DiskSlots.Has(slot) && err == nil && drive.IsCloudInit() {
+				return DriveLocation{slot, drive.Storage()}
+			}
+		}
+	}
+	return DriveLocation{}
+}
+
+// DiffersFrom reports whether a drive is not where p requires it.
+func (p DriveLocation) DiffersFrom(prior DriveLocation) bool {
+	otherSlot := p.Slot != "" && p.Slot != prior.Slot
+	otherStorage := p.Storage != "" && p.Storage != prior.Storage
+	return otherSlot || otherStorage
+}
+
+// DriveInState returns the location of a VM's cloud-init drive according to its state.
+func DriveInState(state settings.Document) DriveLocation {
+	devices := state.Devices()
+	slot := guests.CloudInitDrive(devices)
+	return DriveLocation{slot, codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}.Storage()}
+}
+
+// MovesCloudInitDrive reports whether the drive of an existing VM is recreated elsewhere.
+func MovesCloudInitDrive(config, state settings.Document) bool {
+	prior := DriveInState(state)
+	return prior.Slot != "" && DriveLocationIn(config).DiffersFrom(prior)
+}
+
+// FallbackDevice returns the network device on which cloud-init uses DHCP because the seed configures
+// no network, or "". The guest ties that to the MAC address until its next boot. A shared seed counts
+// as one without a network, since the apply does not know its contents.
+func FallbackDevice(plan, state settings.Document) string {
+	seed, slots := plan.Seed(), guestnet.SortedSlots(state.Addresses())
+	hasNetwork := slices.ContainsFunc([]string{"interfaces", "network_config", "network_config_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) })
+	hasSeed := HasSeedImage(plan) || len(SharedSeedSlots(plan)) > 0
+	if !hasSeed || hasNetwork || len(slots) == 0 {
+		return ""
+	}
+	return slots[0]
+}
+
+// PrivateImportedPassword marks a VM that has the cloud-init password it was imported with.
+const PrivateImportedPassword = "imported_password"
+
+// EffectiveName is the attribute that reports the VM's actual cloud_init settings, configured or
+// not.
+const EffectiveName = "cloud_init_effective"
+
+var EffectiveGroup = vmsettings.CloudInitGroup.Effective()
+
+// EffectiveIn returns cloud_init_effective for the values of a VM's configuration.
+func EffectiveIn(values map[string]string) attr.Value {
+	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(EffectiveGroup, "", nil)
+}
+
+// Windows needs its cloud-init password as it is. PVE stores a hash unless the OS type that is in
+// effect before the request is Windows.
+
+const (
+	OsTypeKey   = "ostype"
+	PasswordKey = "cipassword"
+)
+
+var ErrPasswordHashed = errors.New("the VM is running with an os_type that is not Windows, so Proxmox VE would store a hash of the password, " +
+	`which Windows cannot use. Set power = "stopped" for this apply, or restart the VM with the new os_type first`)

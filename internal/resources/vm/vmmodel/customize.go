@@ -1,0 +1,62 @@
+package vmmodel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/seedconfig"
+)
+
+var ErrNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, so there is none for the seed of customize: free one, or set cloud_init." + vmsettings.DriveSlotName)
+
+// scsiDriveSlots are far from the slots in which clones add their disks.
+var scsiDriveSlots = []string{"scsi30", "scsi29", "scsi28", "scsi27"}
+
+// DriveSlotsOf returns the slots for a new cloud-init drive, the best first. On q35 the IDE slots are
+// SATA ports, which the kernels of cloud images may not see, and with UEFI they may find the drive too
+// late. A customized template is known to run Linux, which has the VirtIO driver.
+func DriveSlotsOf(d settings.Document) []string {
+	customizes := !settings.IsNull(d.Values[CustomizeName])
+	isQ35 := strings.Contains(settings.TextOf(settings.Fields(d.Values["machine"])["type"]), "q35")
+	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), NewController), "virtio")
+	if customizes && hasVirtIO && (isQ35 || d.Text("bios") == "ovmf") {
+		return slices.Concat(scsiDriveSlots, CloudInitSlots)
+	}
+	return CloudInitSlots
+}
+
+// CustomizeSlot returns the drive for the seed: the one that later becomes the cloud-init drive. It
+// returns "" if none is free.
+func CustomizeSlot(d settings.Document) string {
+	if slot := DriveLocationIn(d).Slot; slot != "" {
+		return slot
+	}
+	for _, slot := range DriveSlotsOf(d) {
+		if d.Disks()[slot] == nil && d.CDROMs()[slot] == nil {
+			return slot
+		}
+	}
+	return ""
+}
+
+const CustomizeName = "customize"
+
+// CustomizeOf decodes the customize attribute. It returns false if that is null or unknown.
+func CustomizeOf(ctx context.Context, d settings.Document, diags *diag.Diagnostics) (seedconfig.Customize, bool) {
+	var c seedconfig.Customize
+	object, ok := d.Values[CustomizeName].(types.Object)
+	if !ok || !settings.IsKnown(object) {
+		return c, false
+	}
+	diags.Append(object.As(ctx, &c, basetypes.ObjectAsOptions{})...)
+	return c, true
+}

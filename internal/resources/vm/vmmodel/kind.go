@@ -1,0 +1,70 @@
+package vmmodel
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+)
+
+func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
+
+// Kind describes how VMs differ from containers.
+var Kind = &guests.Kind{
+	Kind:             guestconfig.KindVM,
+	NameAttribute:    "name",
+	FallbackIdentity: vmsettings.FallbackIdentity,
+	Table:            vmsettings.Table,
+	Network:          vmsettings.NetworkGroup,
+	MAC:              vmsettings.NICMAC{}.Get,
+	Clones:           func(settings.Document) bool { return true },
+	Content:          "images",
+	Addresses:        findAddresses,
+	Awaited:          isAwaited, AddressInputs: addressInputs,
+}
+
+// TemplateTable contains the VM settings that clones inherit, and the sources of the template's
+// disks.
+var TemplateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Setting) bool {
+	if s.IsDerived() || slices.Contains([]string{"host_device", vmsettings.HeldName, vmsettings.LUNName, vmsettings.CertificatesName}, s.Name) {
+		return true
+	}
+	kept := []string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}
+	return s.Source == settings.Local && !slices.Contains(kept, s.Name)
+}, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
+
+// configuredOnly changes a table so that it reports only configured settings.
+func configuredOnly(g *settings.Group) *settings.Group {
+	for i := range g.Settings {
+		g.Settings[i].Filled = false
+	}
+	for _, sub := range g.Groups {
+		configuredOnly(sub)
+	}
+	return g
+}
+
+// TemplateKind is the VM kind with fewer settings.
+var TemplateKind = &guests.Kind{
+	Kind: guestconfig.KindVM, NameAttribute: "name", FallbackIdentity: vmsettings.FallbackIdentity, Table: TemplateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
+	OnlyTemplates: true, RenewClones: "change reinstall.trigger of the VMs",
+}
+
+// isAwaited is the VM's [guests.Kind.Awaited].
+func isAwaited(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (bool, error) {
+	switch what {
+	case vmsettings.WaitAgent:
+		err := client.VMs.AgentPing(ctx, config.Node, config.VMID)
+		return err == nil, err
+	case vmsettings.WaitCloudInit:
+		return client.VMs.CloudInitDone(ctx, config.Node, config.VMID)
+	}
+	found, err := agentAddresses(ctx, client, config, d)
+	return found.Complete(), err
+}

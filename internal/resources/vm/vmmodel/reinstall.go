@@ -1,0 +1,231 @@
+package vmmodel
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// DiskSources returns the disks that a reinstall replaces, by slot, each with the volume that it is
+// copied from: its image, the template's disk, or "" for an empty disk. known lists the slots that
+// the template or the configuration filled. template may be nil.
+func DiskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
+	sources := map[string]string{}
+	for slot, disk := range vm.Disks() {
+		given := settings.Fields(config.Disks()[slot])
+		planned := settings.Fields(plan.Disks()[slot])
+		isOwn := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID) && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
+		isKnown := given != nil || slices.Contains(known, slot)
+		if !isOwn || !isKnown || slices.Contains(KeptDisks(plan), slot) {
+			continue
+		}
+		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, BootDisk(vm, plan), slot), settings.TextOf(planned["import_from"]))
+		if source != "" || !settings.IsNull(given["size_gib"]) {
+			sources[slot] = source
+		}
+	}
+	return sources
+}
+
+// templateDisk returns the template's volume for a slot of the VM, or "". The VM's boot disk maps
+// to the template's boot disk, whatever its slot, unless both have disks in both slots.
+func templateDisk(vm, template *guestconfig.Config, boot, slot string) string {
+	if template == nil {
+		return ""
+	}
+	switch theirs, _ := template.BootDisk(); {
+	case template.Volumes()[boot] != "" && vm.Volumes()[theirs] != "":
+	case slot == boot:
+		slot = theirs
+	case slot == theirs:
+		return ""
+	}
+	return template.Volumes()[slot]
+}
+
+// ReinstallTemplate reads the template that the VM is reinstalled from. It returns nil if the VM
+// has none, or now configures an image instead of a template.
+func ReinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
+	usesImage := settings.IsNull(config.Values["template"]) && len(ConfiguredImages(config)) > 0
+	if plan.Integer("template") == 0 || usesImage {
+		return nil, nil
+	}
+	if HasUnknownSource(config) {
+		return nil, errTemplateNotFound // The old VMID may belong to another template by now.
+	}
+	return ReadTemplate(ctx, client, plan.Integer("template"))
+}
+
+// ConfiguredImages returns the values of import_from, by slot.
+func ConfiguredImages(d settings.Document) map[string]string {
+	images := map[string]string{}
+	for slot, disk := range d.Disks() {
+		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(KeptDisks(d), slot) {
+			images[slot] = settings.TextOf(image)
+		}
+	}
+	return images
+}
+
+// SourceDigest identifies what a reinstall creates the disks from, for the marker.
+func SourceDigest(plan settings.Document) string {
+	return records.VMSource(plan.Integer("template"), settings.TextOf(TriggerOf(plan)), KeptDisks(plan), ConfiguredImages(plan))
+}
+
+func RollsBack(d settings.Document) bool {
+	return settings.IsTrue(d.Reinstall()["rollback"])
+}
+
+// copyRoute is how the temporary clone of a template on another node gets to a VM's node.
+type copyRoute struct {
+	CloneRoute
+	// Linked is set if the clone shares the template's disks, so that only the reinstall copies them.
+	Linked bool
+	// Landing is the storage that a migration copies the clone to.
+	Landing string
+}
+
+// FindCopyRoute returns the route to a node, or why there is none. A template on shared storage is
+// cloned there, and any other as a new VM on the storage of vm's system disk would be.
+func FindCopyRoute(ctx context.Context, client *proxmox.Client, template, vm *guestconfig.Config, node string) (copyRoute, error) {
+	if direct, err := FindCloneRoute(ctx, client, template, node, ""); err == nil && direct.Local == "" {
+		isFull := func(volid string) bool {
+			return !codec.Disk{Volume: volid}.IsBase() && !codec.Disk{Volume: volid}.IsCloudInit()
+		}
+		return copyRoute{CloneRoute: direct, Linked: !slices.ContainsFunc(slices.Collect(maps.Values(template.Volumes())), isFull)}, nil
+	}
+	way, err := FindCloneRoute(ctx, client, template, node, BootStorage(vm))
+	return copyRoute{CloneRoute: way, Landing: BootStorage(vm)}, err
+}
+
+// ReinstallationName is the attribute that reports what a reinstall does to each disk.
+const ReinstallationName = "reinstallation"
+
+// The values of the reinstallation attribute.
+const (
+	DiskKept     = "kept"
+	DiskReplaced = "replaced"
+	DiskCopied   = "copied"
+)
+
+func KeptDisks(d settings.Document) []string {
+	return settings.ItemsOf(d.Reinstall()["keep"])
+}
+
+func TriggerOf(d settings.Document) attr.Value {
+	return d.Reinstall()["trigger"]
+}
+
+// PrivateReinstall is the private state key of a [ReinstallPrivate].
+const PrivateReinstall = "reinstall"
+
+// ReinstallPrivate records what a refresh found out about an unfinished reinstall.
+type ReinstallPrivate struct {
+	Source string `json:"source"`
+	// Swapped is set once the VM has the new disks.
+	Swapped bool `json:"swapped,omitempty"`
+	// Again is set if the VM's previous disks came from another unfinished reinstall.
+	Again bool `json:"again,omitempty"`
+	// From is the source of the VM's old disks, if it can get them back.
+	From string `json:"from,omitempty"`
+	// Originals lists those disks.
+	Originals []string `json:"originals,omitempty"`
+	// Copies is set if a temporary clone of the template may be left.
+	Copies bool `json:"copies,omitempty"`
+	// Detached lists the old disks that are unused.
+	Detached []string `json:"detached,omitempty"`
+	// Unused has those disks by slot.
+	Unused map[string]string `json:"unused,omitempty"`
+	// Stopped is set if the VM was not running before.
+	Stopped bool `json:"stopped,omitempty"`
+	// Kept is set if nothing is left to do but to delete the old disks.
+	Kept bool `json:"kept,omitempty"`
+}
+
+// ReinstallDecision describes whether an update reinstalls the VM.
+type ReinstallDecision struct {
+	// Wanted is set if disks are replaced, and possible if that depends on unknown values.
+	Wanted, Possible bool
+	// Unfinished is set if an earlier run started a reinstall.
+	Unfinished bool
+	Saved      ReinstallPrivate
+}
+
+func LoadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) ReinstallDecision {
+	saved, unfinished := tfbase.GetPrivate[ReinstallPrivate](ctx, private, PrivateReinstall, diags)
+	return ReinstallDecision{Saved: saved, Unfinished: unfinished}
+}
+
+// Decide compares the VM's configured source with its previous one. Only a fully created VM that
+// sets reinstall is reinstalled. If its source is unknown because it was imported, only the trigger
+// causes a reinstall.
+func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
+	if !state.Provisioned() {
+		return
+	}
+	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) {
+		// Reverting the change that also added reinstall brings the old disks back too.
+		r.Wanted = r.Saved.From != "" && r.Saved.From == SourceDigest(plan) && !r.HasSwapped(plan)
+		return
+	}
+	if KnowsTemplate(state) && !HasUnknownSource(config) {
+		r.compare(config.Values["template"], state.Values["template"])
+	}
+	if had := TriggerOf(state); had != nil {
+		r.Possible = r.Possible || IsUnknown(config.Values[vmsettings.ReinstallGroup.Name])
+		r.compare(TriggerOf(config), had)
+	}
+	r.compareImages(config, state)
+	// If a reinstall was killed after its swap, the disks do not match the state.
+	swappedToOther := r.Saved.Swapped && !r.HasSwapped(plan)
+	awaitsSecondSwap := r.Saved.Again && !r.Saved.Swapped
+	r.Wanted = r.Wanted || swappedToOther || awaitsSecondSwap
+}
+
+// compareImages compares the image of each disk that has a source and is not kept.
+func (r *ReinstallDecision) compareImages(config, state settings.Document) {
+	leavesTemplate := KnowsTemplate(state) && IsClone(state) && settings.IsNull(config.Values["template"])
+	for slot := range state.Devices() {
+		had := ImageOf(state, slot)
+		wasTemplateDisk := leavesTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
+		hasSource := !settings.IsNull(had) || wasTemplateDisk
+		if hasSource && !slices.Contains(KeptDisks(config), slot) {
+			r.compare(ImageOf(config, slot), had)
+		}
+	}
+}
+
+// compare records whether one part of the source changes, or may change.
+func (r *ReinstallDecision) compare(want, had attr.Value) {
+	switch {
+	case settings.IsUnknown(want):
+		r.Possible = true
+	case settings.IsKnown(want) && !want.Equal(had):
+		r.Wanted = true
+	}
+}
+
+// HasSwapped reports whether an earlier run already swapped in the planned disks.
+func (r *ReinstallDecision) HasSwapped(plan settings.Document) bool {
+	return r.Saved.Swapped && r.Saved.Source == SourceDigest(plan)
+}
+
+// ReplacesDisks reports whether the apply may swap in other disks.
+func (r *ReinstallDecision) ReplacesDisks(plan settings.Document) bool {
+	awaitsSwap := r.Wanted && !r.HasSwapped(plan)
+	return r.Possible || awaitsSwap
+}

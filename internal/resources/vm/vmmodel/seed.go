@@ -1,0 +1,114 @@
+package vmmodel
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// PrivateSeed is the private state key of a [SeedPrivate].
+const PrivateSeed = "seed"
+
+// SeedPrivate is the private state of a seed.
+type SeedPrivate struct {
+	// Node is the node that has the image.
+	Node string `json:"node,omitempty"`
+	// CTime is when the image was written there, in Unix seconds, or 0 if unknown.
+	CTime int64 `json:"ctime,omitempty"`
+	// Given is set if the instance ID was configured.
+	Given bool `json:"instance_id_given,omitempty"`
+	// CurrentFormat is set if the image is known not to have the legacy format.
+	CurrentFormat bool `json:"current,omitempty"`
+	// LostDigest is the digest of an image that has left the state, so that its successor has the same format.
+	LostDigest string `json:"lost,omitempty"`
+	// Outdated lists images that were replaced but may still be in the drive.
+	Outdated []SeedImage `json:"outdated,omitempty"`
+}
+
+func (n SeedPrivate) IsEmpty() bool {
+	return n.Node == "" && n.CTime == 0 && !n.Given && !n.CurrentFormat && n.LostDigest == "" && len(n.Outdated) == 0
+}
+
+type SeedImage struct {
+	Node  string `json:"node"`
+	VolID string `json:"volid"`
+}
+
+func LoadSeedPrivate(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) SeedPrivate {
+	saved, _ := tfbase.GetPrivate[SeedPrivate](ctx, from, PrivateSeed, diags)
+	return saved
+}
+
+// SeedModel is the value of the seed attribute.
+type SeedModel struct {
+	seedconfig.Model
+	Slot            types.String `tfsdk:"slot"`
+	ReplaceOnChange types.Bool   `tfsdk:"replace_on_change"`
+}
+
+// SeedOf decodes the seed attribute. It returns false if that is null or unknown.
+func SeedOf(ctx context.Context, value attr.Value, diags *diag.Diagnostics) (SeedModel, bool) {
+	object, ok := value.(types.Object)
+	if !ok || object.IsNull() || object.IsUnknown() {
+		return SeedModel{}, false
+	}
+	var m SeedModel
+	diags.Append(object.As(ctx, &m, basetypes.ObjectAsOptions{})...)
+	return m, true
+}
+
+// SeedType returns the types of the seed's nested attributes.
+func SeedType(d settings.Document) map[string]attr.Type {
+	typ, _ := d.Types["seed"].(types.ObjectType)
+	return typ.AttrTypes
+}
+
+// SeedValue encodes the seed attribute.
+func SeedValue(ctx context.Context, d settings.Document, m SeedModel, diags *diag.Diagnostics) attr.Value {
+	value, problems := types.ObjectValueFrom(ctx, SeedType(d), m)
+	diags.Append(problems...)
+	return value
+}
+
+func MediumIn(drive string) string {
+	volume, _ := vmsettings.Medium{}.Get(drive)
+	return volume
+}
+
+// HasNoMedium reports whether a slot has no device, or an empty drive.
+func HasNoMedium(device string) bool { return device == "" || MediumIn(device) == vmsettings.NoMedium }
+
+// Recorded returns the plan of a seed for which no image is built.
+func (m SeedModel) Recorded() SeedModel {
+	m.HideSecrets()
+	m.ClearImage()
+	m.InstanceID, m.Slot = types.StringNull(), types.StringNull()
+	return m
+}
+
+// HasSeedImage reports whether a plan or state has a seed with a drive. A seed without one is only
+// recorded, because the VM keeps Proxmox VE's own.
+func HasSeedImage(d settings.Document) bool {
+	seed := d.Seed()
+	isOnlyRecorded := settings.IsTrue(seed["replace_on_change"]) && settings.IsNull(seed["slot"]) && settings.IsNull(seed["volume_id"])
+	return !settings.IsNull(d.Values["seed"]) && !isOnlyRecorded
+}
+
+// A shared seed is a proxmox_seed_iso in one of the VM's CD-ROM drives.
+
+// SharedSeedSlots returns the drives of a plan or state that are known to have a shared seed.
+func SharedSeedSlots(d settings.Document) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.CDROMs())), func(slot string) bool { return records.SeedDigest(guests.Medium(d, slot)) == "" })
+}

@@ -1,0 +1,158 @@
+package vmplan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// checkDrives rejects CD-ROM drives in slots that are used for something else.
+func (d *vmDraft) checkDrives() {
+	if slot := settings.TextOf(d.Config.Seed()["slot"]); !settings.IsNull(d.Config.CDROMs()[slot]) {
+		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
+	}
+	if seed := d.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(vmmodel.CloudInitSlots, d.isUnclaimed) {
+		d.Diags.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
+			"Drives or disks are configured in all of "+strings.Join(vmmodel.CloudInitSlots, ", ")+". Leave one of them free, or set seed.slot.")
+	}
+	for _, slot := range d.drives() {
+		if _, isDisk := d.Config.Disks()[slot]; isDisk {
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
+			continue
+		}
+		device, exists := d.diskInState(slot)
+		switch {
+		case !exists || len(d.Replaces) > 0:
+		case device.IsCloudInit():
+			d.keepCloudInitDrive(slot)
+		case !device.IsCDROM():
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
+		}
+	}
+}
+
+// checkMedia rejects a volume that is no ISO image, unless it is in that drive already.
+func (d *vmDraft) checkMedia() {
+	for slot, drive := range d.Elements("cdrom") {
+		volume, prior := drive["volume_id"], settings.Fields(d.State.CDROMs()[slot])["volume_id"]
+		if !settings.IsKnown(volume) || vmsettings.IsInsertable(settings.TextOf(volume)) || volume.Equal(prior) {
+			continue
+		}
+		d.Diags.AddAttributeError(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "Only an ISO image can be inserted into a CD-ROM drive",
+			settings.TextOf(volume)+" is not the volume id of an ISO image, such as local:iso/debian.iso. Another volume can only stay in a drive that "+
+				"already has it. Set an image or none, or configure a disk in disks.")
+	}
+}
+
+// warnOfEjectedVolumes names the VM's own volumes that leave a drive. PVE does not list them as unused.
+func (d *vmDraft) warnOfEjectedVolumes() {
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
+		drive, _ := d.diskInState(slot)
+		if !drive.IsCDROM() || drive.IsCloudInit() || !codec.MayBelongTo(drive.Volume, d.State.VMID()) {
+			continue
+		}
+		configured := d.Config.CDROMs()[slot]
+		isManaged := !settings.IsNull(configured) || slices.Contains(d.Applied.Slots(settings.At("cdrom")), slot)
+		if isManaged && settings.TextOf(settings.Fields(configured)["volume_id"]) != drive.Volume {
+			d.Diags.AddAttributeWarning(settings.At("cdrom"), "An ejected volume stays on its storage",
+				fmt.Sprintf("%s leaves %s, and Proxmox VE does not list it as an unused disk. To get it back, run `qm disk rescan --vmid %d` "+
+					"on the node. To delete it, use `pvesm free`.", drive.Volume, slot, d.State.VMID()))
+		}
+	}
+}
+
+// isUnclaimed reports whether neither a drive nor a disk is configured in a slot.
+func (d *vmDraft) isUnclaimed(slot string) bool {
+	return d.Config.CDROMs()[slot] == nil && d.Config.Disks()[slot] == nil
+}
+
+// keepCloudInitDrive rejects a drive that would displace the cloud-init drive while cloud_init is
+// configured.
+func (d *vmDraft) keepCloudInitDrive(slot string) {
+	if settings.IsNull(d.Config.Values["cloud_init"]) || vmmodel.DriveLocationIn(d.Config).Slot != "" {
+		return
+	}
+	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",
+		"PVE uses this drive to pass cloud_init to the VM, and the configured CD-ROM drive would replace it. Give the CD-ROM drive "+
+			"another slot, or use seed instead of cloud_init.")
+}
+
+// drives returns the sorted slots of the configured drives, including the seed's.
+func (d *vmDraft) drives() []string {
+	slots := slices.Collect(maps.Keys(d.Config.CDROMs()))
+	if slot := settings.TextOf(d.Config.Seed()["slot"]); slot != "" {
+		slots = append(slots, slot)
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+func (d *vmDraft) driveAt(slot string) path.Path {
+	if _, isDrive := d.Config.CDROMs()[slot]; isDrive {
+		return settings.At("cdrom").AtMapKey(slot)
+	}
+	return settings.At("seed").AtName("slot")
+}
+
+// checkTemplateDrives refuses drives in slots that are disks of the template.
+func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
+	disks, drives := template.Disks(), template.CDROMs()
+	for _, slot := range d.drives() {
+		if drives[slot].IsCloudInit() {
+			d.keepCloudInitDrive(slot)
+		}
+		if _, isDisk := disks[slot]; isDisk {
+			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk",
+				fmt.Sprintf("In %s it is %s=%s. A drive needs another slot.", origin(template), slot, template.Get(slot)))
+		}
+	}
+}
+
+// checkImages checks that newly inserted images exist on the VM's node.
+func (d *vmDraft) checkImages(ctx context.Context, c *guestplan.Checker) {
+	for slot, drive := range d.Elements("cdrom") {
+		volume := drive["volume_id"]
+		prior := settings.Fields(d.State.CDROMs()[slot])["volume_id"]
+		if !settings.IsKnown(volume) || !vmsettings.IsImage(settings.TextOf(volume)) || volume.Equal(prior) {
+			continue
+		}
+		d.checkImage(ctx, c, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))
+	}
+}
+
+func (d *vmDraft) checkImage(ctx context.Context, c *guestplan.Checker, here path.Path, volid string) {
+	storage, _, err := codec.SplitVolID(volid)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, "use the image "+volid, err)
+		return
+	}
+	found, ok := d.findStorage(ctx, c, storage, "iso", here)
+	if !ok {
+		return
+	}
+	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
+		return
+	}
+	images, err := c.Client.View.Images(ctx, c.Node, storage)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
+		return
+	}
+	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {
+		return
+	}
+	d.rejectMissingImage(here, volid, c.Node, bool(found.Shared))
+}

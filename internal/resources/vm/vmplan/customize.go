@@ -1,0 +1,109 @@
+package vmplan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planCustomize plans customize. What a finished template contains cannot be read, so an imported
+// one is taken to match its configuration.
+func (d *vmDraft) planCustomize(ctx context.Context) {
+	at, config, state := settings.At(vmmodel.CustomizeName), d.Config.Values[vmmodel.CustomizeName], d.State.Values[vmmodel.CustomizeName]
+	unreadable := d.Imported && settings.IsNull(state)
+	if d.KeepUndecided(vmmodel.CustomizeName, !unreadable) {
+		return
+	}
+	d.Plan.Values[vmmodel.CustomizeName] = config
+	switch {
+	case d.Creates():
+	case d.Unfinished() && d.cannotResume(ctx):
+		d.Replaces.Append(settings.At("provisioned"))
+	case unreadable:
+	case settings.IsNull(config) != settings.IsNull(state):
+		d.Replaces.Append(at)
+	case !settings.IsNull(config):
+		for _, name := range seedconfig.CustomizeInputs {
+			switch want, prior := settings.Fields(config)[name], settings.Fields(state)[name]; {
+			case want.IsUnknown(), !prior.IsNull() && !isFullyKnown(ctx, want):
+				d.Plan.KeepPrior(at.AtName(name), d.State)
+				d.WarnUndecided(at.AtName(name))
+			case !want.Equal(prior):
+				d.Replaces.Append(at.AtName(name))
+			}
+		}
+	}
+}
+
+func isFullyKnown(ctx context.Context, value attr.Value) bool {
+	raw, err := value.ToTerraformValue(ctx)
+	return err == nil && raw.IsFullyKnown()
+}
+
+// cannotResume reports whether an unfinished template's customization has failed, or is not the
+// configured one.
+func (d *vmDraft) cannotResume(ctx context.Context) bool {
+	if d.Client == nil || d.IsLost() {
+		return false
+	}
+	config, err := d.Client.View.GuestConfig(ctx, vmmodel.TemplateKind.Kind, d.State.Node(), d.State.VMID())
+	if err != nil {
+		explain.AddWarningAs(d.Diags, "Cannot check whether a template's build can be resumed", "read "+vmmodel.TemplateKind.Describe(d.State), err)
+		return false
+	}
+	marker, _ := config.Marker()
+	record, _ := lifecycle.CustomizationOf(config)
+	wanted, customizes := vmmodel.CustomizeOf(ctx, d.Config, d.Diags)
+	if !customizes {
+		return record.Recipe != ""
+	}
+	recipe := wanted.Recipe(ctx)
+	otherRecipe := recipe != "" && recipe != record.Recipe
+	isUnusable := record.Stage == records.CustomizeFailed || otherRecipe
+	return marker.Creating && isUnusable
+}
+
+// checkCustomize checks that a new template can boot with its seed.
+func (d *vmDraft) checkCustomize(ctx context.Context, c *guestplan.Checker) {
+	wanted, ok := vmmodel.CustomizeOf(ctx, d.Config, d.Diags)
+	if !ok {
+		return
+	}
+	at := settings.At(vmmodel.CustomizeName)
+	if !wanted.Storage.IsUnknown() && c.Node != "" {
+		seedconfig.CheckStorage(ctx, c.Client, c.Node, wanted.Storage.ValueString(), at.AtName("storage"), d.Diags)
+		wanted.Model("").CheckResolver(ctx, c.Client, c.Node, at, d.Diags)
+	}
+	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, d.HasUnknown)
+	knowsDrive := !vmmodel.IsUnknown(d.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(d.Config)
+	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(d.Config) == "" {
+		d.Diags.AddAttributeError(at, "The seed needs a drive", vmmodel.ErrNoCustomizeSlot.Error())
+	}
+	imports := d.HasUnknown("disks")
+	for _, disk := range d.Elements("disks") {
+		imports = imports || !settings.IsNull(disk["import_from"])
+	}
+	if !imports {
+		d.Diags.AddAttributeError(at, "The template has no system to customize", "Set import_from of a disk to a cloud image, or remove customize.")
+	}
+	if d.HasUnknown("network") {
+		return
+	}
+	devices := d.Config.Network()
+	for slot, settingsOfDevice := range wanted.Interfaces.Elements() {
+		if devices[slot] == nil && settings.IsKnown(settingsOfDevice) {
+			d.Diags.AddAttributeError(at.AtName("interfaces").AtMapKey(slot), "The template has no network device "+slot,
+				fmt.Sprintf("Configure network.%s, or remove %[1]s from customize.interfaces.", slot))
+		}
+	}
+}

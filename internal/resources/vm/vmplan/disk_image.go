@@ -1,0 +1,204 @@
+package vmplan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// planImports plans each disk's import_from like the template: a different image forces
+// replacement. The images of an imported guest are not known.
+func (d *vmDraft) planImports() {
+	for slot := range d.State.Disks() {
+		at, image, before := settings.At("disks").AtMapKey(slot).AtName("import_from"), vmmodel.ImageOf(d.Config, slot), vmmodel.ImageOf(d.State, slot)
+		switch {
+		case settings.IsNull(image) || d.inPlace():
+		case settings.IsNull(before):
+			// No image is copied into a disk that was created blank or found by an import.
+		case image.IsUnknown():
+			d.Plan.KeepPrior(at, d.State)
+			d.WarnUndecided(at)
+		case !image.Equal(before):
+			d.Replaces.Append(at)
+		}
+	}
+}
+
+// freshImages returns the images that new disks are created from, by slot. Disks from the template
+// do not count as new.
+func (d *vmDraft) freshImages() map[string]string {
+	images := map[string]string{}
+	for slot, disk := range d.Elements("disks") {
+		image := settings.TextOf(disk["import_from"])
+		if image == "" || d.Device(slot) != "" || d.Unfinished() {
+			continue
+		}
+		if d.template == nil || d.template.Get(slot) == "" {
+			images[slot] = image
+		}
+	}
+	return images
+}
+
+// usesOfNew returns the capabilities needed to create disks from images, and to set the controller
+// of a VM without a template.
+func (d *vmDraft) usesOfNew() []tfbase.Use {
+	var uses []tfbase.Use
+	if d.Creates() && !inherits(d.Plan) {
+		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
+	}
+	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
+		isOldDisk := d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.VMID()
+		if image == "" || isOldDisk {
+			continue
+		}
+		storage, _, _ := codec.SplitVolID(image)
+		use := tfbase.Use{Capability: "vm.import", Action: "create a disk from " + image, Scope: privileges.Scope{"import": {storage}}}
+		if owner := codec.VolumeOwner(image); owner != 0 {
+			use.Capability, use.Scope = "vm.copy-disk", privileges.Scope{"source": {strconv.Itoa(owner)}}
+		}
+		uses = append(uses, use)
+		if archive, inOVA := codec.OVAOf(image); inOVA {
+			uses = append(uses, tfbase.Use{
+				Capability: "vm.import", Action: "extract a disk from " + archive, Scope: privileges.Scope{"import": {storage}, "images": {storage}},
+			})
+		}
+	}
+	return uses
+}
+
+// checkImports checks that images exist on the VM's node, and are no larger than the disks created
+// from them.
+func (d *vmDraft) checkImports(ctx context.Context, c *guestplan.Checker) {
+	images := d.freshImages()
+	for slot, disk := range d.Elements("disks") {
+		if image := images[slot]; image != "" {
+			d.checkImport(ctx, c, settings.At("disks").AtMapKey(slot), slot, image, disk["size_gib"])
+		}
+	}
+}
+
+func (d *vmDraft) checkImport(ctx context.Context, c *guestplan.Checker, at path.Path, slot, image string, size attr.Value) {
+	here := at.AtName("import_from")
+	storage, _, err := codec.SplitVolID(image)
+	if err != nil {
+		explain.AddAttributeError(d.Diags, here, "use the image "+image, err)
+		return
+	}
+	if strings.HasPrefix(image, storage+":iso/") {
+		d.Diags.AddAttributeError(here, "Cannot import "+image,
+			`A file of the content type iso cannot be imported: store it with content = "import" and a file_name that ends in .qcow2 or .raw. `+
+				fmt.Sprintf("A new import_from replaces the VMs that already have this disk. To keep them, first add disks[%q].import_from to ignore_changes.", slot))
+		return
+	}
+	var found proxmox.NodeStorage
+	var ok bool
+	copies := codec.VolumeOwner(image) != 0
+	if copies {
+		ok = d.checkOwnerOfSource(ctx, c, here, image)
+	} else {
+		found, ok = d.findStorage(ctx, c, storage, "import", here)
+	}
+	if !ok {
+		return
+	}
+	if archive, inOVA := codec.OVAOf(image); inOVA {
+		d.checkOVA(ctx, c, here, archive, found)
+		d.checkVersionForOVA(ctx, c, here)
+		return
+	}
+	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
+	isListed := err == nil && exists
+	switch {
+	case copies && !isListed: // Copying another VM's disk does not require the privilege to list it.
+	case err != nil:
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
+	case !exists:
+		d.rejectMissingImage(here, image, c.Node, bool(found.Shared))
+	case volume.Size > 0:
+		d.checkGrowth(at, slot, size, codec.Size(volume.Size), "of the image is")
+	}
+}
+
+// checkOwnerOfSource checks the VM whose disk is copied, and reports whether the copy is allowed.
+func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guestplan.Checker, at path.Path, volid string) bool {
+	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
+	explain.AddAttributeError(d.Diags, at, "import a disk", err)
+	if interrupts {
+		d.Diags.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
+			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
+				"or suspends and resumes it, even if it was paused. Stop that VM first to avoid this.", codec.VolumeOwner(volid), volid))
+	}
+	return err == nil
+}
+
+// checkOVA checks the OVA that a disk is extracted from. Storages list the archive, not its disks.
+func (d *vmDraft) checkOVA(ctx context.Context, c *guestplan.Checker, at path.Path, archive string, storage proxmox.NodeStorage) {
+	var err error
+	_, exists := c.Client.View.PlannedFile(c.Node, archive)
+	if !exists {
+		_, exists, err = c.Client.View.File(ctx, c.Node, archive)
+	}
+	switch {
+	case err != nil:
+		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
+	case !exists:
+		d.rejectMissingImage(at, archive, c.Node, bool(storage.Shared))
+	case storage.Type != "" && !storage.Allows(vmmodel.Kind.Content):
+		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
+			fmt.Sprintf("Proxmox VE extracts the disk on the OVA's storage, and %s does not allow the content type images. "+
+				"Allow that content type, or put the OVA on a storage that allows it.", storage.Storage))
+	}
+}
+
+// checkVersionForOVA rejects a disk from an OVA for an existing VM, if PVE would wait for the VM's lock
+// while it holds it. The fix came with an update of 9.1.
+func (d *vmDraft) checkVersionForOVA(ctx context.Context, c *guestplan.Checker, at path.Path) {
+	if d.Creates() || len(d.Replaces) > 0 {
+		return
+	}
+	version, err := c.Client.Cluster.Version(ctx)
+	explain.AddError(d.Diags, "read the version of Proxmox VE", err)
+	if err == nil && !version.AtLeast(9, 1) {
+		d.Diags.AddAttributeError(at, "Importing from an OVA into an existing VM requires Proxmox VE 9.2",
+			"The cluster runs "+version.String()+", which imports an OVA's disk only into a new VM. Upgrade it, or import the disk into a proxmox_template, "+
+				"or store the disk alone: a proxmox_image with compression = \"tar\" and a file_name that ends in .vmdk extracts it from the OVA.")
+	}
+}
+
+// findStorage finds a storage that the VM's node can use for a content type.
+func (d *vmDraft) findStorage(ctx context.Context, c *guestplan.Checker, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		c.ExplainNode(ctx, err)
+		return proxmox.NodeStorage{}, false
+	}
+	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
+}
+
+// rejectMissingImage reports an image that is missing on the VM's node.
+func (d *vmDraft) rejectMissingImage(at path.Path, volid, node string, shared bool) {
+	storage, _, _ := strings.Cut(volid, ":")
+	detail := "Upload the image, or choose another image."
+	if !shared {
+		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
+	}
+	detail += " If a proxmox_image creates the image, refer to its volume_id."
+	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
+}

@@ -1,0 +1,106 @@
+package vmplan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+)
+
+// An update migrates a VM first, and then changes it. But PVE migrates no VM with a local image or a
+// device of its node, so the VM releases those that the update takes away before it migrates.
+
+// planReleases decides what the VM releases. A running VM may keep a removed device until its next start.
+func (d *vmDraft) planReleases() {
+	media := d.media()
+	for _, slot := range slices.Sorted(maps.Keys(media)) {
+		image := media[slot]
+		if !slices.Contains(d.migration.Images(), image) || d.isOwnSeed(image) {
+			continue
+		}
+		drive, isConfigured := d.Config.CDROMs()[slot]
+		mayChange := vmmodel.IsUnknown(d.Config.Values["cdrom"]) || isConfigured && settings.TextOf(settings.Fields(drive)["volume_id"]) != image
+		if mayChange || d.mayRemove(slot) {
+			d.Decided.Ejects = append(d.Decided.Ejects, slot)
+		}
+	}
+	if !d.migration.Running {
+		d.Decided.Unplugs = d.removedAmong(slices.Concat(d.migration.LocalResources, d.migration.MappedResources))
+	}
+}
+
+// media returns the volumes and images in the prior state, by slot. The state of a template has only
+// the configured images.
+func (d *vmDraft) media() map[string]string {
+	media := map[string]string{}
+	for slot, drive := range d.State.CDROMs() {
+		media[slot] = settings.TextOf(settings.Fields(drive)["volume_id"])
+	}
+	for slot := range d.State.Devices() {
+		if guestconfig.IsDrive(slot) {
+			media[slot] = vmmodel.MediumIn(d.Device(slot))
+		}
+	}
+	return media
+}
+
+// mayRemove reports whether the plan removes the device in a slot, or may once all values are known.
+func (d *vmDraft) mayRemove(slot string) bool {
+	return slices.ContainsFunc(vmmodel.Kind.Table.Groups, func(g *settings.Group) bool {
+		return d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) && !settings.IsKnown(settings.Entries(d.Config.Values[g.Name])[slot])
+	})
+}
+
+// removedAmong returns those of some slots that the plan may remove, sorted.
+func (d *vmDraft) removedAmong(slots []string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(slot string) bool { return !d.mayRemove(slot) })
+}
+
+// ejectsAll reports whether some of the VM's media match, and all of those are in drives that it ejects.
+func (d *vmDraft) ejectsAll(matches func(medium string) bool) bool {
+	media := d.media()
+	slots := slices.DeleteFunc(slices.Collect(maps.Keys(media)), func(slot string) bool { return !matches(media[slot]) })
+	return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(d.Decided.Ejects, slot) })
+}
+
+// ejects reports whether an image leaves all drives before the migration.
+func (d *vmDraft) ejects(volid string) bool {
+	return d.ejectsAll(func(medium string) bool { return medium == volid })
+}
+
+// howToEject returns the remedy for images that prevent a migration. The state lacks an image whose removal is pending.
+func (d *vmDraft) howToEject(images []string) string {
+	media := slices.Collect(maps.Values(d.media()))
+	for _, image := range images {
+		if !slices.Contains(media, image) && len(d.State.RebootRequired()) > 0 {
+			return fmt.Sprintf("The running VM keeps %s until its pending changes take effect: reboot it from Proxmox VE, and apply again", image)
+		}
+	}
+	return `Set volume_id = "none" for those drives in cdrom, which works in the same apply`
+}
+
+// afterReleases returns PVE's response without the devices and storages that the VM releases.
+func (d *vmDraft) afterReleases() proxmox.Migration {
+	migration, target := d.migration.Migration, d.migration.target
+	isUnplugged := func(slot string) bool { return slices.Contains(d.Decided.Unplugs, slot) }
+	migration.LocalResources = slices.DeleteFunc(slices.Clone(migration.LocalResources), isUnplugged)
+	lacks := migration.Refused[target]
+	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+		return migration
+	}
+	lacks.UnavailableResources = slices.DeleteFunc(slices.Clone(lacks.UnavailableResources), isUnplugged)
+	lacks.UnavailableStorages = slices.DeleteFunc(slices.Clone(lacks.UnavailableStorages), func(storage string) bool {
+		return d.ejectsAll(func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
+	})
+	migration.Refused = maps.Clone(migration.Refused)
+	migration.Refused[target] = lacks
+	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+		delete(migration.Refused, target)
+	}
+	return migration
+}

@@ -1,0 +1,106 @@
+package vmplan
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// inherits reports whether a VM inherits settings from a template or a backup.
+func inherits(d settings.Document) bool { return vmmodel.IsClone(d) || guests.IsRestored(d) }
+
+// planNew plans a VM that is not a clone. Its node must be specified, and unless it is restored
+// from a backup, all its settings are known.
+func (d *vmDraft) planNew() {
+	if vmmodel.IsClone(d.Plan) && !guests.IsRestored(d.Plan) {
+		return
+	}
+	d.PlanAllowedNode()
+	if guests.IsRestored(d.Plan) {
+		return
+	}
+	d.Actual = vmmodel.Kind.AllSettings(map[string]string{vmmodel.ControllerKey: vmmodel.NewController})
+}
+
+// checkNew checks the configuration of a VM without a template.
+func (d *vmDraft) checkNew(ctx context.Context, c *guestplan.Checker) {
+	if vmmodel.IsLinked(d.Config) {
+		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
+	}
+	c.CheckNodeOfNew(ctx)
+	d.checkPrerequisites(d.Actual)
+	for slot, disk := range d.Elements("disks") {
+		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
+	}
+	volumes := 0
+	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
+		volumes++
+		if settings.IsNull(volume["storage"]) && d.storage() == "" && !vmmodel.IsUnknown(d.Config.Values["storage"]) {
+			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
+		}
+	})
+	if !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
+		!vmmodel.IsUnknown(d.Config.Values["storage"]) && !d.HasUnknown("disks") {
+		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
+	}
+	d.checkSystem()
+}
+
+// privateHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
+// imported.
+const privateHasSystem = "has_system"
+
+// trackSystem determines whether a new VM replaces one whose operating system came from a template
+// or a backup.
+func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if d.Creates() {
+		d.replacesSystem, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
+	} else if inherits(d.State) && !inherits(d.Config) {
+		tfbase.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
+	}
+}
+
+// checkSystem warns about a VM that has nothing to boot, usually because template was forgotten. It
+// rejects such a VM if it would replace one whose template was removed from the configuration.
+// Setting boot_order declares that a blank VM is intended.
+func (d *vmDraft) checkSystem() {
+	named := d.Config.List("boot_order")
+	isMeantBlank := len(named) > 0 && !d.replacesSystem
+	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || isMeantBlank {
+		return
+	}
+	for _, name := range []string{"disks", "cdrom", "boot_order"} {
+		if d.HasUnknown(name) {
+			return
+		}
+	}
+	for _, disk := range d.Elements("disks") {
+		if !settings.IsNull(disk["import_from"]) || isExternal(disk) {
+			return
+		}
+	}
+	for _, drive := range d.Elements("cdrom") {
+		if settings.TextOf(drive["volume_id"]) != vmsettings.NoMedium {
+			return
+		}
+	}
+	const blank = "The new VM has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
+	if d.replacesSystem {
+		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
+			blank+"The previous VM, whether or not it still exists, was cloned, restored or imported. To replace it with a blank VM, list a network "+
+				"device in boot_order, or destroy the resource first.")
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")
+}

@@ -1,0 +1,265 @@
+package vmplan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
+func (d *vmDraft) inPlace() bool {
+	return !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && d.State.Provisioned()
+}
+
+// addsReinstall reports whether reinstall must be recorded in the state of an imported VM, so that
+// a later trigger has a value to differ from.
+func (d *vmDraft) addsReinstall() bool { return d.inPlace() && vmmodel.TriggerOf(d.State) == nil }
+
+// planReinstall plans a reinstall, and reports what it does to each disk.
+func (d *vmDraft) planReinstall(ctx context.Context) {
+	r := &d.reinstalls
+	r.Decide(d.Config, d.Plan, d.State)
+	d.warnTriggerOfUnfinished()
+	isDue := r.Wanted || r.Possible || r.Unfinished
+	d.RunsReinstall = len(d.Replaces) == 0 && isDue && d.State.Status() != guests.StatusGone
+	d.Decided.ReplacesVolumes = d.RunsReinstall && r.Wanted
+	if d.Decided.ReplacesVolumes {
+		d.Decided.SourceDigest = vmmodel.SourceDigest(d.Plan)
+		d.Decided.RestoresOldDisks = !r.Possible && r.Saved.From == d.Decided.SourceDigest && !r.HasSwapped(d.Plan)
+	}
+	if !d.RunsReinstall {
+		return
+	}
+	d.Decided.OldDisks = d.decideOldDisks()
+	if r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.Wanted && !r.Possible {
+		d.RunsReinstall = false // This is an update like any other.
+		return
+	}
+	d.announceUnfinished()
+	if r.Wanted || r.Possible {
+		d.planEffects(ctx)
+	}
+	d.planUnfinishedDeletions()
+}
+
+// warnTriggerOfUnfinished warns that a new trigger has no effect on a VM whose creation is not finished.
+func (d *vmDraft) warnTriggerOfUnfinished() {
+	had, want := vmmodel.TriggerOf(d.State), vmmodel.TriggerOf(d.Config)
+	if d.State.Provisioned() || len(d.Replaces) > 0 || had == nil || settings.IsNull(want) || want.Equal(had) {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("trigger"), "The VM is not reinstalled by this apply",
+		fmt.Sprintf("VM %d is not fully provisioned, so this apply finishes it with the disks that it has, and only records the new trigger. ", d.State.VMID())+
+			"To get a new system, change the trigger again afterwards. If the VM never becomes ready, remove wait_for for one apply first.")
+}
+
+// planEffects plans what a reinstall does to each disk.
+func (d *vmDraft) planEffects(ctx context.Context) {
+	r, here, vmid := d.reinstalls, settings.At(vmsettings.ReinstallGroup.Name), d.State.VMID()
+	d.Plan.SetUnknown(vmmodel.ReinstallationName)
+	if !d.findSources(ctx) {
+		return
+	}
+	effects, lines := map[string]attr.Value{}, []string{}
+	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
+		if vmreinstall.IsStaged(d.vm.Get(slot)) || slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
+			continue
+		}
+		effect, detail := d.effectOn(slot)
+		if effect == vmmodel.DiskReplaced {
+			d.planReplacedDisk(slot)
+		} else if d.vm.Wanted(slot) == "" {
+			continue // Its removal is pending.
+		}
+		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
+	}
+	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx)
+	if d.Decided.CopiesEFIDisk {
+		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
+		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
+	}
+	verb := "may be"
+	if r.Wanted {
+		verb = "is"
+	}
+	if !r.Possible && d.sourcesKnown && !d.mayMoveLinkedEFIDisk() {
+		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
+	}
+	if !r.HasSwapped(d.Plan) {
+		d.Diags.AddAttributeWarning(here, "The VM "+verb+" reinstalled",
+			fmt.Sprintf("VM %d %s reinstalled. ", vmid, verb)+
+				"The new disks are created first; a running VM is then shut down, and started with them. "+d.wayBack()+
+				" The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
+	}
+}
+
+// effectOn returns whether a disk is kept or replaced, and what replaces it.
+func (d *vmDraft) effectOn(slot string) (effect, detail string) {
+	source, replaced := d.sources[slot]
+	getsNewDisk := replaced || slot == d.systemDisk()
+	switch {
+	case source != "" && d.Decided.RestoresOldDisks:
+		return vmmodel.DiskReplaced, " by its old disk, " + source
+	case source != "":
+		return vmmodel.DiskReplaced, " by a copy of " + source
+	case !d.sourcesKnown && getsNewDisk:
+		return vmmodel.DiskReplaced, ""
+	case replaced:
+		return vmmodel.DiskReplaced, " by an empty disk"
+	case !d.sourcesKnown && slices.Contains(d.Known, slot) && !slices.Contains(vmmodel.KeptDisks(d.Plan), slot) && codec.MayBelongTo(d.vm.Volumes()[slot], d.vm.VMID):
+		return vmmodel.DiskReplaced, " if the new template has a disk in that slot"
+	}
+	return vmmodel.DiskKept, ""
+}
+
+// findSources reads the VM and its template, and reports whether the VM could be read.
+func (d *vmDraft) findSources(ctx context.Context) bool {
+	if d.Client == nil {
+		return false
+	}
+	vmid := d.State.VMID()
+	var seen bool
+	var err error
+	d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid)
+	if !seen {
+		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Node(), vmid); err != nil {
+			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
+			return false
+		}
+	}
+	d.vm = d.WithPriorDrives(d.vm)
+	if swap, _ := vmreinstall.SwapOf(d.vm); d.Decided.RestoresOldDisks {
+		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
+		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
+		if len(d.sources) == 0 {
+			d.Diags.AddError(fmt.Sprintf("Cannot give VM %d its old disks back", vmid), "They were deleted or attached after the last refresh. Nothing was changed. Plan again.")
+		}
+		return len(d.sources) > 0
+	}
+	d.sourcesKnown = !vmmodel.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !vmmodel.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
+		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && !slices.Contains(vmmodel.KeptDisks(d.Plan), "") &&
+		!vmmodel.IsUnknown(d.Plan.Reinstall()["keep"])
+	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
+	if d.FinishesTemplate(d.reinstallFrom) {
+		d.reinstallFrom, d.sourcesKnown, err = nil, false, nil
+	}
+	if errors.Is(err, vmmodel.ErrNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
+		d.sourcesKnown, err = false, nil // This run may create it.
+		d.warnMissingTemplate(ctx)
+	}
+	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
+	d.sources = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
+	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
+		delete(d.sources, slot)
+	}
+	return err == nil
+}
+
+// warnMissingTemplate gives the cause of the CLI's error if the template was destroyed after the plan. It
+// cannot be an error: this may be a plan with -refresh=false, whose template another alias creates.
+func (d *vmDraft) warnMissingTemplate(ctx context.Context) {
+	template := d.Plan.Integer("template")
+	if handover.PlanOf(ctx).Refreshed || len(d.Client.View.PlannedGuests(template)) > 0 {
+		return
+	}
+	d.Diags.AddAttributeWarning(settings.At("template"), "The template of a reinstall does not exist",
+		fmt.Sprintf("There is no template %d to reinstall VM %d from. If it was destroyed after the plan that you are applying, "+
+			"this is why the CLI reports an inconsistent final plan. The VM is not changed. Create the template, or choose another one.", template, d.State.VMID()))
+}
+
+// replacesDisk reports whether the plan gives a slot a new disk.
+func (d *vmDraft) replacesDisk(slot string) bool {
+	_, replaced := d.sources[slot]
+	return replaced
+}
+
+// checkReinstall rejects a reinstall that could not be finished, before anything is changed.
+func (d *vmDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
+	d.checkOldDisksDeletable()
+	d.checkRevertedRemovals()
+	if d.vm == nil || d.Decided.RestoresOldDisks {
+		return
+	}
+	d.warnBlindRollback()
+	reject := func(cause, remedy string) {
+		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
+	}
+	d.warnBootDisk()
+	boot := d.systemDisk()
+	switch {
+	case slices.Contains(vmmodel.KeptDisks(d.Plan), boot):
+		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
+			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
+	case d.sourcesKnown && !d.replacesDisk(boot):
+		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
+	case d.vm.Get("protection") == "1" && !d.MayTurnProtectionOff():
+		reject("it is protected", guestplan.UnprotectRemedy)
+	case d.vm.Lock() == "suspended":
+		reject("it is hibernated", "Start the VM first.")
+	case len(vmreinstall.SpareSlots(d.vm)) < len(d.sources) && !vmreinstall.HasStaged(d.vm):
+		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
+	}
+	for _, slot := range vmmodel.KeptDisks(d.Plan) {
+		if _, configured := d.Config.Disks()[slot]; slot != "" && !configured && d.Device(slot) == "" {
+			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
+		}
+	}
+	d.checkNewDisks(ctx, c, reject)
+	d.checkTemplateElsewhere(ctx, c, reject)
+	d.checkStillLinked(c)
+	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
+	// a call to check that, not the plan that the apply repeats.
+	if _, refreshed := d.Client.View.CachedConfig(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
+		return
+	}
+	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
+	explain.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
+	if len(snapshots) > 0 {
+		reject("it has snapshots", "They refer to the old disks, and would prevent their deletion. Delete these snapshots first, in a separate apply: "+
+			strings.Join(proxmox.SnapshotNames(snapshots), ", ")+".")
+	}
+}
+
+// checkNewDisks checks the replacement disks.
+func (d *vmDraft) checkNewDisks(ctx context.Context, c *guestplan.Checker, reject func(cause, remedy string)) {
+	swap := vmreinstall.Swap{Swap: records.Swap{Source: vmmodel.SourceDigest(d.Plan), From: vmmodel.SourceDigest(d.State), Copies: true, Phase: records.SwapStaging, Originals: d.vm.Volumes()}}
+	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
+		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
+		given := settings.Fields(d.Config.Disks()[slot])
+		swap.Old = append(swap.Old, old.Volume)
+		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
+			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
+		}
+		d.checkFormat(ctx, c, at, given, old.Storage())
+		if from := d.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
+			if disk := from.Disks()[from.SlotOf(source)]; disk.Size != nil {
+				d.checkGrowth(at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
+			}
+		} else if source != "" {
+			d.checkImport(ctx, c, at, slot, source, given["size_gib"])
+		}
+	}
+	if d.Decided.CopiesEFIDisk {
+		swap.Old = append(swap.Old, d.vm.Volumes()[vmreinstall.EFISlot])
+	}
+	d.CheckDescription(swap.Encode())
+}

@@ -1,0 +1,66 @@
+package vmplan
+
+import (
+	"context"
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+)
+
+// dataInputs are the attributes of a seed whose change replace_on_change turns into a replacement.
+var dataInputs = []string{
+	"user_data", "user_data_base64", "user_data_wo_version", "vendor_data", "vendor_data_wo_version",
+	"meta_data", "meta_data_wo_version", "network_config", "network_config_wo_version",
+}
+
+// planSeedReplacement replaces a VM whose data changes, and keeps it while that is unknown. The state
+// must have had replace_on_change too, since that of an imported seed lacks the data.
+func (d *vmDraft) planSeedReplacement(ctx context.Context) {
+	config, state := d.Config.Seed(), d.State.Seed()
+	switch {
+	case d.Creates() || !settings.IsTrue(state["replace_on_change"]):
+	case d.Config.Values["seed"].IsUnknown() || settings.IsUnknown(config["replace_on_change"]):
+		d.WarnUndecided(settings.At("seed"))
+	case settings.IsTrue(config["replace_on_change"]):
+		for _, name := range dataInputs {
+			switch at := settings.At("seed").AtName(name); {
+			case !isFullyKnown(ctx, config[name]):
+				d.WarnUndecided(at)
+			case !config[name].Equal(state[name]):
+				d.Replaces.Append(at)
+			}
+		}
+	}
+}
+
+// withPriorData returns the configured seed with the state's data in place of what is unknown. If
+// that turns out to differ, the VM is replaced, so no plan has to change its drive for it.
+func (d *vmDraft) withPriorData(ctx context.Context) vmmodel.SeedModel {
+	fields := maps.Clone(d.Config.Seed())
+	for _, name := range dataInputs {
+		if prior := d.State.Seed()[name]; prior != nil && !isFullyKnown(ctx, fields[name]) {
+			fields[name] = prior
+		}
+	}
+	object, problems := types.ObjectValue(vmmodel.SeedType(d.Plan), fields)
+	d.Diags.Append(problems...)
+	given, _ := vmmodel.SeedOf(ctx, object, d.Diags)
+	return given
+}
+
+// keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which
+// it has already got its data.
+func (d *vmDraft) keepsOwnDrive(given, prior vmmodel.SeedModel) bool {
+	isFirstOrSame := settings.IsNull(d.State.Values["seed"]) || !vmmodel.HasSeedImage(d.State) && given.SameInputs(prior.Model)
+	asksForDrive := !given.Slot.IsNull() || !given.InstanceID.IsNull()
+	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && d.State.Provisioned() && vmmodel.DriveInState(d.State).Slot != ""
+}
+
+// mayKeepOwnDrive reports whether [vmDraft.keepsOwnDrive] depends on values that are unknown.
+func (d *vmDraft) mayKeepOwnDrive(given vmmodel.SeedModel) bool {
+	isUndecided := given.ReplaceOnChange.IsUnknown() || given.ReplaceOnChange.ValueBool() && !d.Config.IsFullyKnown()
+	return isUndecided && !vmmodel.HasSeedImage(d.State) && vmmodel.DriveInState(d.State).Slot != ""
+}

@@ -1,0 +1,132 @@
+package vmplan
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// uses returns the capabilities that the plan needs beyond the table's settings: for the seed's
+// drive, the cloud-init drive and a migration.
+func (d *vmDraft) uses() []tfbase.Use {
+	var uses []tfbase.Use
+	drive, seen := d.cloudInitDrive()
+	addsDrive := seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name])
+	if addsDrive || vmmodel.MovesCloudInitDrive(d.Config, d.State) {
+		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
+	}
+	if image := d.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {
+		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Skip: d.spareSeed})
+	}
+	if d.Creates() && !settings.IsNull(d.Plan.Values[vmmodel.CustomizeName]) {
+		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed of customize into a drive", Skip: func(need privileges.Need) bool { return need.Object() == "iso" }})
+	}
+	if d.relocates {
+		uses = append(uses, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
+			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
+		}})
+	}
+	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited(), d.usesOfAddedVolumes())
+}
+
+// usesOfAddedVolumes returns the capability to add volumes without a storage attribute to an existing
+// VM. They go to the VM's storage, or else next to its boot disk.
+func (d *vmDraft) usesOfAddedVolumes() []tfbase.Use {
+	if !d.State.Provisioned() {
+		return nil
+	}
+	storage := ""
+	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
+		isAdded := d.Device(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
+		if isAdded && settings.IsNull(volume["storage"]) {
+			storage = d.storageOfNew(slot)
+		}
+	})
+	if storage == "" {
+		return nil
+	}
+	return []tfbase.Use{{
+		Capability: "vm.create", Action: "add a volume to the VM", Scope: privileges.Scope{vmmodel.Kind.Content: {storage}},
+		Skip: func(need privileges.Need) bool { return need.Object() != vmmodel.Kind.Content },
+	}}
+}
+
+// usesOfInherited returns the capabilities for the resource mappings of a template's devices, which
+// Proxmox VE checks when it clones them.
+func (d *vmDraft) usesOfInherited() []tfbase.Use {
+	if d.template == nil {
+		return nil
+	}
+	uses, cloned := d.usesOfDropped(), d.Actual
+	if d.source != d.template {
+		cloned = vmmodel.Kind.AllSettings(d.source.Current)
+	}
+	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup, vmsettings.VirtiofsGroup} {
+		use := g.Uses[len(g.Uses)-1]
+		for _, device := range settings.Entries(settings.Fields(cloned)[g.Name]) {
+			if name := use.Name(settings.Fields(device)); name != "" {
+				uses = append(uses, tfbase.Use{
+					Capability: use.Capability, Action: "clone a device of the resource mapping " + name, Scope: privileges.Scope{use.Object: {name}},
+					Skip: func(need privileges.Need) bool { return need.Object() != use.Object },
+				})
+			}
+		}
+	}
+	return uses
+}
+
+// usesOfDropped returns the capabilities to remove inherited devices, beyond those of any clone.
+func (d *vmDraft) usesOfDropped() []tfbase.Use {
+	var uses []tfbase.Use
+	for _, key := range slices.Sorted(maps.Keys(d.source.Current)) {
+		drive, isDrive := d.source.CDROMs()[key]
+		switch action := "remove the inherited " + key; {
+		case d.template.Get(key) != "" || d.source.Get(key) == "":
+		case isDrive && drive.IsCloudInit():
+			uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: action})
+		case isDrive:
+			uses = append(uses, tfbase.Use{Capability: "vm.cdrom", Action: action, Skip: func(need privileges.Need) bool { return need.Object() == "iso" }})
+		case vmsettings.SerialGroup.Has(key), vmsettings.USBGroup.Has(key), vmsettings.PCIGroup.Has(key):
+			uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: action})
+		}
+	}
+	return uses
+}
+
+// spareSeed exempts the privileges on the seed's storage, which are checked with the storage, and
+// the privilege for a cloud-init drive that the seed does not replace.
+func (d *vmDraft) spareSeed(need privileges.Need) bool {
+	drive, _ := d.cloudInitDrive()
+	slot := d.Config.Seed()["slot"]
+	inOtherSlot := settings.IsKnown(slot) && settings.TextOf(slot) != drive
+	keepsDrive := drive == "" || inOtherSlot
+	isForKeptDrive := need.Privilege == "VM.Config.Cloudinit" && keepsDrive
+	return need.Object() == "iso" || isForKeptDrive
+}
+
+// cloudInitDrive returns the slot of the cloud-init drive in the guest, or in a new guest's
+// template, or "" if there is none. seen is false if that configuration has not been read.
+func (d *vmDraft) cloudInitDrive() (slot string, seen bool) {
+	if d.Creates() {
+		if d.template == nil {
+			return "", !inherits(d.Plan)
+		}
+		for slot, drive := range d.template.CDROMs() {
+			if drive.IsCloudInit() {
+				return slot, true
+			}
+		}
+		return "", true
+	}
+	devices := d.State.Devices()
+	return guests.CloudInitDrive(devices), devices != nil
+}
