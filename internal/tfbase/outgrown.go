@@ -16,16 +16,11 @@ import (
 // before a destroy too, and nobody has asked to shrink a volume that was grown in Proxmox VE. So a refresh
 // records the size that such a volume had, and the plan of a configuration with that size keeps the volume as it is.
 
-const privateOutgrown = "outgrown"
+// PrivateOutgrown contains the sizes that volumes have outgrown. A refresh writes it for the plan.
+const PrivateOutgrown PrivateKey[Outgrown] = "outgrown"
 
 // Outgrown has the sizes that the state had before a refresh found a volume larger, by the path of size_gib.
 type Outgrown map[string][]codec.Size
-
-// LoadOutgrown reads the sizes from private state.
-func LoadOutgrown(ctx context.Context, private PrivateReader, diags *diag.Diagnostics) Outgrown {
-	sizes, _ := GetPrivate[Outgrown](ctx, private, privateOutgrown, diags)
-	return sizes
-}
 
 // Refreshed returns the sizes that a volume has outgrown after a refresh. A size of 0 is not known.
 func (o Outgrown) Refreshed(at path.Path, prior, actual codec.Size) []codec.Size {
@@ -42,11 +37,7 @@ func (o Outgrown) Has(at path.Path, configured, actual codec.Size) bool {
 // Save writes the sizes to private state.
 func (o Outgrown) Save(ctx context.Context, private PrivateWriter, diags *diag.Diagnostics) {
 	maps.DeleteFunc(o, func(_ string, sizes []codec.Size) bool { return len(sizes) == 0 })
-	if len(o) == 0 {
-		DropPrivate(ctx, private, privateOutgrown, diags)
-		return
-	}
-	SetPrivate(ctx, private, privateOutgrown, o, diags)
+	PrivateOutgrown.SetOrDrop(ctx, private, o, diags)
 }
 
 // WarnOutgrown warns that a volume keeps its actual size.

@@ -22,30 +22,40 @@ func (p private) SetKey(_ context.Context, key string, value []byte) diag.Diagno
 	return nil
 }
 
+const privateSlots tfbase.PrivateKey[[]string] = "slots"
+
 func TestPrivateStateRoundTrip(t *testing.T) {
 	t.Parallel()
 
 	ctx, state, diags := t.Context(), private{}, diag.Diagnostics{}
-	if _, found := tfbase.GetPrivate[[]string](ctx, state, "slots", &diags); found {
+	if _, found := privateSlots.Lookup(ctx, state, &diags); found {
 		t.Error("a key that was never set is found")
 	}
-	tfbase.SetPrivate(ctx, state, "slots", []string{"scsi0", "net0"}, &diags)
-	if slots, found := tfbase.GetPrivate[[]string](ctx, state, "slots", &diags); !found || !slices.Equal(slots, []string{"scsi0", "net0"}) {
+	privateSlots.Set(ctx, state, []string{"scsi0", "net0"}, &diags)
+	if slots, found := privateSlots.Lookup(ctx, state, &diags); !found || !slices.Equal(slots, []string{"scsi0", "net0"}) {
 		t.Errorf("got %v (%t)", slots, found)
 	}
-	tfbase.DropPrivate(ctx, state, "slots", &diags)
-	if _, found := tfbase.GetPrivate[[]string](ctx, state, "slots", &diags); found {
+	privateSlots.Drop(ctx, state, &diags)
+	if _, found := privateSlots.Lookup(ctx, state, &diags); found {
 		t.Error("a key that was dropped is found")
+	}
+	privateSlots.SetOrDrop(ctx, state, []string{"scsi0"}, &diags)
+	if stored := string(state["slots"]); stored != `["scsi0"]` {
+		t.Errorf("stored %s", stored)
+	}
+	privateSlots.SetOrDrop(ctx, state, []string{}, &diags)
+	if stored := state["slots"]; stored != nil {
+		t.Errorf("an empty value is stored as %s", stored)
 	}
 	if diags.HasError() {
 		t.Fatal(diags)
 	}
 
 	state["slots"] = []byte(`{"of": "another version"}`)
-	if _, found := tfbase.GetPrivate[[]string](ctx, state, "slots", &diags); found || !diags.HasError() {
+	if _, found := privateSlots.Lookup(ctx, state, &diags); found || !diags.HasError() {
 		t.Error("an unreadable value causes no error")
 	}
-	tfbase.SetPrivate(ctx, state, "task", func() {}, &diags)
+	tfbase.PrivateKey[func()]("task").Set(ctx, state, func() {}, &diags)
 	if diags.ErrorsCount() != 2 {
 		t.Errorf("a value that cannot be encoded causes no error: %v", diags)
 	}

@@ -159,13 +159,13 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
 	a.Applied, a.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
-	a.cloudInit = guests.LoadCloudInit(ctx, req.Private, diags)
+	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
 	a.Unprovisioned = !a.State.Provisioned()
 	if a.Unprovisioned {
 		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
-		a.creationSlots = guests.LoadCreationSlots(ctx, req.Private, diags).With(a.configuredVolumes())
-		hadNamesake, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateNamesake, diags)
+		a.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.configuredVolumes())
+		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))

@@ -69,7 +69,7 @@ func (a *Apply) createdVolumes(config *guestconfig.Config) []string {
 
 // loadTask returns the creation task, or zero if none is known.
 func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
-	text, ok := tfbase.GetPrivate[string](ctx, from, guests.PrivateTask, diags)
+	text, ok := guests.PrivateTask.Lookup(ctx, from, diags)
 	if !ok {
 		return codec.UPID{}
 	}

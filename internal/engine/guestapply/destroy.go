@@ -46,7 +46,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	d.defaults = r.Data.Defaults
 	r.Data.AnnounceReplaced(d.State.VMID())
-	if vmid, replaced := tfbase.GetPrivate[int](ctx, req.Private, guests.PrivateSuccessor, diags); replaced {
+	if vmid, replaced := guests.PrivateSuccessor.Lookup(ctx, req.Private, diags); replaced {
 		d.Client.IDs.Keep(vmid)
 	}
 	checkSuccessor(ctx, r, d)
@@ -148,7 +148,7 @@ func (d *Deletion) checkGone(ctx context.Context) error {
 func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid := d.State.VMID()
 	r.AnnounceDestroyed("guest", strconv.Itoa(vmid))
-	checked, _ := tfbase.GetPrivate[int64](ctx, d.private, guests.PrivateUsesChecked, d.Diags)
+	checked := guests.PrivateUsesChecked.Get(ctx, d.private, d.Diags)
 	if time.Since(time.Unix(checked, 0)).Abs() < guests.UsesCheckedFor {
 		return
 	}

@@ -64,7 +64,7 @@ func (a *Apply) recordJobs(ctx context.Context, targets []string) error {
 		}
 	}
 	a.Guest.Jobs = proxmox.JobsTo(jobs, a.Guest, targets)
-	guests.SaveJobs(ctx, a.Private, a.Guest.Jobs, a.Diags)
+	guests.PrivateJobs.SetOrDrop(ctx, a.Private, a.Guest.Jobs, a.Diags)
 	return nil
 }
 

@@ -20,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
@@ -59,11 +58,11 @@ func isCopy(state settings.Document) bool {
 // is unknown, can no longer be read, or not without the guest. With create_before_destroy the restore is done by now, and
 // the CLI does not pass the backup to the destroy.
 func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) error {
-	place, restores := tfbase.GetPrivate[guests.BackupPlace](ctx, private, guests.PrivateBackup, diags)
+	place, restores := guests.PrivateBackup.Lookup(ctx, private, diags)
 	if !restores {
 		return nil
 	}
-	tfbase.DropPrivate(ctx, private, guests.PrivateBackup, diags) // After an error, the CLI saves the private state.
+	guests.PrivateBackup.Drop(ctx, private, diags) // After an error, the CLI saves the private state.
 	switch {
 	case place.VolID == "" && isCopy(state):
 		return nil
@@ -89,7 +88,7 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state set
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
-	tfbase.DropPrivate(ctx, a.Private, guests.PrivateBackup, a.Diags) // It is not meant for this guest's own destroy.
+	guests.PrivateBackup.Drop(ctx, a.Private, a.Diags) // It is not meant for this guest's own destroy.
 	backup, err := guests.ReadBackup(ctx, a.Client, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)

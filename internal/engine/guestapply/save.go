@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -110,31 +109,23 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 		a.volumesKnown, a.hasNamesake, a.creationSlots = false, false, nil
 	}
 	if a.marked {
-		tfbase.DropPrivate(ctx, a.Private, guests.PrivateAdopting, a.Diags)
+		guests.PrivateAdopting.Drop(ctx, a.Private, a.Diags)
 	}
 	if a.Configured {
-		tfbase.DropPrivate(ctx, a.Private, guests.PrivateImported, a.Diags)
+		guests.PrivateImported.Drop(ctx, a.Private, a.Diags)
 	}
 	if a.task.IsZero() {
-		tfbase.DropPrivate(ctx, a.Private, guests.PrivateTask, a.Diags)
+		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)
 	} else {
-		tfbase.SetPrivate(ctx, a.Private, guests.PrivateTask, a.task.String(), a.Diags)
+		guests.PrivateTask.Set(ctx, a.Private, a.task.String(), a.Diags)
 	}
-	if a.volumesKnown {
-		tfbase.SetPrivate(ctx, a.Private, guests.PrivateVolumesKnown, true, a.Diags)
-	} else {
-		tfbase.DropPrivate(ctx, a.Private, guests.PrivateVolumesKnown, a.Diags)
-	}
+	guests.PrivateVolumesKnown.SetOrDrop(ctx, a.Private, a.volumesKnown, a.Diags)
 	if a.creationSlots != nil && !a.volumesKnown {
-		tfbase.SetPrivate(ctx, a.Private, guests.PrivateCreationSlots, a.creationSlots, a.Diags)
+		guests.PrivateCreationSlots.Set(ctx, a.Private, a.creationSlots, a.Diags)
 	} else {
-		tfbase.DropPrivate(ctx, a.Private, guests.PrivateCreationSlots, a.Diags)
+		guests.PrivateCreationSlots.Drop(ctx, a.Private, a.Diags)
 	}
-	if a.hasNamesake {
-		tfbase.SetPrivate(ctx, a.Private, privateNamesake, true, a.Diags)
-	} else {
-		tfbase.DropPrivate(ctx, a.Private, privateNamesake, a.Diags)
-	}
+	privateNamesake.SetOrDrop(ctx, a.Private, a.hasNamesake, a.Diags)
 	a.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }

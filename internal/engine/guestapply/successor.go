@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -30,8 +31,9 @@ import (
 // An unfinished successor always has an update planned, so the run knows how it has ended. A finished member
 // of a rolling update group may have none, so the destroy reads the group.
 
-// privateNamesake marks an unfinished guest that was created beside a managed guest of the same name.
-const privateNamesake = "namesake"
+// privateNamesake marks an unfinished guest that was created beside a managed guest of the same name. The
+// apply that creates it writes the key for the one that finishes it.
+const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 
 // newcomers has the guests that this run has provisioned, or tried to, without an error, and the members
 // that it has seen ready after an earlier run did not.

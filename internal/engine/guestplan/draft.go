@@ -100,12 +100,12 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 		d.Client = r.Client(d.Diags)
 	}
 	d.Applied, d.Known = guests.AppliedIn(ctx, d.State, req.Private, d.Diags)
-	d.Adopting, _ = tfbase.GetPrivate[string](ctx, req.Private, guests.PrivateAdopting, d.Diags)
-	d.Imported, _ = tfbase.GetPrivate[bool](ctx, req.Private, guests.PrivateImported, d.Diags)
-	d.ownership, _ = tfbase.GetPrivate[string](ctx, req.Private, guests.PrivateOwnership, d.Diags)
-	d.jobs, _ = tfbase.GetPrivate[proxmox.KnownJobs](ctx, req.Private, guests.PrivateJobs, d.Diags)
-	d.pending, _ = tfbase.GetPrivate[guests.PendingVolumes](ctx, req.Private, guests.PrivatePendingVolumes, d.Diags)
-	d.offline, _ = tfbase.GetPrivate[[]string](ctx, req.Private, guests.PrivateOfflineNodes, d.Diags)
+	d.Adopting = guests.PrivateAdopting.Get(ctx, req.Private, d.Diags)
+	d.Imported = guests.PrivateImported.Get(ctx, req.Private, d.Diags)
+	d.ownership = guests.PrivateOwnership.Get(ctx, req.Private, d.Diags)
+	d.jobs = guests.PrivateJobs.Get(ctx, req.Private, d.Diags)
+	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
+	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil
 	}
@@ -114,7 +114,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.recordListedVolumes()
 	d.forgetVanishedVolumes()
 	if d.Creates() {
-		d.Predecessor, _ = tfbase.GetPrivate[int](ctx, req.Private, guests.PrivatePlanned, d.Diags)
+		d.Predecessor = guests.PrivatePlanned.Get(ctx, req.Private, d.Diags)
 	}
 	trackReplacement(ctx, r, d, req, resp)
 	d.sameTags = guests.SameTags(ctx, d.Client, d.Config.Values[guests.TagsName], d.State.Values[guests.TagsName])

@@ -14,7 +14,7 @@ import (
 
 // saveUsesChecked records that the plan of a destroy has called [guests.Resource.ForeignUses].
 func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
-	tfbase.SetPrivate(ctx, private, guests.PrivateUsesChecked, time.Now().Unix(), diags)
+	guests.PrivateUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
 }
 
 // RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has

@@ -22,7 +22,7 @@ import (
 // recordBackup records the backup that the plan has checked, see [guests.PrivateBackup].
 func (d *Draft) recordBackup(ctx context.Context, to tfbase.PrivateWriter) {
 	if d.Creates() && guests.IsRestored(d.Config) {
-		tfbase.SetPrivate(ctx, to, guests.PrivateBackup, d.backup, d.Diags)
+		guests.PrivateBackup.Set(ctx, to, d.backup, d.Diags)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
@@ -25,19 +24,19 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	run := r.Data.Replacements()
 	if !d.Creates() {
 		run.Planned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
-		tfbase.SetPrivate(ctx, resp.Private, guests.PrivatePlanned, d.State.VMID(), d.Diags)
+		guests.PrivatePlanned.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
 		return
 	}
 	vmid := d.Config.VMID()
 	var found diag.Diagnostics
 	if vmid != 0 {
-		tfbase.SetPrivate(ctx, resp.Private, guests.PrivateSuccessor, vmid, d.Diags)
+		guests.PrivateSuccessor.Set(ctx, resp.Private, vmid, d.Diags)
 	}
 	if !d.Config.Values["vmid"].IsUnknown() {
 		r.Data.PlanVMID(ctx, vmid, &found)
 	}
-	if old, second := tfbase.GetPrivate[int](ctx, req.Private, guests.PrivatePlanned, d.Diags); second {
+	if old, second := guests.PrivatePlanned.Lookup(ctx, req.Private, d.Diags); second {
 		r.Data.AnnounceReplaced(old)
 		if guest, unchecked := run.Take(old); unchecked && checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found) {
 			saveUsesChecked(ctx, resp.Private, d.Diags)

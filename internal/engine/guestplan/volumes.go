@@ -41,7 +41,7 @@ func (d *Draft) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config 
 // fillKeepingOutgrown fills the plan as if ignore_changes listed the sizes that volumes have outgrown. A
 // replacement and a reinstall create volumes, and so get the configured sizes.
 func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, private tfbase.PrivateReader) {
-	outgrown := tfbase.LoadOutgrown(ctx, private, d.Diags)
+	outgrown := tfbase.PrivateOutgrown.Get(ctx, private, d.Diags)
 	if len(outgrown) == 0 {
 		planner.Fill(ctx)
 		return

@@ -49,8 +49,9 @@ type CloudInitChanges struct {
 	Keys, Addresses map[string]CloudInitChange
 }
 
-// privateCloudInit is the private state key of a [PendingCloudInit].
-const privateCloudInit = "cloud_init"
+// PrivateCloudInit contains the pending cloud-init changes and the disconnected devices. The apply and the
+// refresh both read and write it.
+const PrivateCloudInit tfbase.PrivateKey[PendingCloudInit] = "cloud_init"
 
 // PendingCloudInit records the cloud-init changes that a running VM has not read yet.
 type PendingCloudInit struct {
@@ -64,17 +65,12 @@ type PendingCloudInit struct {
 	Addresses map[string]string `json:"addresses,omitempty"`
 }
 
-func LoadCloudInit(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) PendingCloudInit {
-	pending, _ := tfbase.GetPrivate[PendingCloudInit](ctx, from, privateCloudInit, diags)
-	return pending
-}
-
 func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if len(p.Keys) == 0 {
-		tfbase.DropPrivate(ctx, to, privateCloudInit, diags)
+		PrivateCloudInit.Drop(ctx, to, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, to, privateCloudInit, p, diags)
+	PrivateCloudInit.Set(ctx, to, *p, diags)
 }
 
 // SortedKeys returns the pending keys, sorted.

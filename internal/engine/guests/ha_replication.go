@@ -7,13 +7,11 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // HasServices reports whether a document has HA and replication attributes. A template has none.
@@ -114,21 +112,12 @@ func RenamedJobs(jobs []proxmox.ReplicationJob, prior map[string]proxmox.Replica
 	return renamed
 }
 
-// SaveJobs saves which jobs a guest's replication stands for.
-func SaveJobs(ctx context.Context, to tfbase.PrivateWriter, jobs proxmox.KnownJobs, diags *diag.Diagnostics) {
-	if jobs == "" {
-		tfbase.DropPrivate(ctx, to, PrivateJobs, diags)
-		return
-	}
-	tfbase.SetPrivate(ctx, to, PrivateJobs, jobs, diags)
-}
-
 // recordJobs saves the jobs that a refresh has found for a state's replication.
 func (f *Refresh) recordJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
 	targets := ReplicaTargets(state)
 	if len(targets) == 0 {
-		SaveJobs(ctx, f.Private, "", f.Diags)
+		PrivateJobs.Drop(ctx, f.Private, f.Diags)
 	} else if jobs, err := f.Client.View.ReplicationJobs(ctx); err == nil { // readServices reports the error.
-		SaveJobs(ctx, f.Private, proxmox.JobsTo(jobs, guest, targets), f.Diags)
+		PrivateJobs.SetOrDrop(ctx, f.Private, proxmox.JobsTo(jobs, guest, targets), f.Diags)
 	}
 }

@@ -74,7 +74,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	}
 	state.SetNode(guest.Node)
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, PrivateImported, true, &resp.Diagnostics)
+	PrivateImported.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	SaveIdentity(ctx, resp.Identity, state, &resp.Diagnostics)
 }
 
@@ -135,7 +135,7 @@ func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Conf
 
 // saveAdoption saves the identity by which a guest is recognized until its marker is written.
 func saveAdoption(ctx context.Context, private tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
-	tfbase.SetPrivate(ctx, private, PrivateAdopting, guest.UID, diags)
+	PrivateAdopting.Set(ctx, private, guest.UID, diags)
 	SaveFallbackIdentity(ctx, private, guest, diags)
 }
 

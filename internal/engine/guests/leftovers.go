@@ -107,10 +107,10 @@ func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 // every byte of a state after each change. See [guestplan.Draft.IsLost].
 func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxmox.Ownership, diags *diag.Diagnostics) {
 	if ownership == proxmox.Ours {
-		tfbase.DropPrivate(ctx, to, PrivateOwnership, diags)
+		PrivateOwnership.Drop(ctx, to, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, to, PrivateOwnership, ownership.String(), diags)
+	PrivateOwnership.Set(ctx, to, ownership.String(), diags)
 }
 
 // forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or

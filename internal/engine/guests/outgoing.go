@@ -17,8 +17,9 @@ import (
 // UntilReboot follows the slot in the key of an outgoing volume.
 const UntilReboot = "_until_reboot"
 
-// PrivatePendingVolumes stores a guest's [PendingVolumes], if it has any.
-const PrivatePendingVolumes = "pending_volumes"
+// PrivatePendingVolumes contains the volumes that are deleted, attached or unmounted at the guest's next
+// start, if there are any. It is written when the guest is read, for the plan.
+const PrivatePendingVolumes tfbase.PrivateKey[PendingVolumes] = "pending_volumes"
 
 // PendingVolumes is what the devices attribute does not tell of pending changes.
 type PendingVolumes struct {
@@ -41,10 +42,10 @@ func SavePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *gu
 		}
 	}
 	if len(incoming) == 0 && len(foreign) == 0 && len(config.PendingDestroy) == 0 {
-		tfbase.DropPrivate(ctx, to, PrivatePendingVolumes, diags)
+		PrivatePendingVolumes.Drop(ctx, to, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, to, PrivatePendingVolumes, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
+	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
 }
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.

@@ -29,7 +29,7 @@ func (k *Kind) SizePaths(d settings.Document) (paths path.Paths) {
 
 // RecordOutgrown records the sizes that volumes have outgrown: see [tfbase.Outgrown].
 func (f *Refresh) RecordOutgrown(ctx context.Context, state settings.Document) {
-	before, after := tfbase.LoadOutgrown(ctx, f.Private, f.Diags), tfbase.Outgrown{}
+	before, after := tfbase.PrivateOutgrown.Get(ctx, f.Private, f.Diags), tfbase.Outgrown{}
 	for _, at := range f.kind.SizePaths(state) {
 		prior, slot := settings.BytesOf(f.State.At(at)), f.kind.SlotAt(at)
 		if f.hasOtherVolume(slot) {

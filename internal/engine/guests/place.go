@@ -35,11 +35,7 @@ func saveOfflineNodes(ctx context.Context, client *proxmox.Client, vmid int, to 
 	if listed, _ := inventory.Guest(vmid); listed.HAState != "" {
 		offline = slices.Concat(offline, client.View.NodesInMaintenance(ctx))
 	}
-	if len(offline) > 0 {
-		tfbase.SetPrivate(ctx, to, PrivateOfflineNodes, offline, diags)
-	} else {
-		tfbase.DropPrivate(ctx, to, PrivateOfflineNodes, diags)
-	}
+	PrivateOfflineNodes.SetOrDrop(ctx, to, offline, diags)
 }
 
 // NodeOfClone returns the node of a clone that has none from its configuration or the provider's

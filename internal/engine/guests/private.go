@@ -19,29 +19,36 @@ type PrivateState interface {
 
 // Keys of private state.
 const (
-	// PrivateTask stores the creation task while it may still be running.
-	PrivateTask = "task"
-	// PrivateImported marks a guest that was imported and not changed since.
-	PrivateImported = "imported"
-	// PrivateAdopting stores the uid assigned to an unmarked guest, from its import until the
-	// marker is written.
-	PrivateAdopting = "adopting"
-	// PrivateOwnership stores the guest's ownership state at the last refresh, unless it was ours.
-	PrivateOwnership = "standing"
-	// privateFallbackIdentity stores the fallback identity, which identifies the guest if its marker is lost.
-	privateFallbackIdentity = "birth"
-	// PrivateOfflineNodes stores the nodes that were offline at the last refresh, if any.
-	PrivateOfflineNodes = "offline"
-	// PrivateJobs stores the IDs of the jobs that replication stands for.
-	PrivateJobs = "jobs"
+	// PrivateTask contains the UPID of the creation task while it may still be running. The apply writes it
+	// for the steps that follow an unfinished creation.
+	PrivateTask tfbase.PrivateKey[string] = "task"
+	// PrivateImported marks, for the plan, a guest that was imported and not changed since. The import sets
+	// it, and the first apply drops it.
+	PrivateImported tfbase.PrivateKey[bool] = "imported"
+	// PrivateAdopting contains the uid assigned to an unmarked guest, from its import until the marker is
+	// written. The plan and [Kind.GuestOf] read it.
+	PrivateAdopting tfbase.PrivateKey[string] = "adopting"
+	// PrivateOwnership passes the ownership state that the gate last found to the plan, unless the guest was
+	// ours. See [SaveOwnership].
+	PrivateOwnership tfbase.PrivateKey[string] = "standing"
+	// privateFallbackIdentity identifies the guest if its marker is lost. [SaveFallbackIdentity] writes it,
+	// and [Kind.GuestOf] reads it.
+	privateFallbackIdentity tfbase.PrivateKey[fallbackIdentity] = "birth"
+	// PrivateOfflineNodes passes the nodes that were offline at the last refresh, if any, to the plan.
+	PrivateOfflineNodes tfbase.PrivateKey[[]string] = "offline"
+	// PrivateJobs contains the IDs of the jobs that the replication attribute manages. The refresh and the
+	// apply write it, and the plan and [Kind.GuestOf] read it.
+	PrivateJobs tfbase.PrivateKey[proxmox.KnownJobs] = "jobs"
 	// PrivateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
-	PrivateVolumesKnown = "volumes_known"
-	// PrivateCreationSlots stores an unfinished guest's [CreationSlots] until then.
-	PrivateCreationSlots = "creation_slots"
-	// privateApplied and privateDisks are the legacy location of the applied settings and known
-	// volumes, which are now in the state.
-	privateApplied = "applied"
-	privateDisks   = "disks"
+	// The apply writes it, and [KnowsVolumes] reads it.
+	PrivateVolumesKnown tfbase.PrivateKey[bool] = "volumes_known"
+	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source and
+	// configuration have volumes. The apply writes it for the steps that follow an unfinished creation.
+	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
+	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
+	// Nothing writes them, and [AppliedIn] reads them.
+	privateApplied tfbase.PrivateKey[[]string] = "applied"
+	privateDisks   tfbase.PrivateKey[[]string] = "disks"
 )
 
 // AppliedIn is like [settings.AppliedIn], but falls back to private state if the attribute is null.
@@ -49,24 +56,19 @@ func AppliedIn(ctx context.Context, state settings.Document, from tfbase.Private
 	if !settings.IsNull(state.Values[settings.AppliedName]) {
 		return settings.AppliedIn(state)
 	}
-	paths, _ := tfbase.GetPrivate[[]string](ctx, from, privateApplied, diags)
+	paths := privateApplied.Get(ctx, from, diags)
 	applied := settings.Applied{}
 	for _, each := range paths {
 		applied[each] = true
 	}
-	volumes, _ := tfbase.GetPrivate[[]string](ctx, from, privateDisks, diags)
+	volumes := privateDisks.Get(ctx, from, diags)
 	return applied, volumes
 }
 
 // KnowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [CreationSlots].
 func KnowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
-	known, _ := tfbase.GetPrivate[bool](ctx, from, PrivateVolumesKnown, diags)
+	known := PrivateVolumesKnown.Get(ctx, from, diags)
 	return known || state.Provisioned()
-}
-
-func LoadCreationSlots(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) CreationSlots {
-	slots, _ := tfbase.GetPrivate[CreationSlots](ctx, from, PrivateCreationSlots, diags)
-	return slots
 }
 
 // fallbackIdentity is a guest's fallback identity: for a VM, values that PVE assigns at creation and never
@@ -85,17 +87,17 @@ func saveIdentityOf(ctx context.Context, to tfbase.PrivateWriter, config *guestc
 func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	known := fallbackIdentity{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
 	if known.SMBIOSUUID != "" || known.MACs != "" {
-		tfbase.SetPrivate(ctx, to, privateFallbackIdentity, known, diags)
+		privateFallbackIdentity.Set(ctx, to, known, diags)
 	}
 }
 
 // GuestOf returns the guest as recorded in state and private state.
 func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
-	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
-	jobs, _ := tfbase.GetPrivate[proxmox.KnownJobs](ctx, private, PrivateJobs, diags)
+	born := privateFallbackIdentity.Get(ctx, private, diags)
+	jobs := PrivateJobs.Get(ctx, private, diags)
 	uid := state.UID()
 	if uid == "" {
-		uid, _ = tfbase.GetPrivate[string](ctx, private, PrivateAdopting, diags)
+		uid = PrivateAdopting.Get(ctx, private, diags)
 	}
 	if uid == "" {
 		uid = adoptedUID(state)

@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Inspect reads the guest of a state.
@@ -24,7 +23,7 @@ func (k *Kind) Inspect(
 ) (proxmox.Guest, proxmox.Inspection, error) {
 	guest := k.GuestOf(ctx, state, private, diags)
 	if IsAdopting(state) {
-		tfbase.SetPrivate(ctx, private, PrivateAdopting, guest.UID, diags)
+		PrivateAdopting.Set(ctx, private, guest.UID, diags)
 	}
 	inspection, err := client.Inspect(ctx, guest)
 	config := inspection.Config

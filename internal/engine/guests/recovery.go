@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // A recovery replaces a guest by one from its backup. PVE deletes the guest's ACL entries and its place
@@ -20,7 +21,7 @@ import (
 
 // PrivateBackup passes a [BackupPlace] from the plan of a restored guest to the destroy of the guest that
 // it replaces.
-const PrivateBackup = "backup"
+const PrivateBackup tfbase.PrivateKey[BackupPlace] = "backup"
 
 // BackupPlace is empty if the plan could not check the restore, because the backup or the node was unknown.
 type BackupPlace struct {

@@ -177,7 +177,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		f.kind.ReadImported(state, config)
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
-	cloudInit := LoadCloudInit(ctx, f.Private, f.Diags)
+	cloudInit := PrivateCloudInit.Get(ctx, f.Private, f.Diags)
 	if len(cloudInit.Keys) > 0 {
 		cloudInit.Observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
@@ -214,7 +214,7 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The adopting run was killed right after writing the marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)
-		tfbase.DropPrivate(ctx, f.Private, PrivateAdopting, f.Diags)
+		PrivateAdopting.Drop(ctx, f.Private, f.Diags)
 		SaveIdentity(ctx, f.resp.Identity, state, f.Diags)
 	}
 }

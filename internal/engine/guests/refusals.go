@@ -80,7 +80,7 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest tfbase
 
 const (
 	// PrivateUsesChecked passes the time of a destroy's plan to its apply, in Unix seconds.
-	PrivateUsesChecked = "uses_checked"
+	PrivateUsesChecked tfbase.PrivateKey[int64] = "uses_checked"
 	// UsesCheckedFor is how long the apply relies on the plan's check.
 	UsesCheckedFor = 2 * time.Minute
 )

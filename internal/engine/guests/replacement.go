@@ -14,10 +14,10 @@ import (
 const (
 	// PrivatePlanned passes the guest's VMID from the first plan of a replacement, which has the
 	// state, to the second, which has only the first one's private state.
-	PrivatePlanned = "planned"
+	PrivatePlanned tfbase.PrivateKey[int] = "planned"
 	// PrivateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
-	PrivateSuccessor = "successor"
+	PrivateSuccessor tfbase.PrivateKey[int] = "successor"
 )
 
 // Managed returns what a destroy and its plan need from a guest's state.
@@ -26,7 +26,7 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 	return tfbase.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
 		Known: known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
-		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags), CreationSlots: LoadCreationSlots(ctx, private, diags),
+		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags), CreationSlots: PrivateCreationSlots.Get(ctx, private, diags),
 	}
 }
 

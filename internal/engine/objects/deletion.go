@@ -47,7 +47,7 @@ type Deletion struct {
 // privateAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
 // receives the old state, in which the attribute may still be false. It is also set for
 // [Deletion.AllowedInDestroy].
-const privateAllowed = "deletion_allowed"
+const privateAllowed tfbase.PrivateKey[bool] = "deletion_allowed"
 
 // IsInDestroy reports whether the plan is that of `terraform destroy`. It needs [Deletion.AllowedInDestroy].
 func (c *Change) IsInDestroy() bool { return c.waived }
@@ -58,11 +58,8 @@ func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase
 	if !r.Kind.Deletion.AllowedInDestroy || !r.Ready() {
 		return
 	}
-	if c.waived = !r.Data.IsManaged(r.Kind.describe(c.State)); c.waived {
-		tfbase.SetPrivate(ctx, private, privateAllowed, true, c.Diags)
-	} else {
-		tfbase.DropPrivate(ctx, private, privateAllowed, c.Diags)
-	}
+	c.waived = !r.Data.IsManaged(r.Kind.describe(c.State))
+	privateAllowed.SetOrDrop(ctx, private, c.waived, c.Diags)
 }
 
 // hasChecks reports whether there is anything to check.
@@ -123,7 +120,7 @@ const createFirst = "Add this to the resource if it is missing, so that dependen
 // not.
 func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateReader) bool {
 	k.checkLateUsers(ctx, c, private)
-	allowed, _ := tfbase.GetPrivate[bool](ctx, private, privateAllowed, c.Diags)
+	allowed := privateAllowed.Get(ctx, private, c.Diags)
 	if k.Deletion.Refuse != nil && !allowed && !k.Deletion.allows(c.State) {
 		k.Deletion.Refuse(ctx, c)
 	}

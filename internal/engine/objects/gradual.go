@@ -24,8 +24,9 @@ type Gradual struct {
 	Why string
 }
 
-// privateProgress is the last step that was seen, until the number has arrived.
-const privateProgress = "progress"
+// privateProgress contains the last step of a gradual change that an apply or a refresh has seen, until
+// the number has arrived. The next refresh reads it.
+const privateProgress tfbase.PrivateKey[int] = "progress"
 
 type privateState interface {
 	tfbase.PrivateReader
@@ -43,10 +44,10 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 		step = k.read(applied, found, false, diags).Integer(name)
 	}
 	if step == target || step == 0 {
-		tfbase.DropPrivate(ctx, private, privateProgress, diags)
+		privateProgress.Drop(ctx, private, diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, private, privateProgress, step, diags)
+	privateProgress.Set(ctx, private, step, diags)
 	diags.AddWarning("A change of "+k.withArticle()+" takes time",
 		fmt.Sprintf("%s of %s is on its way from %d to %d. %s Plans show no diff meanwhile.", name, k.describe(applied), step, target, k.Gradual.Why))
 }
@@ -57,17 +58,17 @@ func (k *Kind) withoutProgress(ctx context.Context, private privateState, state 
 	if k.Gradual == nil {
 		return found
 	}
-	last, moving := tfbase.GetPrivate[int](ctx, private, privateProgress, diags)
+	last, moving := privateProgress.Lookup(ctx, private, diags)
 	if !moving {
 		return found
 	}
 	key, target := k.setting(k.Gradual.Attribute).Key, state.Integer(k.Gradual.Attribute)
 	step, _ := strconv.Atoi(found[key])
 	if onItsWay := target < step && step <= last || last <= step && step < target; !onItsWay {
-		tfbase.DropPrivate(ctx, private, privateProgress, diags)
+		privateProgress.Drop(ctx, private, diags)
 		return found
 	}
-	tfbase.SetPrivate(ctx, private, privateProgress, step, diags)
+	privateProgress.Set(ctx, private, step, diags)
 	found = maps.Clone(found)
 	found[key] = strconv.Itoa(target)
 	return found

@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateUsers passes [shownUsers] from the plan of a destroy or replacement to its Delete.
-const privateUsers = "users"
+// privateUsers passes the users and losses that the plan of a destroy or replacement found to its Delete.
+const privateUsers tfbase.PrivateKey[shownUsers] = "users"
 
 // shownUsers is what [Deletion.Affects] has found.
 type shownUsers struct {
@@ -43,7 +43,7 @@ func (k *Kind) warnOfLosses(ctx context.Context, c *Change) {
 
 // repeatLosses adds those warnings to the apply. With -replace, the CLI has discarded the plan's.
 func (k *Kind) repeatLosses(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown, _ := tfbase.GetPrivate[shownUsers](ctx, private, privateUsers, c.Diags)
+	shown := privateUsers.Get(ctx, private, c.Diags)
 	if shown.Of == k.id(c.State) && !c.Diags.HasError() {
 		for _, each := range shown.Warnings {
 			c.Diags.AddWarning(each.Summary, each.Detail)
@@ -72,15 +72,15 @@ func (c *Change) IsRecreated() bool { return c.users.Recreated }
 func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) {
 	switch {
 	case c.users != nil:
-		tfbase.SetPrivate(ctx, private, privateUsers, c.users, c.Diags)
+		privateUsers.Set(ctx, private, *c.users, c.Diags)
 	case c.State.Exists():
-		tfbase.DropPrivate(ctx, private, privateUsers, c.Diags)
+		privateUsers.Drop(ctx, private, c.Diags)
 	}
 }
 
 // checkLateUsers adds an error if a deletion would affect a user that its plan did not find.
 func (k *Kind) checkLateUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown, checked := tfbase.GetPrivate[shownUsers](ctx, private, privateUsers, c.Diags)
+	shown, checked := privateUsers.Lookup(ctx, private, c.Diags)
 	if !checked || shown.Of != k.id(c.State) || k.Deletion.Affects == nil {
 		return
 	}

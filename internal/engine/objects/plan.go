@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// privateObjectID records the id of the resource's object, so that a forced replacement can recognize
-// it.
-const privateObjectID = "held"
+// privateObjectID passes the id of the resource's object from the first plan of a forced replacement to
+// the second, which recognizes the object by it.
+const privateObjectID tfbase.PrivateKey[string] = "held"
 
 // decision is what a plan passes to its apply.
 type decision struct {
@@ -67,13 +67,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		}
 	}
 	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config), Kept: r.Kind.Settings.KeptPaths(config)}, change.Diags)
-	prior, _ := tfbase.GetPrivate[string](ctx, req.Private, privateObjectID, &resp.Diagnostics)
+	prior := privateObjectID.Get(ctx, req.Private, &resp.Diagnostics)
 	if change.State.Exists() {
 		prior = r.Kind.id(change.State)
-		tfbase.SetPrivate(ctx, resp.Private, privateObjectID, prior, &resp.Diagnostics)
+		privateObjectID.Set(ctx, resp.Private, prior, &resp.Diagnostics)
 	}
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
-		tfbase.SetPrivate(ctx, resp.Private, privateAllowed, true, &resp.Diagnostics)
+		privateAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {
 		return

@@ -87,7 +87,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
-	decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
+	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
 	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
@@ -118,7 +118,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
-	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
+	imported := privateImported.Get(ctx, req.Private, &resp.Diagnostics)
 	var found proxmox.Object
 	there, err := client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
 		found, there, err = r.Kind.find(ctx, client, state, true)
@@ -139,13 +139,13 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 				"again. The last known state is kept.")
 	case !there:
 		if r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics) {
-			tfbase.DropPrivate(ctx, resp.Private, privateObjectID, &resp.Diagnostics) // The next plan is no replacement of it.
+			privateObjectID.Drop(ctx, resp.Private, &resp.Diagnostics) // The next plan is no replacement of it.
 		}
 		resp.State.RemoveResource(ctx)
 	default:
 		r.recordShownSecrets(state, found)
 		r.Data.AnnounceManaged(r.Kind.describe(state))
-		tfbase.DropPrivate(ctx, resp.Private, privateImported, &resp.Diagnostics)
+		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
@@ -179,7 +179,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 
 	if r.Kind.Settings.RestoreKept(plan, state) && plan.Equal(state) { // There is nothing to send.
-		decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
+		privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 		plan.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(plan), &resp.Diagnostics)
 		return
@@ -194,7 +194,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return // The next plan shows the change again, and the next apply finishes it.
 	}
 	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
-	decided.saveKept(ctx, resp.Private, &resp.Diagnostics)
+	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
 	r.Kind.saveProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)
@@ -250,7 +250,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 }
 
 // privateImported is set from the import to the first read.
-const privateImported = "imported"
+const privateImported tfbase.PrivateKey[bool] = "imported"
 
 // ImportState imports an existing object by id or by identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
@@ -275,7 +275,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	if resp.Diagnostics.HasError() {
 		return // PVE would report missing privileges for an invalid id.
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
+	privateImported.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	for name, text := range values {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), text)...)
 	}

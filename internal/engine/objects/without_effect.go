@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -20,22 +19,15 @@ import (
 
 // This file has the warnings of edits that change nothing in PVE.
 
-// privateConfiguredKept has the paths of the [settings.Setting.Kept] settings in the last applied
-// configuration. The state does not tell them from those that an import has filled in.
-const privateConfiguredKept = "configured"
-
-func (d decision) saveKept(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
-	if len(d.Kept) == 0 {
-		tfbase.DropPrivate(ctx, private, privateConfiguredKept, diags)
-		return
-	}
-	tfbase.SetPrivate(ctx, private, privateConfiguredKept, d.Kept, diags)
-}
+// privateConfiguredKept contains the paths of the [settings.Setting.Kept] settings in the last applied
+// configuration, which PVE would keep after their removal. The apply writes it for the plan, because the
+// state does not distinguish them from those that an import has filled in.
+const privateConfiguredKept tfbase.PrivateKey[settings.Applied] = "configured"
 
 // withKeptRemovals warns of each [settings.KeptRemoval], and returns the plan as the CLI gets it. The checks
 // go on with the values that the object keeps.
 func (c *Change) withKeptRemovals(ctx context.Context, private tfbase.PrivateReader) settings.Document {
-	applied, _ := tfbase.GetPrivate[settings.Applied](ctx, private, privateConfiguredKept, c.Diags)
+	applied := privateConfiguredKept.Get(ctx, private, c.Diags)
 	if len(applied) == 0 || !c.State.Exists() || c.ForcesReplacement() {
 		return c.Plan
 	}

@@ -25,9 +25,9 @@ var (
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
 )
 
-// privateResumed is a key in a plan's private state. It tells the deletion of a replaced fence
-// which target its replacement resumes. A fence of another target is deleted as usual.
-const privateResumed = "resumed"
+// privateResumed passes the target whose fence a replacement resumes from its plan to the deletion of the
+// replaced fence. A fence of another target is deleted as usual.
+const privateResumed tfbase.PrivateKey[string] = "resumed"
 
 // Resource is proxmox_fence_action.
 type Resource struct{ tfbase.ResourceBase }
@@ -125,7 +125,7 @@ func formatBefore(before fencing.Before) string {
 // state to the replacement.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
 	if target := plan.target(); r.Data != nil && !r.Data.Fences().Recorded(target).IsEmpty() {
-		tfbase.SetPrivate(ctx, resp.Private, privateResumed, target, &resp.Diagnostics)
+		privateResumed.Set(ctx, resp.Private, target, &resp.Diagnostics)
 	}
 }
 
@@ -246,7 +246,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	before := readBefore(ctx, state.Before, &resp.Diagnostics)
-	if resumed, _ := tfbase.GetPrivate[string](ctx, req.Private, privateResumed, &resp.Diagnostics); resumed == state.target() {
+	if privateResumed.Get(ctx, req.Private, &resp.Diagnostics) == state.target() {
 		r.Data.Fences().Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
 			"The old fence is not undone. Undoing the new fence will also restore what the old fence stopped ("+formatBefore(before)+

@@ -30,7 +30,7 @@ func (r *Resource) groupNote(scope proxmox.FirewallScope) string {
 
 // announceOwner tells the later plans of the run that a state has created its group.
 func (r *Resource) announceOwner(ctx context.Context, state tfsdk.State, private tfbase.PrivateReader, diags *diag.Diagnostics) {
-	if owns, _ := tfbase.GetPrivate[bool](ctx, private, privateCreatedGroup, diags); !owns || state.Raw.IsNull() || !r.Ready() {
+	if !privateCreatedGroup.Get(ctx, private, diags) || state.Raw.IsNull() || !r.Ready() {
 		return
 	}
 	owner := tfbase.Get[model](ctx, state, diags)
@@ -43,7 +43,7 @@ func (r *Resource) announceOwner(ctx context.Context, state tfsdk.State, private
 // tainted resource gets no private state, and is recognized by its id.
 func (r *Resource) planNextOwner(ctx context.Context, c *check, private tfbase.PrivateReader) {
 	owner, isOwned := groupOwners.Get(r.Data.Facts, c.scope.Group)
-	replacesOwner, _ := tfbase.GetPrivate[bool](ctx, private, privateCreatedGroup, c.diags)
+	replacesOwner := privateCreatedGroup.Get(ctx, private, c.diags)
 	if isOwned && (replacesOwner || owner == c.planned.identifier(c.scope)) {
 		_ = c.client.Notes().Add(notes.Group, r.groupNote(c.scope))
 	}

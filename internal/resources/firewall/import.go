@@ -60,7 +60,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, id, resp.Identity)
-	tfbase.SetPrivate(ctx, resp.Private, privateImported, true, &resp.Diagnostics)
+	privateImported.Set(ctx, resp.Private, true, &resp.Diagnostics)
 }
 
 // exists returns an error if the scope does not exist or is an unmanaged guest.

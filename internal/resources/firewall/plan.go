@@ -43,7 +43,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
-		inherited, _ := tfbase.GetPrivate[[]string](ctx, req.Private, privateInherited, d.diags)
+		inherited := privateInherited.Get(ctx, req.Private, d.diags)
 		inherited = d.wanted.unconfigured(inherited)
 		tfbase.RecordDecision(ctx, resp.Private, decision{Inherited: inherited}, d.diags)
 		d.keepInherited(inherited)

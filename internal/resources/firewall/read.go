@@ -29,7 +29,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	// Set the identity even if the resource turns out to be gone: a CLI without identity support
 	// sent none.
 	j.setIdentity(ctx, state.identifier(j.scope), resp.Identity)
-	imported, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateImported, &resp.Diagnostics)
+	imported := privateImported.Get(ctx, req.Private, &resp.Diagnostics)
 	if imported {
 		state.manageAll()
 	}
@@ -67,7 +67,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	r.announceOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
-	tfbase.SetPrivate(ctx, resp.Private, privateImported, false, &resp.Diagnostics)
+	privateImported.Set(ctx, resp.Private, false, &resp.Diagnostics)
 }
 
 // errNoGroup means that a security group was deleted.

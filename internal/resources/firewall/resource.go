@@ -38,17 +38,19 @@ const rollbackTimeout = 30 * time.Second
 
 // Keys of private state.
 const (
-	// privateGuest stores the guest that the firewall belongs to, and its last known node.
-	privateGuest = "guest"
+	// privateGuest contains the guest that the firewall belongs to, and its last known node. Like the next two
+	// keys, it is loaded when a step starts, and saved with the state.
+	privateGuest tfbase.PrivateKey[proxmox.Guest] = "guest"
 	// privateCreatedGroup marks a security group that this resource created.
-	privateCreatedGroup = "made"
+	privateCreatedGroup tfbase.PrivateKey[bool] = "made"
 	// privateKept stores the names that could not be removed.
-	privateKept = "kept"
+	privateKept tfbase.PrivateKey[[]proxmox.FirewallName] = "kept"
 	// privateImported marks a resource that was imported and not read since.
-	privateImported = "imported"
-	// privateInherited stores the names of imported values that have not been configured since. A
-	// killed update loses it, and the next plan then shows those values being removed.
-	privateInherited = "inherited"
+	privateImported tfbase.PrivateKey[bool] = "imported"
+	// privateInherited contains, for the plan, the names of imported values that have not been configured
+	// since. It is saved with the state. A killed update loses it, and the next plan then shows those values
+	// being removed.
+	privateInherited tfbase.PrivateKey[[]string] = "inherited"
 )
 
 // Create applies the planned firewall.
@@ -183,21 +185,21 @@ func (j *job) verifyGuest(ctx context.Context) error {
 }
 
 func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
-	if guest, ok := tfbase.GetPrivate[proxmox.Guest](ctx, from, privateGuest, j.diags); ok && j.scope.IsGuest() {
+	if guest, ok := privateGuest.Lookup(ctx, from, j.diags); ok && j.scope.IsGuest() {
 		j.guest, j.scope.Node = guest, guest.Node
 	}
-	j.createdGroup, _ = tfbase.GetPrivate[bool](ctx, from, privateCreatedGroup, j.diags)
-	j.kept, _ = tfbase.GetPrivate[[]proxmox.FirewallName](ctx, from, privateKept, j.diags)
-	j.inherited, _ = tfbase.GetPrivate[[]string](ctx, from, privateInherited, j.diags)
+	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
+	j.kept = privateKept.Get(ctx, from, j.diags)
+	j.inherited = privateInherited.Get(ctx, from, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	if j.scope.IsGuest() {
-		tfbase.SetPrivate(ctx, to, privateGuest, j.guest, j.diags)
+		privateGuest.Set(ctx, to, j.guest, j.diags)
 	}
-	tfbase.SetPrivate(ctx, to, privateCreatedGroup, j.createdGroup, j.diags)
-	tfbase.SetPrivate(ctx, to, privateKept, j.kept, j.diags)
-	tfbase.SetPrivate(ctx, to, privateInherited, j.inherited, j.diags)
+	privateCreatedGroup.Set(ctx, to, j.createdGroup, j.diags)
+	privateKept.Set(ctx, to, j.kept, j.diags)
+	privateInherited.Set(ctx, to, j.inherited, j.diags)
 }
 
 // rollBack removes a security group that was created but could not be populated, since no state

@@ -13,16 +13,16 @@ import (
 
 // Keys of private state.
 const (
-	// privateOutdated is set by a refresh that finds another system than the command ran in.
-	privateOutdated = "outdated"
-	// privateRewound is set by a refresh that finds an earlier system, as after a restore. The next
-	// reinstall then gives another system the count of the one in which the command ran.
-	privateRewound = "rewound"
+	// privateOutdated is set for the plan by a refresh that finds another system than the command ran in.
+	privateOutdated tfbase.PrivateKey[bool] = "outdated"
+	// privateRewound is set for the plan and the update by a refresh that finds an earlier system, as after a
+	// restore. The next reinstall then gives another system the count of the one in which the command ran.
+	privateRewound tfbase.PrivateKey[bool] = "rewound"
 	// privateUntainted is set by a plan that has the prior state. The delete of a -replace gets it,
 	// and that of a tainted resource does not.
-	privateUntainted = "untainted"
+	privateUntainted tfbase.PrivateKey[bool] = "untainted"
 	// privateDestroyed is set by the plan of a delete that no create follows.
-	privateDestroyed = "destroyed"
+	privateDestroyed tfbase.PrivateKey[bool] = "destroyed"
 )
 
 // ModifyPlan decides whether the command may run, and then checks the guest and the privileges. A
@@ -31,7 +31,7 @@ const (
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if req.Plan.Raw.IsNull() {
-		tfbase.SetPrivate(ctx, resp.Private, privateDestroyed, true, diags)
+		privateDestroyed.Set(ctx, resp.Private, true, diags)
 		return
 	}
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -81,8 +81,8 @@ func (r *Resource) planRefusal(ctx context.Context, plan *model, resp *resource.
 func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	state := tfbase.Get[model](ctx, req.State, diags)
-	outdated, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateOutdated, diags)
-	rewound, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateRewound, diags)
+	outdated := privateOutdated.Get(ctx, req.Private, diags)
+	rewound := privateRewound.Get(ctx, req.Private, diags)
 	r.AddDeferredWarnings(diags)
 	if r.Ready() {
 		outdated = outdated || r.Data.LosesSystem(state.vmid())
@@ -91,7 +91,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 		if r.Ready() {
 			r.forgetUnknown(state.lastRun())
 		}
-		tfbase.SetPrivate(ctx, resp.Private, privateUntainted, true, diags)
+		privateUntainted.Set(ctx, resp.Private, true, diags)
 	}
 	if outdated || rewound || state.failed() || !plan.asksTheSame(state) {
 		return

@@ -121,13 +121,13 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		// That includes a VM without a marker, which may only have lost it.
 		explain.AddWarningAs(diags, explain.NotRefreshed, fmt.Sprintf("check whether VM %d is the one in which the command ran", state.vmid()), err)
 	case now != state.Installation.ValueString():
-		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, true, diags)
+		privateOutdated.Set(ctx, resp.Private, true, diags)
 		if agent.Precedes(now, state.Installation.ValueString()) {
-			tfbase.SetPrivate(ctx, resp.Private, privateRewound, true, diags)
+			privateRewound.Set(ctx, resp.Private, true, diags)
 		}
 		return
 	default:
-		tfbase.DropPrivate(ctx, resp.Private, privateOutdated, diags)
+		privateOutdated.Drop(ctx, resp.Private, diags)
 	}
 	if state.isUnknown() {
 		r.noteUnknown(state.vmid(), state.lastRun(), &resp.Diagnostics)
@@ -147,7 +147,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	runs := plan.ExitCode.IsUnknown()
-	rewound, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateRewound, diags)
+	rewound := privateRewound.Get(ctx, req.Private, diags)
 	if runs && !rewound && !state.failed() && plan.asksTheSame(state) {
 		now, err := plan.installation(ctx, client)
 		if err != nil {
@@ -161,17 +161,17 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
-	tfbase.DropPrivate(ctx, resp.Private, privateOutdated, diags)
-	tfbase.DropPrivate(ctx, resp.Private, privateRewound, diags)
-	tfbase.DropPrivate(ctx, resp.Private, privateUntainted, diags)
+	privateOutdated.Drop(ctx, resp.Private, diags)
+	privateRewound.Drop(ctx, resp.Private, diags)
+	privateUntainted.Drop(ctx, resp.Private, diags)
 	diags.Append(resp.State.Set(ctx, &plan)...)
 }
 
 // Delete runs nothing. It keeps a tainted command with an unknown result from being repeated.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
-	untainted, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateUntainted, &resp.Diagnostics)
-	destroyed, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateDestroyed, &resp.Diagnostics)
+	untainted := privateUntainted.Get(ctx, req.Private, &resp.Diagnostics)
+	destroyed := privateDestroyed.Get(ctx, req.Private, &resp.Diagnostics)
 	if !r.Ready() || !state.isUnknown() {
 		return
 	}

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// privateFormat is the key of private state with the format of the stored file's first bytes. It
-	// is "" if reading them failed, and missing if that was not tried.
-	privateFormat = "format"
+	// privateFormat contains, for the plan, the format of the stored file's first bytes. The create or a
+	// refresh writes it. It is "" if reading them failed, and missing if that was not tried.
+	privateFormat tfbase.PrivateKey[imagefile.Format] = "format"
 	// glanceTimeout limits a read of a URL's first bytes that a plan or a refresh can do without.
 	glanceTimeout = 10 * time.Second
 	// maxPageSize is the size in bytes above which a stored file is not a web page.
@@ -242,7 +242,7 @@ func (d *draft) warnOfKeptFormat(ctx context.Context) {
 // refreshFormat records the format of a file that the provider downloads, if an earlier release
 // uploaded it unchecked or the URL's ending is in doubt. It asks the server only once.
 func refreshFormat(ctx context.Context, state model, resp *resource.ReadResponse) {
-	_, recorded := tfbase.GetPrivate[imagefile.Format](ctx, resp.Private, privateFormat, &resp.Diagnostics)
+	_, recorded := privateFormat.Lookup(ctx, resp.Private, &resp.Diagnostics)
 	if recorded || state.URL.IsNull() || !state.isStaged() || state.SHA256.IsNull() && state.checkFormat(state.formatByURL()) == nil {
 		return
 	}
@@ -250,5 +250,5 @@ func refreshFormat(ctx context.Context, state model, resp *resource.ReadResponse
 	if found == imagefile.Empty || found == imagefile.Page && state.SizeBytes.ValueInt64() > maxPageSize {
 		found = "" // The URL no longer leads to the file.
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateFormat, found, &resp.Diagnostics)
+	privateFormat.Set(ctx, resp.Private, found, &resp.Diagnostics)
 }

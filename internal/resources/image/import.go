@@ -31,10 +31,6 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 }
 
-// privateMoved is the key of private state that package moves sets when it copies the source from
-// another provider's state.
-const privateMoved = "moved"
-
 // forgetSource drops the source that a move has copied, so that the moving plan treats the file as
 // imported, and does not replace it for a source that is written differently. An equal checksum
 // stays, because it saves the verification.
@@ -49,15 +45,15 @@ func (d *draft) forgetSource() {
 // endMove ends the special treatment of a moved file. It records the digest of the local source,
 // as the update after an import does.
 func endMove(ctx context.Context, state model, resp *resource.ReadResponse) {
-	if moved, _ := tfbase.GetPrivate[bool](ctx, resp.Private, privateMoved, &resp.Diagnostics); !moved {
+	if !tfbase.PrivateMoved.Get(ctx, resp.Private, &resp.Diagnostics) {
 		return
 	}
-	tfbase.DropPrivate(ctx, resp.Private, privateMoved, &resp.Diagnostics)
-	if _, recorded := tfbase.GetPrivate[localFile](ctx, resp.Private, privateLocal, &resp.Diagnostics); recorded {
+	tfbase.PrivateMoved.Drop(ctx, resp.Private, &resp.Diagnostics)
+	if _, recorded := privateLocal.Lookup(ctx, resp.Private, &resp.Diagnostics); recorded {
 		return
 	}
 	if local, err := readLocal(state.SourceFile.ValueString(), localFile{}); err == nil {
-		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
+		privateLocal.Set(ctx, resp.Private, local, &resp.Diagnostics)
 	}
 }
 

@@ -54,13 +54,15 @@ const defaultMaxSizeGiB = 64
 
 // Keys of private state.
 const (
-	// privateCurrentVolume stores the resource's current volume during a plan. A replacement is planned as a
-	// new resource, which may have the same file name.
-	privateCurrentVolume = "held"
-	// privateLocal stores the local file that the volume was uploaded from or compared with.
-	privateLocal = "local"
-	// privateTask stores the task that wrote a file which could not be listed afterwards.
-	privateTask = "task"
+	// privateCurrentVolume passes the resource's current volume from the first plan of a replacement to the
+	// second. That one plans a new resource, which may have the same file name.
+	privateCurrentVolume tfbase.PrivateKey[string] = "held"
+	// privateLocal describes, for the plan, the local file that the volume was uploaded from or compared with.
+	// The apply writes it, and so does the refresh after a move.
+	privateLocal tfbase.PrivateKey[localFile] = "local"
+	// privateTask passes the task that wrote a file which could not be listed afterwards from the create to
+	// the refresh.
+	privateTask tfbase.PrivateKey[codec.UPID] = "task"
 )
 
 // file returns the file's current or planned location.

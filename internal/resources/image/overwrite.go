@@ -11,8 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privateURLSizes is the key of [urlSizes] in private state.
-const privateURLSizes = "url_sizes"
+// privateURLSizes contains the sizes of a download's URL. The create and the refresh write it for the
+// plan.
+const privateURLSizes tfbase.PrivateKey[urlSizes] = "url_sizes"
 
 // urlSizes are the sizes that the server reported for url, in bytes; 0 is unknown. Only a refresh asks
 // for the latest one, so that a saved plan is applied as it was shown.
@@ -48,7 +49,7 @@ func refreshURLSize(ctx context.Context, client *proxmox.Client, state model, re
 	if !state.followsURL() {
 		return
 	}
-	sizes, _ := tfbase.GetPrivate[urlSizes](ctx, resp.Private, privateURLSizes, &resp.Diagnostics)
+	sizes := privateURLSizes.Get(ctx, resp.Private, &resp.Diagnostics)
 	latest, err := state.urlSize(ctx, client)
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot check whether an image's URL has a new file", "read the size of "+state.originName()+"; the image is kept", err)
 	sizes.Latest = latest
@@ -59,5 +60,5 @@ func refreshURLSize(ctx context.Context, client *proxmox.Client, state model, re
 	default:
 		sizes.Downloaded = latest // The stored file is unpacked.
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateURLSizes, sizes, &resp.Diagnostics)
+	privateURLSizes.Set(ctx, resp.Private, sizes, &resp.Diagnostics)
 }

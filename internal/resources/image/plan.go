@@ -32,16 +32,16 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if d.creates {
-		d.replacedVolume, _ = tfbase.GetPrivate[string](ctx, req.Private, privateCurrentVolume, &resp.Diagnostics)
+		d.replacedVolume = privateCurrentVolume.Get(ctx, req.Private, &resp.Diagnostics)
 	} else {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
-		d.local, _ = tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
-		d.urlSizes, _ = tfbase.GetPrivate[urlSizes](ctx, req.Private, privateURLSizes, &resp.Diagnostics)
-		d.format, _ = tfbase.GetPrivate[imagefile.Format](ctx, req.Private, privateFormat, &resp.Diagnostics)
-		if moved, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMoved, &resp.Diagnostics); moved {
+		d.local = privateLocal.Get(ctx, req.Private, &resp.Diagnostics)
+		d.urlSizes = privateURLSizes.Get(ctx, req.Private, &resp.Diagnostics)
+		d.format = privateFormat.Get(ctx, req.Private, &resp.Diagnostics)
+		if tfbase.PrivateMoved.Get(ctx, req.Private, &resp.Diagnostics) {
 			d.forgetSource()
 		}
-		tfbase.SetPrivate(ctx, resp.Private, privateCurrentVolume, d.state.VolumeID.ValueString(), &resp.Diagnostics)
+		privateCurrentVolume.Set(ctx, resp.Private, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return

@@ -54,13 +54,13 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 			resp.Diagnostics.AddAttributeError(path.Root("source_file"), "The file cannot be read", err.Error())
 			return
 		}
-		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
+		privateLocal.Set(ctx, resp.Private, local, &resp.Diagnostics)
 	}
 	if plan.followsURL() {
 		size, _ := plan.urlSize(ctx, client) // The download or the next refresh reports an error.
-		tfbase.SetPrivate(ctx, resp.Private, privateURLSizes, urlSizes{Downloaded: size}, &resp.Diagnostics)
+		privateURLSizes.Set(ctx, resp.Private, urlSizes{Downloaded: size}, &resp.Diagnostics)
 	} else {
-		tfbase.DropPrivate(ctx, resp.Private, privateURLSizes, &resp.Diagnostics)
+		privateURLSizes.Drop(ctx, resp.Private, &resp.Diagnostics)
 	}
 	source, digest := plan.source(ctx, local), plan.digest(local)
 	image, err := plan.prepare(ctx, &resp.Diagnostics)
@@ -68,7 +68,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		resp.Diagnostics.AddError(fmt.Sprintf("Cannot prepare %s for the upload", plan.originName()), err.Error()+".\n\nNothing was uploaded.")
 		return
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateFormat, image.format, &resp.Diagnostics)
+	privateFormat.Set(ctx, resp.Private, image.format, &resp.Diagnostics)
 	if staged := image.staged; staged != nil {
 		defer staged.Close()
 		digest = types.StringValue(staged.SHA256)
@@ -90,7 +90,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if err != nil {
 		explain.AddWarningAs(&resp.Diagnostics, "Cannot read the size of a new image", "read the size of "+file.VolID()+" (the next refresh reads it again)", err)
 		plan.SizeBytes, plan.CreatedAt = types.Int64Null(), types.StringNull()
-		tfbase.SetPrivate(ctx, resp.Private, privateTask, by, &resp.Diagnostics)
+		privateTask.Set(ctx, resp.Private, by, &resp.Diagnostics)
 	} else {
 		plan.setListed(found)
 	}
@@ -155,7 +155,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.AddWarning("An image no longer exists", volid+" no longer exists. If it is still configured, the next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.wasListed():
-		by, _ := tfbase.GetPrivate[codec.UPID](ctx, req.Private, privateTask, &resp.Diagnostics)
+		by := privateTask.Get(ctx, req.Private, &resp.Diagnostics)
 		if !wasCreatedBy(ctx, client, by, state.file(), found, &resp.Diagnostics) {
 			return
 		}
@@ -211,9 +211,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		explain.AddError(&resp.Diagnostics, "compare "+plan.VolumeID.ValueString()+" with its source", err)
 	}
 	// For a compressed file, the stored digest is the only way to detect a change since the upload.
-	prior, _ := tfbase.GetPrivate[localFile](ctx, req.Private, privateLocal, &resp.Diagnostics)
+	prior := privateLocal.Get(ctx, req.Private, &resp.Diagnostics)
 	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || prior.SHA256 == "" || prior.SHA256 == local.SHA256) {
-		tfbase.SetPrivate(ctx, resp.Private, privateLocal, local, &resp.Diagnostics)
+		privateLocal.Set(ctx, resp.Private, local, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return

@@ -30,28 +30,27 @@ func (m model) seed() seedconfig.Model {
 
 // Keys of private state.
 const (
-	// privateOutdated stores the replaced images that may still be in use.
-	privateOutdated = "outdated"
-	// privateInstanceIDConfigured records that the instance ID in the state was configured, so that it changes
-	// when it is removed from the configuration.
-	privateInstanceIDConfigured = "instance_id_given"
-	// privateCTime stores the image's creation time, in Unix seconds.
-	privateCTime = "ctime"
-	// privateCurrentFormat records that the image does not have the legacy format.
-	privateCurrentFormat = "current_format"
-	// privateLostDigest stores the digest of an image that is gone, so that its successor has the same format.
-	privateLostDigest = "lost_digest"
+	// privateOutdated contains the replaced images that may still be in use. The refresh and the update add to
+	// it, and the update and the delete remove the images.
+	privateOutdated tfbase.PrivateKey[[]image] = "outdated"
+	// privateInstanceIDConfigured is set by the apply if the instance ID in the state was configured, so that
+	// the plan changes it when it is removed from the configuration.
+	privateInstanceIDConfigured tfbase.PrivateKey[bool] = "instance_id_given"
+	// privateCTime contains the image's creation time, in Unix seconds. The apply writes it, and the refresh
+	// compares and updates it.
+	privateCTime tfbase.PrivateKey[int64] = "ctime"
+	// privateCurrentFormat is set by the apply, for later plans and updates, if the image does not have the
+	// legacy format.
+	privateCurrentFormat tfbase.PrivateKey[bool] = "current_format"
+	// privateLostDigest passes the digest of an image that is gone from the refresh to the update, so that its
+	// successor has the same format.
+	privateLostDigest tfbase.PrivateKey[string] = "lost_digest"
 )
 
 // image is an uploaded image.
 type image struct {
 	Node  string `json:"node"`
 	VolID string `json:"volid"`
-}
-
-func loadOutdated(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) []image {
-	outdated, _ := tfbase.GetPrivate[[]image](ctx, from, privateOutdated, diags)
-	return outdated
 }
 
 // current returns the image in the state. There is none after drift.

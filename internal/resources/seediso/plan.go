@@ -23,7 +23,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if !d.creates {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
-		d.wasGiven, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateInstanceIDConfigured, &resp.Diagnostics)
+		d.wasGiven = privateInstanceIDConfigured.Get(ctx, req.Private, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -116,7 +116,7 @@ func (d *draft) announce(ctx context.Context, private tfbase.PrivateReader, data
 	if d.creates {
 		return
 	}
-	isCurrent, _ := tfbase.GetPrivate[bool](ctx, private, privateCurrentFormat, d.diags)
+	isCurrent := privateCurrentFormat.Get(ctx, private, d.diags)
 	otherID := !d.plan.InstanceID.IsUnknown() && !d.plan.InstanceID.Equal(state.InstanceID)
 	change := seedconfig.Change{
 		Guest: "a VM that has booted with this seed", Config: config, State: state, Plan: d.plan.Model,

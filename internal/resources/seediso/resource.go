@@ -46,7 +46,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	// upload.
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, decided.InstanceIDConfigured, &resp.Diagnostics)
+	privateInstanceIDConfigured.Set(ctx, resp.Private, decided.InstanceIDConfigured, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -58,8 +58,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		}
 		return
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateCTime, int64(stored.CTime), &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateCurrentFormat, true, &resp.Diagnostics)
+	privateCTime.Set(ctx, resp.Private, int64(stored.CTime), &resp.Diagnostics)
+	privateCurrentFormat.Set(ctx, resp.Private, true, &resp.Diagnostics)
 }
 
 // Read checks that the image still exists. If it is missing or was overwritten, the next apply
@@ -79,7 +79,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 
 	found, err := seedconfig.Lookup(ctx, client, stored.Node, stored.VolID)
 	size, ctime := int64(found.Size), int64(found.CTime)
-	written, _ := tfbase.GetPrivate[int64](ctx, req.Private, privateCTime, &resp.Diagnostics)
+	written := privateCTime.Get(ctx, req.Private, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
 		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read the seed "+stored.VolID+"; its last known state is kept", err)
@@ -88,7 +88,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:
-		tfbase.SetPrivate(ctx, resp.Private, privateCTime, ctime, &resp.Diagnostics)
+		privateCTime.Set(ctx, resp.Private, ctime, &resp.Diagnostics)
 	}
 }
 
@@ -98,11 +98,11 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 	what := "is gone"
 	if size != 0 {
 		what = "was changed outside Terraform"
-		outdated := append(loadOutdated(ctx, resp.Private, &resp.Diagnostics), stored)
-		tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
+		outdated := append(privateOutdated.Get(ctx, resp.Private, &resp.Diagnostics), stored)
+		privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	}
 	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+stored.VolID+" "+what+". The next apply uploads a new seed image.")
-	tfbase.SetPrivate(ctx, resp.Private, privateLostDigest, state.SHA256.ValueString(), &resp.Diagnostics)
+	privateLostDigest.Set(ctx, resp.Private, state.SHA256.ValueString(), &resp.Diagnostics)
 	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
@@ -113,7 +113,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
 	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	outdated := loadOutdated(ctx, req.Private, &resp.Diagnostics)
+	outdated := privateOutdated.Get(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return
@@ -124,22 +124,22 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
-		lost, _ := tfbase.GetPrivate[string](ctx, req.Private, privateLostDigest, &resp.Diagnostics)
+		lost := privateLostDigest.Get(ctx, req.Private, &resp.Diagnostics)
 		k.legacyDigest = plan.seed().DigestToKeep(state.seed(), cmp.Or(state.SHA256.ValueString(), lost))
-		wasCurrent, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateCurrentFormat, &resp.Diagnostics)
+		wasCurrent := privateCurrentFormat.Get(ctx, req.Private, &resp.Diagnostics)
 		k.staysLegacy = !wasCurrent && plan.seed().RepeatsSecrets(state.seed())
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
-		tfbase.SetPrivate(ctx, resp.Private, privateCTime, k.ctime, &resp.Diagnostics)
+		privateCTime.Set(ctx, resp.Private, k.ctime, &resp.Diagnostics)
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privateOutdated, outdated, &resp.Diagnostics)
+	privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	if k.isCurrent {
-		tfbase.SetPrivate(ctx, resp.Private, privateCurrentFormat, true, &resp.Diagnostics)
+		privateCurrentFormat.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
-	tfbase.DropPrivate(ctx, resp.Private, privateLostDigest, &resp.Diagnostics)
-	tfbase.SetPrivate(ctx, resp.Private, privateInstanceIDConfigured, decided.InstanceIDConfigured, &resp.Diagnostics)
+	privateLostDigest.Drop(ctx, resp.Private, &resp.Diagnostics)
+	privateInstanceIDConfigured.Set(ctx, resp.Private, decided.InstanceIDConfigured, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
@@ -147,7 +147,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete deletes the image and those that it replaced. An image that is already gone is not an
 // error.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	images := loadOutdated(ctx, req.Private, &resp.Diagnostics)
+	images := privateOutdated.Get(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil {
 		return

@@ -10,16 +10,15 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // checkHeldSurvive reports whether the VM can be destroyed without losing the data of a
 // proxmox_volume, and whether its replacement, if any, can attach its volumes.
 func checkHeldSurvive(ctx context.Context, d *guestapply.Deletion, private guests.PrivateState) bool {
-	attaches, _ := tfbase.GetPrivate[[]string](ctx, private, vmmodel.PrivateAttaches, d.Diags)
-	tfbase.DropPrivate(ctx, private, vmmodel.PrivateAttaches, d.Diags) // After an error, the CLI saves the private state.
-	held := vmmodel.HeldSlots(d.State, false)                          // The plan has checked what the state shows as moved.
+	attaches := vmmodel.PrivateAttaches.Get(ctx, private, d.Diags)
+	vmmodel.PrivateAttaches.Drop(ctx, private, d.Diags) // After an error, the CLI saves the private state.
+	held := vmmodel.HeldSlots(d.State, false)           // The plan has checked what the state shows as moved.
 	if len(held)+len(attaches) == 0 {
 		return true
 	}

@@ -10,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ImportState finds the VM to import. The following Read fills in its state.
@@ -33,8 +32,8 @@ func fillImported(state settings.Document, config *guestconfig.Config) {
 func saveImportedPassword(ctx context.Context, f *guests.Refresh) {
 	switch {
 	case f.Inspection.Config.Get("cipassword") == "":
-		tfbase.DropPrivate(ctx, f.Private, vmmodel.PrivateImportedPassword, f.Diags)
+		vmmodel.PrivateImportedPassword.Drop(ctx, f.Private, f.Diags)
 	case f.Importing || settings.IsNull(f.State.Values["uid"]):
-		tfbase.SetPrivate(ctx, f.Private, vmmodel.PrivateImportedPassword, true, f.Diags)
+		vmmodel.PrivateImportedPassword.Set(ctx, f.Private, true, f.Diags)
 	}
 }

@@ -75,7 +75,7 @@ func (a *vmApply) finishSwap(ctx context.Context) error {
 	if err := a.FinishSwap(ctx); err != nil {
 		return err
 	}
-	tfbase.DropPrivate(ctx, a.Private, vmmodel.PrivateReinstall, a.Diags)
+	vmmodel.PrivateReinstall.Drop(ctx, a.Private, a.Diags)
 	return nil
 }
 

@@ -22,7 +22,7 @@ import (
 func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, state settings.Document, diags *diag.Diagnostics) {
 	swap, inProgress := vmreinstall.SwapOf(config)
 	if !inProgress && !vmreinstall.HasStaged(config) {
-		tfbase.DropPrivate(ctx, to, vmmodel.PrivateReinstall, diags)
+		vmmodel.PrivateReinstall.Drop(ctx, to, diags)
 		return
 	}
 	saved := vmmodel.ReinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(config), Again: swap.Again, Copies: swap.Copies}
@@ -35,5 +35,5 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	if swap.CanReturn(config) && !isBeingDeleted {
 		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))
 	}
-	tfbase.SetPrivate(ctx, to, vmmodel.PrivateReinstall, saved, diags)
+	vmmodel.PrivateReinstall.Set(ctx, to, saved, diags)
 }

@@ -21,7 +21,6 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -273,10 +272,10 @@ func (a *vmApply) keepSeed() {
 // saveSeedPrivate writes the seed's private state, which a VM without a seed does not have.
 func (a *vmApply) saveSeedPrivate(ctx context.Context) {
 	if a.seed.saved.IsEmpty() {
-		tfbase.DropPrivate(ctx, a.Private, vmmodel.PrivateSeed, a.Diags)
+		vmmodel.PrivateSeed.Drop(ctx, a.Private, a.Diags)
 		return
 	}
-	tfbase.SetPrivate(ctx, a.Private, vmmodel.PrivateSeed, a.seed.saved, a.Diags)
+	vmmodel.PrivateSeed.Set(ctx, a.Private, a.seed.saved, a.Diags)
 }
 
 // saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.

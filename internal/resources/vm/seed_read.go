@@ -19,7 +19,6 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -38,7 +37,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	}
 	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
-	saved, problem := vmmodel.LoadSeedPrivate(ctx, f.Private, f.Diags), ""
+	saved, problem := vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags), ""
 	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0
 	switch {
 	case err != nil:
@@ -59,7 +58,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 			// On a shared storage, the image is available on the guest's current node. The node
 			// that it was uploaded to may be down when it has to be deleted.
 			saved.Node, saved.CTime = f.Inspection.Node, ctime
-			tfbase.SetPrivate(ctx, f.Private, vmmodel.PrivateSeed, saved, f.Diags)
+			vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 		}
 		return
 	}
@@ -71,7 +70,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		saved.Outdated = append(saved.Outdated, lost)
 	}
 	saved.LostDigest = prior.SHA256.ValueString()
-	tfbase.SetPrivate(ctx, f.Private, vmmodel.PrivateSeed, saved, f.Diags)
+	vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 	prior.ClearImage()
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
 }
@@ -213,7 +212,7 @@ func otherUsers(ctx context.Context, client *proxmox.Client, prior vmmodel.SeedI
 // stay in the state together with the guest, and the next apply or destroy deletes them. An image
 // that the guest still uses under its new owner does not count.
 func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
-	known := seedsOf(ctx, f.State, f.State.Node(), vmmodel.LoadSeedPrivate(ctx, f.Private, f.Diags), f.Diags)
+	known := seedsOf(ctx, f.State, f.State.Node(), vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags), f.Diags)
 	left := slices.DeleteFunc(append(known, orphanedSeeds(ctx, f.Client, f.State, known, f.Diags)...), func(each vmmodel.SeedImage) bool {
 		if f.Inspection.Config != nil && f.Inspection.Config.SlotOf(each.VolID) != "" {
 			return true

@@ -13,7 +13,7 @@ import (
 
 // Update changes the VM in place, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	saved := vmmodel.LoadSeedPrivate(ctx, req.Private, &resp.Diagnostics)
+	saved := vmmodel.PrivateSeed.Get(ctx, req.Private, &resp.Diagnostics)
 	begun := guestapply.BeginUpdate(ctx, &r.Resource, req, resp)
 	if begun == nil {
 		return

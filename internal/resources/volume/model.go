@@ -37,8 +37,9 @@ func (m *model) String() string { return fmt.Sprintf("volume %q", m.Name.ValueSt
 
 func (m *model) size() codec.Size { return settings.BytesOf(m.SizeGiB) }
 
-// privateFallbackIdentity is the private state key of the holder's [fallbackIdentity].
-const privateFallbackIdentity = "birth"
+// privateFallbackIdentity identifies the holder if its marker is lost. It is written with the state, and
+// read by every step that finds the holder.
+const privateFallbackIdentity tfbase.PrivateKey[fallbackIdentity] = "birth"
 
 // fallbackIdentity identifies the holder while it has no marker.
 type fallbackIdentity struct {
@@ -46,8 +47,9 @@ type fallbackIdentity struct {
 	CTime      int64  `json:"ctime"`
 }
 
-// privateFormer is the private state key of [volumes.HeldVolume.Former].
-const privateFormer = "former"
+// privateFormer contains the volume's former IDs, [volumes.HeldVolume.Former]. The refresh writes it for
+// every step that finds the volume.
+const privateFormer tfbase.PrivateKey[[]string] = "former"
 
 // reference is what the state knows about where a volume is.
 type reference struct {
@@ -56,13 +58,13 @@ type reference struct {
 }
 
 func (m *model) reference(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) reference {
-	former, _ := tfbase.GetPrivate[[]string](ctx, private, privateFormer, diags)
+	former := privateFormer.Get(ctx, private, diags)
 	return reference{m.holder(ctx, private, diags), former}
 }
 
 // holder returns the VM that owns the volume, according to the state.
 func (m *model) holder(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) proxmox.Guest {
-	born, _ := tfbase.GetPrivate[fallbackIdentity](ctx, private, privateFallbackIdentity, diags)
+	born := privateFallbackIdentity.Get(ctx, private, diags)
 	return proxmox.Guest{
 		Kind: guestconfig.KindVM, VMID: int(m.HolderVMID.ValueInt64()), Node: m.Node.ValueString(), UID: m.UID.ValueString(),
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime,
@@ -88,5 +90,5 @@ func (m *model) identify(ctx context.Context, identity *tfsdk.ResourceIdentity, 
 }
 
 func saveFallbackIdentity(ctx context.Context, private tfbase.PrivateWriter, holder proxmox.Guest, diags *diag.Diagnostics) {
-	tfbase.SetPrivate(ctx, private, privateFallbackIdentity, fallbackIdentity{holder.SMBIOSUUID, holder.CTime}, diags)
+	privateFallbackIdentity.Set(ctx, private, fallbackIdentity{holder.SMBIOSUUID, holder.CTime}, diags)
 }

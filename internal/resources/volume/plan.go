@@ -24,12 +24,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privatePlanned is the private state key of the volume's ID. Terraform plans a replacement twice,
-// the second time without the state but with the first plan's private state.
-const privatePlanned = "planned"
+// privatePlanned passes the volume's ID from the first plan of a replacement to the second, which has no
+// state but the first plan's private state.
+const privatePlanned tfbase.PrivateKey[string] = "planned"
 
-// privateMissing is the private state key that marks the replacement of a missing volume.
-const privateMissing = "missing"
+// privateMissing is set by the plan that replaces a missing volume, for the delete.
+const privateMissing tfbase.PrivateKey[bool] = "missing"
 
 // ModifyPlan plans the computed attributes, and rejects changes that would fail or endanger data. A
 // plan without changes makes no API call.
@@ -100,7 +100,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	if !r.Ready() || !r.Data.RequireVMIDRange(diags) || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
-	old, _ := tfbase.GetPrivate[string](ctx, req.Private, privatePlanned, diags)
+	old := privatePlanned.Get(ctx, req.Private, diags)
 	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
@@ -226,7 +226,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if len(resp.RequiresReplace) == 0 {
 		keepOutgrown(ctx, req.Private, &plan, state, diags)
 	}
-	tfbase.SetPrivate(ctx, resp.Private, privatePlanned, state.VolumeID.ValueString(), diags)
+	privatePlanned.Set(ctx, resp.Private, state.VolumeID.ValueString(), diags)
 	if !r.Ready() {
 		return plan
 	}
@@ -309,7 +309,7 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 	case actual.Missing:
 		plan.VolumeID = types.StringUnknown()
 		resp.RequiresReplace.Append(path.Root("volume_id"))
-		tfbase.SetPrivate(ctx, resp.Private, privateMissing, true, diags)
+		privateMissing.Set(ctx, resp.Private, true, diags)
 	case err != nil && !plan.SizeGiB.Equal(state.SizeGiB):
 		explain.AddAttributeError(diags, path.Root("size_gib"), "read the size of "+state.String(), err)
 	default:

@@ -142,11 +142,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			state.SizeGiB = size
 		}
 		recordOutgrown(ctx, resp, size, &state)
-		if copies := v.OldCopies(); len(copies) > 0 {
-			tfbase.SetPrivate(ctx, resp.Private, privateFormer, copies, diags)
-		} else {
-			tfbase.DropPrivate(ctx, resp.Private, privateFormer, diags)
-		}
+		privateFormer.SetOrDrop(ctx, resp.Private, v.OldCopies(), diags)
 		if v.Holder.UID == "" {
 			state.UID = uid // The next apply writes the marker again.
 		}
@@ -245,8 +241,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
-	wasMissing, _ := tfbase.GetPrivate[bool](ctx, req.Private, privateMissing, diags)
-	tfbase.DropPrivate(ctx, resp.Private, privateMissing, diags) // After an error, the CLI saves the private state.
+	wasMissing := privateMissing.Get(ctx, req.Private, diags)
+	privateMissing.Drop(ctx, resp.Private, diags) // After an error, the CLI saves the private state.
 	v, err := locate(ctx, client, &state, ref)
 	if errors.Is(err, errNoHolder) && !isUnusedLeftover(ctx, client, &state, ref.holder) {
 		v, err = r.locateWithHolder(ctx, &state, ref, ref.holder.Node)

@@ -21,10 +21,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateCluster has the resource's [Identity], with a space before any address.
-const privateCluster = "cluster"
+// privateCluster contains the [Identity] of a resource's cluster: its name, then a space and the address
+// of a standalone node. The wrapper writes it for every resource, and compares it with the connected
+// cluster.
+const privateCluster tfbase.PrivateKey[string] = "cluster"
 
 // Identity is what a resource knows of its cluster.
 type Identity struct {
@@ -185,7 +188,7 @@ func convert(diags diag.Diagnostics, severity tfprotov6.DiagnosticSeverity) (con
 func recordedIn(private []byte) (recorded Identity) {
 	var keys map[string][]byte
 	var text string
-	if json.Unmarshal(private, &keys) == nil && json.Unmarshal(keys[privateCluster], &text) == nil {
+	if json.Unmarshal(private, &keys) == nil && json.Unmarshal(keys[string(privateCluster)], &text) == nil {
 		recorded.Name, recorded.Address, _ = strings.Cut(text, " ")
 	}
 	return recorded
@@ -200,7 +203,7 @@ func record(private []byte, cluster Identity) (_ []byte, err error) {
 	if len(private) > 0 && (json.Unmarshal(private, &keys) != nil || keys == nil) {
 		return private, nil //nolint:nilerr // It is another provider's, until the refresh after its move.
 	}
-	if keys[privateCluster], err = json.Marshal(strings.TrimSpace(cluster.Name + " " + cluster.Address)); err != nil {
+	if keys[string(privateCluster)], err = json.Marshal(strings.TrimSpace(cluster.Name + " " + cluster.Address)); err != nil {
 		return nil, err
 	}
 	return json.Marshal(keys)

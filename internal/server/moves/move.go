@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // move is the record of a resource between its move and its refresh.
@@ -26,22 +28,19 @@ type move struct {
 	stub stubState
 }
 
-// privateMove is the key of a move in private state, which uses the plugin framework's format.
-const privateMove = "pending_move"
+// privateMove contains a move that the next refresh completes. MoveResourceState writes it, in the plugin
+// framework's format.
+const privateMove tfbase.PrivateKey[move] = "pending_move"
 
 func (m move) private() ([]byte, error) {
 	encoded, err := json.Marshal(m)
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(map[string][]byte{privateMove: encoded})
+	return json.Marshal(map[string][]byte{string(privateMove): encoded})
 }
 
-// privateMoved is the key of private state that is set if a move has copied values from the old
-// state. proxmox_image reads it, and drops it in its next refresh.
-const privateMoved = "moved"
-
-// markMoved adds privateMoved to a private state.
+// markMoved adds tfbase.PrivateMoved to a private state.
 func markMoved(private []byte) ([]byte, error) {
 	keys := map[string][]byte{}
 	if len(private) > 0 {
@@ -49,7 +48,7 @@ func markMoved(private []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	keys[privateMoved] = []byte("true")
+	keys[string(tfbase.PrivateMoved)] = []byte("true")
 	return json.Marshal(keys)
 }
 
@@ -59,7 +58,7 @@ func pendingMove(private []byte) (move, bool) {
 	}
 	var m move
 	var keys map[string][]byte
-	ok := json.Unmarshal(private, &keys) == nil && json.Unmarshal(keys[privateMove], &m) == nil
+	ok := json.Unmarshal(private, &keys) == nil && json.Unmarshal(keys[string(privateMove)], &m) == nil
 	return m, ok
 }
 

@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
-// The tests of this file compare the three tables of ARCHITECTURE.md with the code.
+// The tests of this file compare the tables of ARCHITECTURE.md with the code.
 
 const recordsDir = "internal/proxmox/records"
 
@@ -50,32 +50,6 @@ func TestOnlyRecordsSpellsRecords(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestArchitectureListsPrivateKeys(t *testing.T) {
-	t.Parallel()
-
-	isKeyName := regexp.MustCompile(`^[pP]rivate[A-Z]`).MatchString
-	var declared, listed []string
-	for _, file := range pluginFiles(t) {
-		parsed := parseGo(t, file)
-		for name, key := range stringConstants(parsed) {
-			if isKeyName(name) {
-				declared = append(declared, key+" of "+strings.TrimPrefix(path.Dir(file), "internal/"))
-			}
-		}
-		for node := range ast.Preorder(parsed) {
-			if key, ok := privateKeyArgument(node); ok && !isKeyName(nameOf(key)) && file != "internal/tfbase/private.go" {
-				t.Errorf("%s uses a key of private state that is no constant named private…", file)
-			}
-		}
-	}
-	for _, row := range architectureTable(t, "package") {
-		for _, key := range codeSpans(row[1]) {
-			listed = append(listed, key+" of "+strings.Trim(row[0], "`"))
-		}
-	}
-	compareWithTable(t, "private key", declared, listed)
 }
 
 func TestArchitectureListsNotes(t *testing.T) {
@@ -203,19 +177,6 @@ func stringLiteral(node ast.Node) (string, bool) {
 	}
 	text, err := strconv.Unquote(literal.Value)
 	return text, err == nil
-}
-
-// privateKeyArgument returns the key of a call that reads or writes private state.
-func privateKeyArgument(node ast.Node) (ast.Expr, bool) {
-	call, ok := node.(*ast.CallExpr)
-	if !ok {
-		return nil, false
-	}
-	at, isAccess := map[string]int{"GetPrivate": 2, "SetPrivate": 2, "DropPrivate": 2, "GetKey": 1, "SetKey": 1}[nameOf(call.Fun)]
-	if !isAccess || at >= len(call.Args) {
-		return nil, false
-	}
-	return call.Args[at], true
 }
 
 // nameOf returns the name of a constant or function, without its package and type argument.

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // CloudInitSlots are the slots for a cloud-init drive, in PVE's order of preference.
@@ -72,8 +73,9 @@ func FallbackDevice(plan, state settings.Document) string {
 	return slots[0]
 }
 
-// PrivateImportedPassword marks a VM that has the cloud-init password it was imported with.
-const PrivateImportedPassword = "imported_password"
+// PrivateImportedPassword marks, for the plan, a VM that has the cloud-init password it was imported with.
+// The refresh writes it.
+const PrivateImportedPassword tfbase.PrivateKey[bool] = "imported_password"
 
 // EffectiveName is the attribute that reports the VM's actual cloud_init settings, configured or
 // not.

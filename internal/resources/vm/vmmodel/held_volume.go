@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // IsHeld reports whether a disk is configured with a proxmox_volume.
@@ -42,9 +43,9 @@ func FreeingAdvice(inUse *volumes.VolumeInUseError) string {
 	return "A rollback to such a snapshot would erase what this VM writes: delete the snapshot in a separate apply first"
 }
 
-// PrivateAttaches is the private state key of the volumes that a planned new VM attaches. The CLI
-// passes it to the deletion of the VM that it replaces.
-const PrivateAttaches = "attaches"
+// PrivateAttaches passes the volumes that a new VM attaches from its plan to the deletion of the VM that
+// it replaces.
+const PrivateAttaches tfbase.PrivateKey[[]string] = "attaches"
 
 // HeldSlots returns the sorted slots that a state has a proxmox_volume in, or had before it was moved.
 // With report_inherited_values every disk reports its volume, so unless the volume is another

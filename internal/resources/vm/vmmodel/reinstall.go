@@ -130,8 +130,9 @@ func TriggerOf(d settings.Document) attr.Value {
 	return d.Reinstall()["trigger"]
 }
 
-// PrivateReinstall is the private state key of a [ReinstallPrivate].
-const PrivateReinstall = "reinstall"
+// PrivateReinstall contains the details of an unfinished reinstall. The refresh writes it,
+// [LoadReinstalls] reads it, and the apply that finishes the reinstall drops it.
+const PrivateReinstall tfbase.PrivateKey[ReinstallPrivate] = "reinstall"
 
 // ReinstallPrivate records what a refresh found out about an unfinished reinstall.
 type ReinstallPrivate struct {
@@ -166,7 +167,7 @@ type ReinstallDecision struct {
 }
 
 func LoadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) ReinstallDecision {
-	saved, unfinished := tfbase.GetPrivate[ReinstallPrivate](ctx, private, PrivateReinstall, diags)
+	saved, unfinished := PrivateReinstall.Lookup(ctx, private, diags)
 	return ReinstallDecision{Saved: saved, Unfinished: unfinished}
 }
 

@@ -18,8 +18,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PrivateSeed is the private state key of a [SeedPrivate].
-const PrivateSeed = "seed"
+// PrivateSeed contains the details of a VM's seed, if it has one. The apply and the refresh write it, and
+// every step reads it.
+const PrivateSeed tfbase.PrivateKey[SeedPrivate] = "seed"
 
 // SeedPrivate is the private state of a seed.
 type SeedPrivate struct {
@@ -44,11 +45,6 @@ func (n SeedPrivate) IsEmpty() bool {
 type SeedImage struct {
 	Node  string `json:"node"`
 	VolID string `json:"volid"`
-}
-
-func LoadSeedPrivate(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) SeedPrivate {
-	saved, _ := tfbase.GetPrivate[SeedPrivate](ctx, from, PrivateSeed, diags)
-	return saved
 }
 
 // SeedModel is the value of the seed attribute.

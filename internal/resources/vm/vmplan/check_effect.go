@@ -62,17 +62,18 @@ func (d *vmDraft) warnOfUnsentSeed(ctx context.Context) {
 	}
 }
 
-// privateNamedMachine marks an imported VM that was applied with a machine version in its configuration.
-const privateNamedMachine = "named_machine"
+// privateNamedMachine marks an imported VM that was applied with a machine version in its configuration. A
+// plan writes it for later plans.
+const privateNamedMachine tfbase.PrivateKey[bool] = "named_machine"
 
 // trackNamedMachine loads [privateNamedMachine], and sets it for the apply to save.
 func (p vmPlanner) trackNamedMachine(ctx context.Context) {
 	if !vmmodel.HasUnknownSource(p.State) {
 		return
 	}
-	p.namedMachine, _ = tfbase.GetPrivate[bool](ctx, p.req.Private, privateNamedMachine, p.Diags)
+	p.namedMachine = privateNamedMachine.Get(ctx, p.req.Private, p.Diags)
 	if hasVersion := strings.Contains(settings.TextOf(machineTypeIn(p.Config)), "."); hasVersion {
-		tfbase.SetPrivate(ctx, p.resp.Private, privateNamedMachine, true, p.Diags)
+		privateNamedMachine.Set(ctx, p.resp.Private, true, p.Diags)
 	}
 }
 

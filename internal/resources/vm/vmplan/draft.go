@@ -61,7 +61,7 @@ type vmPlanner struct {
 // Plan plans a VM.
 func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	guestplan.Plan(ctx, r, req, resp, func(ctx context.Context, draft *guestplan.Draft) guestplan.Planner {
-		d := &vmDraft{Draft: draft, seed: vmmodel.LoadSeedPrivate(ctx, req.Private, draft.Diags), reinstalls: vmmodel.LoadReinstalls(ctx, req.Private, draft.Diags)}
+		d := &vmDraft{Draft: draft, seed: vmmodel.PrivateSeed.Get(ctx, req.Private, draft.Diags), reinstalls: vmmodel.LoadReinstalls(ctx, req.Private, draft.Diags)}
 		return vmPlanner{d, r, req, resp}
 	})
 	planRelease(ctx, r, req, &resp.Diagnostics)

@@ -97,6 +97,6 @@ func rejectMovedHeld(state settings.Document, defaults tfbase.Defaults, diags *d
 func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	volumes := slices.DeleteFunc(slices.Sorted(maps.Values(vmmodel.HeldVolumes(d.Config))), func(volid string) bool { return volid == "" })
 	if d.Creates() && len(volumes) > 0 {
-		tfbase.SetPrivate(ctx, resp.Private, vmmodel.PrivateAttaches, volumes, d.Diags)
+		vmmodel.PrivateAttaches.Set(ctx, resp.Private, volumes, d.Diags)
 	}
 }

@@ -59,15 +59,15 @@ func (d *vmDraft) checkNew(ctx context.Context, c *guestplan.Checker) {
 
 // privateHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
 // imported.
-const privateHasSystem = "has_system"
+const privateHasSystem tfbase.PrivateKey[bool] = "has_system"
 
 // trackSystem determines whether a new VM replaces one whose operating system came from a template
 // or a backup.
 func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.Creates() {
-		d.replacesSystem, _ = tfbase.GetPrivate[bool](ctx, req.Private, privateHasSystem, d.Diags)
+		d.replacesSystem = privateHasSystem.Get(ctx, req.Private, d.Diags)
 	} else if inherits(d.State) && !inherits(d.Config) {
-		tfbase.SetPrivate(ctx, resp.Private, privateHasSystem, true, d.Diags)
+		privateHasSystem.Set(ctx, resp.Private, true, d.Diags)
 	}
 }
 

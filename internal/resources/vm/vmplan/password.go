@@ -21,8 +21,7 @@ func keepsImportedPassword(ctx context.Context, config settings.Document, applie
 	if settings.IsNull(settings.Fields(config.Values[vmsettings.CloudInitGroup.Name])["password_wo"]) || applied.Has(settings.At(vmsettings.CloudInitGroup.Name).AtName("password_wo")) {
 		return false
 	}
-	imported, _ := tfbase.GetPrivate[bool](ctx, private, vmmodel.PrivateImportedPassword, diags)
-	return imported
+	return vmmodel.PrivateImportedPassword.Get(ctx, private, diags)
 }
 
 // planImportedPassword decides and warns that an update does not write the configured password.
