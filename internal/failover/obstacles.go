@@ -104,10 +104,10 @@ func (c *Cluster) checkStorage(ctx context.Context, name, content, node string) 
 
 func (c *Cluster) checkActive(ctx context.Context, name, node string) obstacle {
 	storages, err := c.client.View.Storages(ctx, node)
-	switch i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name }); {
-	case err != nil, i < 0, storages[i].Unprobed:
+	switch storage, listed := storages.Lookup(name); {
+	case err != nil, !listed, storage.Unprobed:
 		return unknown("the node does not report whether the storage %s is active.", name)
-	case !bool(storages[i].Active):
+	case !bool(storage.Active):
 		return problem("the storage %s is not active. Check its connection.", name)
 	}
 	return obstacle{}

@@ -97,9 +97,7 @@ func UnconvertedSlots(ctx context.Context, c *proxmox.Client, config *guestconfi
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
-			return s.Storage == disk.Storage() && s.Features().BaseImages
-		}) {
+		if storages.Named(disk.Storage()).Features().BaseImages {
 			slots = append(slots, slot)
 		}
 	}

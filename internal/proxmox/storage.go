@@ -45,6 +45,34 @@ type NodeStorage struct {
 	Unprobed bool `json:"-"`
 }
 
+// NodeStorages is the storages of one node that the token can see. Each name occurs once.
+type NodeStorages []NodeStorage
+
+// Lookup returns the storage of a name, even if it is disabled or inactive, and reports whether it is listed.
+func (l NodeStorages) Lookup(name string) (NodeStorage, bool) {
+	for _, s := range l {
+		if s.Storage == name {
+			return s, true
+		}
+	}
+	return NodeStorage{}, false
+}
+
+// Named is like Lookup, for callers that treat a missing storage as the zero value: it is not enabled,
+// active or shared, allows no content, and has no features.
+func (l NodeStorages) Named(name string) NodeStorage {
+	s, _ := l.Lookup(name)
+	return s
+}
+
+// Usable is like Named, but also returns the zero value for a disabled or inactive storage.
+func (l NodeStorages) Usable(name string) NodeStorage {
+	if s := l.Named(name); s.Enabled && s.Active {
+		return s
+	}
+	return NodeStorage{}
+}
+
 // NameList is a sorted list of names, such as content types. PVE's order changes from call to call.
 type NameList []string
 
@@ -112,8 +140,8 @@ func (v Volume) Written() string { return time.Unix(int64(v.CTime), 0).UTC().For
 func (v Volume) Same(other Volume) bool { return v.Size == other.Size && v.CTime == other.CTime }
 
 // List lists the storages of a node that the token may see.
-func (s *StorageService) List(ctx context.Context, node string) ([]NodeStorage, error) {
-	var storages []NodeStorage
+func (s *StorageService) List(ctx context.Context, node string) (NodeStorages, error) {
+	var storages NodeStorages
 	err := s.c.get(ctx, at("nodes", node, "storage"), url.Values{"format": {codec.FormatBool(true)}}, &storages)
 	return storages, err
 }
@@ -327,8 +355,7 @@ func (v *View) IsShared(ctx context.Context, node, storage string) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	i := slices.IndexFunc(storages, func(s NodeStorage) bool { return s.Storage == storage })
-	return i >= 0 && bool(storages[i].Shared), nil
+	return bool(storages.Named(storage).Shared), nil
 }
 
 // File is the cached form of [StorageService.Volume].

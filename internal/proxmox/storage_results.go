@@ -142,7 +142,7 @@ func (v *View) ShowsVolumes(ctx context.Context, storage string, vmid int, gone 
 // list omits them.
 func (v *View) AllowsVolumesOf(ctx context.Context, node, storage string, kind guestconfig.Kind) bool {
 	storages, _ := v.Storages(ctx, node) // Without the list, nothing is known to be allowed.
-	return slices.ContainsFunc(storages, func(s NodeStorage) bool { return s.Storage == storage && s.Allows(contentOf(kind)) })
+	return storages.Named(storage).Allows(contentOf(kind))
 }
 
 // Recreate creates an empty raw volume under the name of one that a guest refers to. PVE rejects

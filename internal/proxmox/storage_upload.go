@@ -8,7 +8,6 @@ import (
 	"io"
 	"mime/multipart"
 	"net/textproto"
-	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -130,9 +129,7 @@ const endpointNode = "localhost"
 // NFS.
 func (s *StorageService) resendNode(ctx context.Context, node, storage string) string {
 	storages, err := s.c.View.Storages(ctx, endpointNode)
-	if err == nil && slices.ContainsFunc(storages, func(each NodeStorage) bool {
-		return each.Storage == storage && bool(each.Shared && each.Active)
-	}) {
+	if status := storages.Named(storage); err == nil && bool(status.Shared && status.Active) {
 		return endpointNode
 	}
 	return node

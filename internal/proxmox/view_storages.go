@@ -17,8 +17,8 @@ const slowStoragesTTL = 10 * time.Minute
 //
 // The node probes every storage for that list, so a single slow one makes it time out. The list
 // then comes from the cluster's configuration, and is [NodeStorage.Unprobed].
-func (v *View) Storages(ctx context.Context, node string) ([]NodeStorage, error) {
-	return shared(ctx, v, storagesKey(node), func(ctx context.Context) ([]NodeStorage, error) {
+func (v *View) Storages(ctx context.Context, node string) (NodeStorages, error) {
+	return shared(ctx, v, storagesKey(node), func(ctx context.Context) (NodeStorages, error) {
 		v.mu.Lock()
 		timedOut := v.slowStorages[node]
 		v.mu.Unlock()
@@ -39,12 +39,12 @@ func (v *View) Storages(ctx context.Context, node string) ([]NodeStorage, error)
 	})
 }
 
-func storagesKey(node string) viewKey[[]NodeStorage] {
-	return viewKey[[]NodeStorage]{viewID{what: "storages", node: node}}
+func storagesKey(node string) viewKey[NodeStorages] {
+	return viewKey[NodeStorages]{viewID{what: "storages", node: node}}
 }
 
 // FreshStorages is like [View.Storages], but ignores a cached list.
-func (v *View) FreshStorages(ctx context.Context, node string) ([]NodeStorage, error) {
+func (v *View) FreshStorages(ctx context.Context, node string) (NodeStorages, error) {
 	v.mu.Lock()
 	delete(v.entries, storagesKey(node))
 	v.mu.Unlock()
@@ -52,9 +52,9 @@ func (v *View) FreshStorages(ctx context.Context, node string) ([]NodeStorage, e
 }
 
 // configuredStorages derives a node's storages from the cluster's configuration.
-func (v *View) configuredStorages(ctx context.Context, node string) ([]NodeStorage, error) {
+func (v *View) configuredStorages(ctx context.Context, node string) (NodeStorages, error) {
 	configs, err := v.c.Storage.Configs(ctx)
-	storages := make([]NodeStorage, len(configs))
+	storages := make(NodeStorages, len(configs))
 	for i, c := range configs {
 		enabled := !c.Disabled && codec.Bool(len(c.Nodes) == 0 || slices.Contains(c.Nodes, node))
 		storages[i] = NodeStorage{

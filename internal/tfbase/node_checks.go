@@ -45,7 +45,7 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 
 // FindStorage returns the named storage if the node can use it for the content type, and otherwise
 // adds an attribute error. For a storage that this run creates, only the name is set.
-func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox.NodeStorage, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
+func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
 		diags.AddAttributeError(at, fmt.Sprintf("Cannot create a volume on storage %q: it has only iSCSI LUNs", name),
@@ -55,13 +55,13 @@ func FindStorage(ctx context.Context, client *proxmox.Client, storages []proxmox
 	return storage, found
 }
 
-func findUsableStorage(ctx context.Context, client *proxmox.Client, storages []proxmox.NodeStorage, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
+func findUsableStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	var summary, detail string
-	i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+	storage, listed := storages.Lookup(name)
 	switch {
-	case i < 0 && runfacts.Storages.Expects(client.Facts, name, node):
+	case !listed && runfacts.Storages.Expects(client.Facts, name, node):
 		return proxmox.NodeStorage{Storage: name}, true
-	case i < 0 && mayBeHidden(ctx, client, name):
+	case !listed && mayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
 		needed := "Datastore.Audit and Datastore.AllocateSpace"
 		if slices.Contains([]string{"iso", "import", "vztmpl"}, content) {
@@ -69,20 +69,20 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages []p
 		}
 		detail = fmt.Sprintf("If the storage exists, grant the token %s on /storage/%s. Storages that the "+
 			"token can see there: %s.", needed, name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
-	case i < 0:
+	case !listed:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
 		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "."
-	case !bool(storages[i].Enabled):
+	case !bool(storage.Enabled):
 		summary = fmt.Sprintf("Storage %q is not enabled on node %s", name, node)
 		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another."
-	case !bool(storages[i].Active):
+	case !bool(storage.Active):
 		summary = fmt.Sprintf("Storage %q is not active on node %s", name, node)
 		detail = "The storage is enabled, but the node cannot reach it right now. Check it with `pvesm status`, or choose another storage."
-	case !storages[i].Allows(content):
+	case !storage.Allows(content):
 		summary = fmt.Sprintf("Storage %q does not allow %s", name, contentNames[content])
-		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storages[i].Content, ", "), contentNames[content], content)
+		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storage.Content, ", "), contentNames[content], content)
 	default:
-		return storages[i], true
+		return storage, true
 	}
 	diags.AddAttributeError(at, summary, detail)
 	return proxmox.NodeStorage{}, false
@@ -108,7 +108,7 @@ func WhyNotEnabled(ctx context.Context, client *proxmox.Client, storage string) 
 	}
 }
 
-func storageNames(storages []proxmox.NodeStorage) []string {
+func storageNames(storages proxmox.NodeStorages) []string {
 	var all []string
 	for _, s := range storages {
 		all = append(all, s.Storage)

@@ -50,14 +50,14 @@ func lackingVolume(ctx context.Context, client *proxmox.Client, guests []proxmox
 		storages, _ := client.View.Storages(ctx, guest.Node) // Without the list, the apply checks the guest.
 		for _, slot := range slices.Sorted(maps.Keys(guest.Volumes)) {
 			volume := guest.Volumes[slot]
-			at := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == volume.Storage })
-			if at < 0 || !lacks(storages[at], volume.Format) {
+			storage, listed := storages.Lookup(volume.Storage)
+			if !listed || !lacks(storage, volume.Format) {
 				continue
 			}
 			if volume.Format == proxmox.FormatSubvolume {
 				slot += " as a subvolume (size_gib = 0)"
 			}
-			found = append(found, fmt.Sprintf("%s on storage %s, of type %s", slot, volume.Storage, storages[at].Type))
+			found = append(found, fmt.Sprintf("%s on storage %s, of type %s", slot, volume.Storage, storage.Type))
 			break
 		}
 		if len(found) <= i {

@@ -129,7 +129,7 @@ func checkTargetStorage(ctx context.Context, client *proxmox.Client, guest proxm
 	}
 	for _, volid := range slices.Sorted(maps.Values(config.Volumes())) {
 		name, _, _ := codec.SplitVolID(volid)
-		if name != storage && !slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Shared) }) {
+		if name != storage && !bool(storages.Named(name).Shared) {
 			return fmt.Errorf("the migration ignores the storage attribute for a guest that HA manages, so %s would not be moved to %s; omit that attribute, or "+
 				"remove the guest from HA for the migration", volid, storage)
 		}

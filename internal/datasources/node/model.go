@@ -60,7 +60,7 @@ func fromInterfaces(interfaces []proxmox.Interface) map[string]bridgeModel {
 	return bridges
 }
 
-func fromStorages(list []proxmox.NodeStorage) map[string]storageModel {
+func fromStorages(list proxmox.NodeStorages) map[string]storageModel {
 	storages := map[string]storageModel{}
 	for _, s := range list {
 		storages[s.Storage] = fromStorage(s)

@@ -79,7 +79,7 @@ func request(ctx context.Context, req datasource.ReadRequest, diags *diag.Diagno
 	return criteria{vmid: int(vmid.ValueInt64()), name: name.ValueString(), tags: tags, node: node.ValueString(), mostRecent: mostRecent.ValueBool()}
 }
 
-func storages(ctx context.Context, client *proxmox.Client, node string, diags *diag.Diagnostics) []proxmox.NodeStorage {
+func storages(ctx context.Context, client *proxmox.Client, node string, diags *diag.Diagnostics) proxmox.NodeStorages {
 	list, err := client.View.Storages(ctx, node)
 	explain.AddError(diags, fmt.Sprintf("list the storages of node %q", node), err)
 	return list

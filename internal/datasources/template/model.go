@@ -37,7 +37,7 @@ type networkModel struct {
 }
 
 // fromConfig builds the model from a template's configuration and its node's storages.
-func fromConfig(config *guestconfig.Config, storages []proxmox.NodeStorage) model {
+func fromConfig(config *guestconfig.Config, storages proxmox.NodeStorages) model {
 	m := model{
 		VMID:    int64(config.VMID),
 		Name:    config.Get("name"),
@@ -72,18 +72,14 @@ func fromDisk(disk codec.Disk) diskModel {
 
 // allShared reports whether all disks are on shared storages. It returns nil if any of the storages
 // is unknown.
-func allShared(disks map[string]diskModel, storages []proxmox.NodeStorage) *bool {
-	shared := map[string]bool{}
-	for _, s := range storages {
-		shared[s.Storage] = bool(s.Shared)
-	}
+func allShared(disks map[string]diskModel, storages proxmox.NodeStorages) *bool {
 	all := true
 	for _, disk := range disks {
-		isShared, known := shared[disk.Storage]
+		storage, known := storages.Lookup(disk.Storage)
 		if !known {
 			return nil
 		}
-		all = all && isShared
+		all = all && bool(storage.Shared)
 	}
 	return &all
 }

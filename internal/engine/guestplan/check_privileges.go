@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -133,5 +132,6 @@ func (c *Checker) seesStorage(ctx context.Context, name string) bool {
 		return true
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
-	return err != nil || slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+	_, listed := storages.Lookup(name)
+	return err != nil || listed
 }

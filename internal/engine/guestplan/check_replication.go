@@ -178,12 +178,12 @@ func (c *Checker) checkReplicatedUnused(ctx context.Context, unused []unusedVolu
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
 	for _, v := range unused {
 		name := codec.Disk{Volume: v.volid}.Storage()
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
-		if i >= 0 && bool(storages[i].Shared) {
+		storage, listed := storages.Lookup(name)
+		if storage.Shared {
 			continue
 		}
 		hasVolumes = true
-		if i < 0 || storages[i].Features().Replicates {
+		if !listed || storage.Features().Replicates {
 			continue
 		}
 		report := d.Diags.AddAttributeError
@@ -277,15 +277,15 @@ func (c *Checker) checkReplicatedDevices(ctx context.Context, devices map[string
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // checkStorages reports an error.
 	for _, slot := range slices.Sorted(maps.Keys(devices)) {
 		name, isKnown := d.replicatedOn(slot, devices[slot], storageOf(slot))
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
+		storage, listed := storages.Lookup(name)
 		switch {
 		case isKnown && name == "":
-		case i < 0, storages[i].Features().Replicates:
+		case !listed, storage.Features().Replicates:
 			hasVolumes = true // Or that is not known.
-		case !bool(storages[i].Shared):
+		case !bool(storage.Shared):
 			d.Diags.AddAttributeError(d.replicatedAt(slot), fmt.Sprintf("Volumes on %s cannot be replicated", name),
 				fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
-					"Move it to a ZFS storage, or set replicate = false for it.", slot, storages[i].Type))
+					"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type))
 			return true
 		case !d.Creates() && name != (codec.Disk{Volume: d.ownVolume(slot)}).Storage():
 			d.Diags.AddAttributeWarning(d.replicatedAt(slot), "Volumes on a shared storage are not replicated",

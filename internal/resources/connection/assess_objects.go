@@ -57,9 +57,9 @@ func whyUnlisted(what string, err error) string {
 	return fmt.Sprintf("listing the %s failed: %v", what, err)
 }
 
-func (a *assessment) checkStorage(ctx context.Context, v *verdict, node string, list []proxmox.NodeStorage, class storageClass) {
-	i := slices.IndexFunc(list, func(s proxmox.NodeStorage) bool { return s.Storage == class.Storage })
-	if i < 0 {
+func (a *assessment) checkStorage(ctx context.Context, v *verdict, node string, list proxmox.NodeStorages, class storageClass) {
+	s, listed := list.Lookup(class.Storage)
+	if !listed {
 		if a.seesStorage(class.Storage) {
 			v.unmet(node, fmt.Sprintf("there is no storage %q", class.Storage))
 		} else {
@@ -67,7 +67,7 @@ func (a *assessment) checkStorage(ctx context.Context, v *verdict, node string, 
 		}
 		return
 	}
-	switch s := list[i]; {
+	switch {
 	case !bool(s.Enabled):
 		v.unmet(node, fmt.Sprintf("storage %q is %s", class.Storage, tfbase.WhyNotEnabled(ctx, a.client, class.Storage)))
 	case !bool(s.Active):

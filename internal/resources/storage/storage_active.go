@@ -8,7 +8,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // poolAttributes name what a storage is built on, by type. PVE adds these storages without checking
@@ -31,7 +30,7 @@ func warnIfInactive(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		storages, _ := c.Client.View.FreshStorages(ctx, node.Node)
-		if slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Enabled && !s.Active) }) {
+		if status := storages.Named(name); status.Enabled && !status.Active {
 			inactive = append(inactive, node.Node)
 		}
 	}

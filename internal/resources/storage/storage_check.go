@@ -377,8 +377,8 @@ func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string)
 		if err != nil {
 			return nil, err
 		}
-		at := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == storage && bool(s.Active) })
-		if at < 0 {
+		status := storages.Named(storage)
+		if !status.Active {
 			continue
 		}
 		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
@@ -386,7 +386,7 @@ func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string)
 			return nil, err
 		}
 		found = append(found, slices.DeleteFunc(volumes, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })...)
-		if storages[at].Shared {
+		if status.Shared {
 			break // Every node sees the same.
 		}
 	}

@@ -152,9 +152,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 			continue
 		}
 		storages, _ := r.Data.Client.View.Storages(ctx, node.Node) // Another node may respond.
-		if len(nodes) == 1 || slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool {
-			return s.Storage == storage.ValueString() && bool(s.Shared) && bool(s.Active)
-		}) {
+		if status := storages.Named(storage.ValueString()); len(nodes) == 1 || bool(status.Shared && status.Active) {
 			return types.StringValue(node.Node)
 		}
 	}
@@ -262,7 +260,7 @@ func (r *Resource) keepImmovableHolder(ctx context.Context, plan, state *model, 
 		return
 	}
 	storages, _ := client.View.Storages(ctx, node) // The checks of the update report what cannot be read.
-	isShared := slices.ContainsFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == state.Storage.ValueString() && bool(s.Shared) })
+	isShared := bool(storages.Named(state.Storage.ValueString()).Shared)
 	if _, err := client.View.Permissions(ctx); err != nil || !isShared || holderMigration(state).Check(ctx, client, &diag.Diagnostics{}) {
 		return
 	}

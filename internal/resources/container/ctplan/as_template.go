@@ -3,7 +3,6 @@ package ctplan
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -11,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -118,16 +116,16 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guestplan.Checker) 
 	}
 	configured := ctmodel.VolumeValues(d.Config, "storage")
 	for slot, mount := range d.source.Mounts() {
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
+		storage, listed := storages.Lookup(mount.Storage())
 		switch {
-		case i < 0: // checkClone reports it.
-		case storages[i].LacksLinkedClones(ctmodel.Kind.Kind, ""):
-			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storages[i].Type))
+		case !listed: // checkClone reports it.
+		case storage.LacksLinkedClones(ctmodel.Kind.Kind, ""):
+			refuse(fmt.Sprintf("The source's %s is on storage %s, of type %s. Put the template on LVM-thin, ZFS or Ceph", slot, mount.Storage(), storage.Type))
 		case mount.IsDirectorySubvolume():
 			refuse(fmt.Sprintf("The source's %s is a subvolume on Btrfs. Create the template's volumes with a size_gib above 0", slot))
 		case ctmodel.IsElsewhere(mount, configured[slot]):
 			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
-		case !bool(storages[i].Shared) && c.Node != d.source.Node:
+		case !bool(storage.Shared) && c.Node != d.source.Node:
 			refuse(fmt.Sprintf("The template's storage %s is local, so a linked clone must be on the same node. Set node = %q", mount.Storage(), d.source.Node))
 		}
 	}

@@ -54,7 +54,7 @@ func isSharedBind(mount codec.Mount) bool {
 
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
-func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Checker, mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (string, error) {
+func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Checker, mounts map[string]codec.Mount, storages proxmox.NodeStorages) (string, error) {
 	vmid := d.State.VMID()
 	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), vmid)
 	if err != nil {
@@ -70,22 +70,22 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Ch
 	slices.Sort(volids)
 	for _, volid := range volids {
 		name := codec.Mount{Volume: volid}.Storage()
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name })
-		if i < 0 {
+		storage, listed := storages.Lookup(name)
+		if !listed {
 			return fmt.Sprintf("the target node has no storage %s, which a snapshot uses", name), nil
 		}
-		features := storages[i].Features()
+		features := storage.Features()
 		names := slices.DeleteFunc(slices.Clone(snapshots[volid]), func(name string) bool { return name == backupSnapshot })
 		switch {
-		case bool(storages[i].Shared):
+		case bool(storage.Shared):
 		case codec.IsForeign(volid, vmid):
 			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
 		case !features.MigratesContainers:
-			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storages[i].Type, volid), nil
+			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storage.Type, volid), nil
 		case linkedVolume.MatchString(volid):
 			return volid + " is a linked clone on a local storage; move it to another storage first", nil
 		case len(names) > 0 && !features.MigratesSnapshots:
-			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storages[i].Type, strings.Join(names, ", ")), nil
+			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storage.Type, strings.Join(names, ", ")), nil
 		}
 	}
 	return "", nil
@@ -106,14 +106,14 @@ func firstBindMount(mounts map[string]codec.Mount) string {
 
 // volumesToCopy returns the volumes that are copied when a container moves to a node with these storages,
 // or why it cannot move.
-func volumesToCopy(mounts map[string]codec.Mount, storages []proxmox.NodeStorage) (copied []string, refusal string) {
+func volumesToCopy(mounts map[string]codec.Mount, storages proxmox.NodeStorages) (copied []string, refusal string) {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		mount := mounts[slot]
-		i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == mount.Storage() })
-		if i < 0 || !bool(storages[i].Enabled) || !bool(storages[i].Active) || !storages[i].Allows(ctmodel.Kind.Content) {
+		storage := storages.Usable(mount.Storage())
+		if !storage.Allows(ctmodel.Kind.Content) {
 			return nil, fmt.Sprintf("the target node has no storage %s for container volumes", mount.Storage())
 		}
-		if !bool(storages[i].Shared) {
+		if !bool(storage.Shared) {
 			copied = append(copied, mount.Volume)
 		}
 	}

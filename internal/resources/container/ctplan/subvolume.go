@@ -25,10 +25,7 @@ func isUnlimited(mount codec.Mount) bool {
 // storageType returns the type of a storage on the container's node, or "" if it is not known.
 func storageType(ctx context.Context, c *guestplan.Checker, name string) string {
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
-	if i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name }); i >= 0 {
-		return storages[i].Type
-	}
-	return ""
+	return storages.Named(name).Type
 }
 
 // firstStorage returns the storage that a slot's volume is on before the apply grows and moves it.

@@ -42,7 +42,7 @@ func FindCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 		return CloneRoute{}, err
 	}
 	locals := slices.DeleteFunc(append(slices.Sorted(maps.Values(drives)), storage), func(name string) bool {
-		return name == "" || bool(StorageIn(here, name).Shared)
+		return name == "" || bool(here.Usable(name).Shared)
 	})
 	if len(locals) == 0 {
 		return CloneRoute{Node: node, Storage: storage}, nil
@@ -55,9 +55,9 @@ func FindCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 		return CloneRoute{}, err
 	}
 	found := CloneRoute{Node: template.Node, Storage: storage, Local: locals[0]}
-	if storage != "" && !StorageIn(here, storage).Allows(Kind.Content) {
+	if storage != "" && !here.Usable(storage).Allows(Kind.Content) {
 		found.Storage = ""
-		if !StorageIn(there, storage).Features().Files {
+		if !there.Usable(storage).Features().Files {
 			found.Format = "raw" // PVE does not convert disks when it copies them.
 		}
 	}
@@ -93,13 +93,13 @@ func IsPassthrough(slot, value string) bool {
 
 // checkCopy returns an error if PVE cannot copy one of a template's drives to the target node and
 // storage.
-func checkCopy(template *guestconfig.Config, slot string, found CloneRoute, storage string, here, there []proxmox.NodeStorage) error {
+func checkCopy(template *guestconfig.Config, slot string, found CloneRoute, storage string, here, there proxmox.NodeStorages) error {
 	disk, err := codec.ParseDisk(template.Get(slot))
 	if err != nil {
 		return err
 	}
-	from := StorageIn(here, disk.Storage())
-	to := StorageIn(there, cmp.Or(storage, disk.Storage()))
+	from := here.Usable(disk.Storage())
+	to := there.Usable(cmp.Or(storage, disk.Storage()))
 	isImage := disk.IsCDROM() && !disk.IsCloudInit()
 	switch {
 	case isImage && !bool(from.Shared):
@@ -116,16 +116,6 @@ func checkCopy(template *guestconfig.Config, slot string, found CloneRoute, stor
 		return fmt.Errorf("PVE copies disks from ZFS only to ZFS, and to ZFS only from ZFS, but the target storage %s is of type %s", to.Storage, to.Type)
 	}
 	return nil
-}
-
-// StorageIn finds a storage by name. For a missing or unusable one it returns the zero value, which
-// allows no content.
-func StorageIn(storages []proxmox.NodeStorage, name string) proxmox.NodeStorage {
-	i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == name && bool(s.Enabled) && bool(s.Active) })
-	if i < 0 {
-		return proxmox.NodeStorage{}
-	}
-	return storages[i]
 }
 
 // driveStorages returns the storages of a template's disks, firmware volumes and ISO images, by

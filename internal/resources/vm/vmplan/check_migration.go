@@ -112,7 +112,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guestplan.Checker, mi
 	}
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
-		snapshots, storage := disk.SnapshotNames(), vmmodel.StorageIn(storages, volume.Storage())
+		snapshots, storage := disk.SnapshotNames(), storages.Usable(volume.Storage())
 		config, _, err := c.Client.View.StorageConfig(ctx, volume.Storage())
 		switch {
 		case err != nil:

@@ -50,7 +50,7 @@ func (d *vmDraft) opensByPath(ctx context.Context, c *guestplan.Checker, slot st
 		return false
 	}
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The check is then left to PVE.
-	return vmmodel.StorageIn(storages, cmp.Or(settings.TextOf(given["storage"]), disk.Storage(), d.storageOfNew(slot))).Features().OpenedByPath
+	return storages.Usable(cmp.Or(settings.TextOf(given["storage"]), disk.Storage(), d.storageOfNew(slot))).Features().OpenedByPath
 }
 
 // majorVersion returns a function that reads the major version of the VM's node, or 0 if it cannot.

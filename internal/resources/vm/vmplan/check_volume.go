@@ -115,7 +115,7 @@ func (d *vmDraft) checkFormat(ctx context.Context, c *guestplan.Checker, at path
 		c.ExplainNode(ctx, err)
 		return
 	}
-	storage := vmmodel.StorageIn(storages, cmp.Or(settings.TextOf(volume["storage"]), otherwise))
+	storage := storages.Usable(cmp.Or(settings.TextOf(volume["storage"]), otherwise))
 	if storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
 		d.Diags.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
 			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
@@ -153,7 +153,7 @@ var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 func (d *vmDraft) losesIOUring(ctx context.Context, c *guestplan.Checker, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	lacks := func(name string) bool {
-		return vmmodel.StorageIn(storages, name).Features().NoIOUring
+		return storages.Usable(name).Features().NoIOUring
 	}
 	if err != nil || target == disk.Storage() || !lacks(target) {
 		return false
