@@ -33,5 +33,5 @@ func (d *ProviderData) IsChanging(vmid int) bool {
 
 // LosesSystem reports whether this run may replace or reinstall a VM. It makes no API call.
 func (d *ProviderData) LosesSystem(vmid int) bool {
-	return reinstalledVM.Has(d.Facts, vmid) || d.isReplaced(vmid)
+	return reinstalledVM.Has(d.Facts, vmid) || d.IsReplaced(vmid)
 }

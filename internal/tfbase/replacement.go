@@ -41,10 +41,11 @@ func (d *ProviderData) AnnounceReplaced(vmid int) {
 
 // IsReplaced reports whether this run replaces or destroys any of the guests. It makes no API call.
 func (b *ResourceBase) IsReplaced(vmids ...int) bool {
-	return b.Ready() && slices.ContainsFunc(vmids, b.Data.isReplaced)
+	return b.Ready() && slices.ContainsFunc(vmids, b.Data.IsReplaced)
 }
 
-func (d *ProviderData) isReplaced(vmid int) bool {
+// IsReplaced reports whether this run replaces or destroys a guest.
+func (d *ProviderData) IsReplaced(vmid int) bool {
 	return replacedGuest.Has(d.Facts, vmid)
 }
 

@@ -178,7 +178,7 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), r.ReplacedNotes()
+	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), guests.ReplacedNotesOf(r.Data)
 	guests.ChangingTemplate.Delete(r.Data.Facts, a.Plan.VMID()) // Clones that depend on it are planned after this apply.
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a

@@ -41,7 +41,7 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 // slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	actual := guests.EffectiveValues(config)
-	w := &settings.Writer{Applied: a.applied(), Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+	w := &settings.Writer{Applied: a.Decided.Written(a.Applied, a.unchanged), Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
 	if a.changesOnly() {
@@ -79,20 +79,6 @@ func (a *Apply) LeavesAttribute(name string) bool {
 
 // Rewrite lets the apply write a configured value that PVE has changed as a side effect.
 func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
-
-// applied returns the paths that the plan removes, and the configured ones that were applied before
-// or are already in the state. The latter avoids writing out an imported guest's defaults, some of
-// which PVE accepts only from root.
-func (a *Apply) applied() settings.Applied {
-	applied := settings.Applied{}
-	maps.Copy(applied, a.Decided.Removed)
-	for at := range a.Decided.Applied {
-		if a.Applied[at] || a.unchanged[at] {
-			applied[at] = true
-		}
-	}
-	return applied
-}
 
 // ConfigUpdate turns the result of a comparison into one update, and keeps the marker in the
 // description.

@@ -29,7 +29,7 @@ func (d *Draft) planAddresses() {
 	for _, slot := range Removed("network", d.Applied, d.Config) {
 		delete(devices, slot)
 	}
-	starts := d.changesPower() || d.reinstallChangesPower()
+	starts := d.MayChangePower() || d.reinstallChangesPower()
 	state := d.listedState()
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
@@ -89,19 +89,19 @@ func (d *Draft) planUnfinishedAddresses() {
 }
 
 // addressesMayChange reports whether a network device's addresses may change without a boot.
-func (d *Draft) addressesMayChange(state settings.Document, slot string) bool {
-	return !slices.EqualFunc(d.Kind.AddressInputs(d.Plan, slot), d.Kind.AddressInputs(state, slot), settings.IsSame)
+func (c *Change) addressesMayChange(state settings.Document, slot string) bool {
+	return !slices.EqualFunc(c.Kind.AddressInputs(c.Plan, slot), c.Kind.AddressInputs(state, slot), settings.IsSame)
 }
 
 // changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
-func (d *Draft) changesCloudInitOf(state settings.Document, slot string) bool {
-	return d.Changes() && !slices.EqualFunc(cloudInitInterfaces(d.Plan, slot), cloudInitInterfaces(state, slot), settings.IsSame)
+func (c *Change) changesCloudInitOf(state settings.Document, slot string) bool {
+	return c.Changes() && !slices.EqualFunc(cloudInitInterfaces(c.Plan, slot), cloudInitInterfaces(state, slot), settings.IsSame)
 }
 
 // changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
-func (d *Draft) changesNetworkConfig() bool {
-	differs := func(name string) bool { return !settings.IsSame(d.Plan.Seed()[name], d.State.Seed()[name]) }
-	return d.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(d.Plan, d.State))
+func (c *Change) changesNetworkConfig() bool {
+	differs := func(name string) bool { return !settings.IsSame(c.Plan.Seed()[name], c.State.Seed()[name]) }
+	return c.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(c.Plan, c.State))
 }
 
 // cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
@@ -122,18 +122,18 @@ func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
 
 // addressIsPending reports whether an earlier update may have changed the address that a network
 // device gets at the next boot.
-func (d *Draft) addressIsPending(slot string) bool {
-	pending := d.State.RebootRequired()
+func (c *Change) addressIsPending(slot string) bool {
+	pending := c.State.RebootRequired()
 	return slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
 }
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
-func (d *Draft) isNotRestarted() bool {
-	return d.State.Status() != guests.PowerStopped && !d.RunsReinstall && !Restarts(d.Kind, d.Plan, d.listedState())
+func (c *Change) isNotRestarted() bool {
+	return c.State.Status() != guests.PowerStopped && !c.RunsReinstall && !c.Decided.Restarts
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.
-func (d *Draft) isOnlyStatic(slot string, list attr.Value) bool {
+func (c *Change) isOnlyStatic(slot string, list attr.Value) bool {
 	prior := settings.ItemsOf(list)
-	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(d.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
+	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(c.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
 }

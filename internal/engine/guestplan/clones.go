@@ -29,20 +29,6 @@ func (d *Draft) PlanLinked(forces bool) {
 	}
 }
 
-// WarnOfUnusedSource warns of a change of the attributes that name a restored guest's other source. It would
-// replace any other guest.
-func (d *Draft) WarnOfUnusedSource(names ...string) {
-	if !d.updatesInPlace() || !guests.IsRestored(d.State) || d.RunsReinstall {
-		return
-	}
-	for _, name := range names {
-		if settings.IsKnown(d.Plan.Values[name]) && d.Differs(name) {
-			d.Diags.AddAttributeWarning(settings.At(name), "A new source does not change a restored guest",
-				d.Kind.Describe(d.State)+" keeps the system from its backup, although "+name+" changes. To create the guest again from the new source, remove restore_from and use -replace.")
-		}
-	}
-}
-
 // checkTemplateDestroy checks the linked clones of a template that the plan destroys.
 func checkTemplateDestroy(ctx context.Context, r *guests.Resource, from tfsdk.State, diags *diag.Diagnostics) {
 	if state := settings.Load(ctx, from, diags); r.Kind.IsTemplate(state) {

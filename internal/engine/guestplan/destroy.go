@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -74,7 +75,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		refusals = []guests.Refusal{r.Kind.Unmarked(guest)}
 	case !ownership.Owned():
 		return true // The apply finds out whether the guest still exists.
-	case !checkInRange(r, guest.VMID, "destroy "+l.Who(), diags):
+	case !checkInRange(r.Data, r.Kind, guest.VMID, "destroy "+l.Who(), diags):
 		return true
 	case ownership == proxmox.Ours && r.Data.ForTemplates && !config.Template():
 		refusals = []guests.Refusal{r.Kind.NoTemplate()}
@@ -96,8 +97,8 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 }
 
 // checkInRange rejects an action on a guest that a narrowed VMID range no longer contains.
-func checkInRange(r *guests.Resource, vmid int, action string, diags *diag.Diagnostics) bool {
-	err := r.Data.Client.Gate.CheckRange(proxmox.Guest{Kind: r.Kind.Kind, VMID: vmid})
+func checkInRange(data *tfbase.ProviderData, kind *guests.Kind, vmid int, action string, diags *diag.Diagnostics) bool {
+	err := data.Client.Gate.CheckRange(proxmox.Guest{Kind: kind.Kind, VMID: vmid})
 	explain.AddError(diags, action, err)
 	return err == nil
 }
@@ -127,4 +128,9 @@ func refusalsOf(k *guests.Kind, guest tfbase.ManagedGuest, config *guestconfig.C
 		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Set protection = false and apply that first."})
 	}
 	return refusals
+}
+
+// saveUsesChecked records that the plan of a destroy has called [guests.Resource.ForeignUses].
+func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+	guests.PrivateUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
 }

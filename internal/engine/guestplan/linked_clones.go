@@ -25,7 +25,7 @@ var destroyedTemplate runfacts.Set[int]
 var checkedTemplate runfacts.Set[int]
 
 // DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
-func (c *Checker) DestroysTemplate(vmid int) bool {
+func (c *Change) DestroysTemplate(vmid int) bool {
 	return destroyedTemplate.Has(c.Client.Facts, vmid)
 }
 
@@ -36,11 +36,11 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags 
 		return
 	}
 	destroyedTemplate.Add(r.Data.Client.Facts, vmid)
-	clones, err := linkedClonesOf(ctx, r.Kind, r.Data.Client, vmid, func(string) bool { return true })
+	clones, err := LinkedClonesOf(ctx, r.Kind, r.Data.Client, vmid, func(string) bool { return true })
 	explain.AddWarningAs(diags, "Cannot look for linked clones of the template", fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string
 	for _, clone := range clones {
-		guestName, marked := identify(ctx, r.Data.Client, clone)
+		guestName, marked := Identify(ctx, r.Data.Client, clone)
 		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, guestName, clone.Node)
 		switch {
 		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
@@ -66,9 +66,9 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags 
 	}
 }
 
-// linkedClonesOf returns the guests visible to the token whose volumes depend on a template's volumes
+// LinkedClonesOf returns the guests visible to the token whose volumes depend on a template's volumes
 // on the storages that count. On LVM-thin there are none.
-func linkedClonesOf(ctx context.Context, k *guests.Kind, client *proxmox.Client, vmid int, counts func(storage string) bool) ([]proxmox.Resource, error) {
+func LinkedClonesOf(ctx context.Context, k *guests.Kind, client *proxmox.Client, vmid int, counts func(storage string) bool) ([]proxmox.Resource, error) {
 	listed, exists, err := client.View.Guest(ctx, vmid)
 	if err != nil || !exists {
 		return nil, err
@@ -98,9 +98,9 @@ func linkedClonesOf(ctx context.Context, k *guests.Kind, client *proxmox.Client,
 	return slices.SortedFunc(maps.Values(clones), func(a, b proxmox.Resource) int { return a.VMID - b.VMID }), nil
 }
 
-// identify reads a guest's name, which the cluster's list lacks for a new guest, and whether it has
+// Identify reads a guest's name, which the cluster's list lacks for a new guest, and whether it has
 // this provider's marker.
-func identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
+func Identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {
 		return guest.Name, false

@@ -6,9 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -27,14 +31,14 @@ func (d *Draft) planNode(ctx context.Context) {
 		d.Plan.Values["allowed_nodes"], d.Plan.Values[guestschema.PlacementName] = d.Config.Values["allowed_nodes"], d.Config.Values[guestschema.PlacementName]
 	}
 	allowed := d.Config.AllowedNodes()
-	if settings.IsKnown(config) && !d.hasUnknownAllowedNodes() && !d.allowsNode(settings.TextOf(config)) {
+	if settings.IsKnown(config) && !d.HasUnknownAllowedNodes() && !d.AllowsNode(settings.TextOf(config)) {
 		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
 	}
 	switch {
 	case d.Creates():
 		d.planNodeOfNew()
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
-	case d.hasUnknownAllowedNodes(), config.IsUnknown():
+	case d.HasUnknownAllowedNodes(), config.IsUnknown():
 		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
 		d.Plan.SetUnknown("node")
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest may be migrated",
@@ -49,39 +53,39 @@ func (d *Draft) planNode(ctx context.Context) {
 // planNodeOfNew plans the configured node of a new guest or the provider's default, and otherwise
 // leaves it unknown.
 func (d *Draft) planNodeOfNew() {
-	isChosenAtApply := guests.Spreads(d.Config) || d.hasUnknownAllowedNodes()
+	isChosenAtApply := guests.Spreads(d.Config) || d.HasUnknownAllowedNodes()
 	switch config := d.Config.Values["node"]; {
 	case !settings.IsNull(config):
 		d.Plan.Values["node"] = config
-	case !isChosenAtApply && d.Defaults.Node != "" && d.allowsNode(d.Defaults.Node):
+	case !isChosenAtApply && d.Defaults.Node != "" && d.AllowsNode(d.Defaults.Node):
 		d.Plan.SetNode(d.Defaults.Node)
 	default:
 		d.Plan.SetUnknown("node")
 	}
 }
 
-// allowsNode reports whether allowed_nodes contains a node, or is not set.
-func (d *Draft) allowsNode(node string) bool {
-	allowed := d.Config.AllowedNodes()
+// AllowsNode reports whether allowed_nodes contains a node, or is not set.
+func (c *Change) AllowsNode(node string) bool {
+	allowed := c.Config.AllowedNodes()
 	return len(allowed) == 0 || slices.Contains(allowed, node)
 }
 
-// hasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
-func (d *Draft) hasUnknownAllowedNodes() bool {
-	allowed := d.Config.Values["allowed_nodes"] // A template has no such attribute.
+// HasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
+func (c *Change) HasUnknownAllowedNodes() bool {
+	allowed := c.Config.Values["allowed_nodes"] // A template has no such attribute.
 	return settings.IsUnknown(allowed) || slices.Contains(settings.ItemsOf(allowed), "")
 }
 
-// needsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
-func (d *Draft) needsNode() bool {
-	return d.Plan.Values["node"].IsUnknown() && settings.IsNull(d.Config.Values["node"]) && !guests.Spreads(d.Config) && !d.hasUnknownAllowedNodes()
+// NeedsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
+func (c *Change) NeedsNode() bool {
+	return c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"]) && !guests.Spreads(c.Config) && !c.HasUnknownAllowedNodes()
 }
 
 // migrationTargets returns the nodes that an existing guest would migrate to, best first.
-func (d *Draft) migrationTargets() []string {
-	node, allowed := d.Config.Node(), d.Config.AllowedNodes()
-	switch current := d.State.Node(); {
-	case d.Creates() || node == current || slices.Contains(allowed, current):
+func (c *Change) migrationTargets() []string {
+	node, allowed := c.Config.Node(), c.Config.AllowedNodes()
+	switch current := c.State.Node(); {
+	case c.Creates() || node == current || slices.Contains(allowed, current):
 		return nil
 	case node != "":
 		return []string{node}
@@ -98,27 +102,27 @@ func (d *Draft) planMigration() {
 	switch {
 	case len(online) > 0 && len(targets) > 1 && guests.Spreads(d.Config) && !d.Unfinished():
 		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
-		d.choice = &targetChoice{candidates: online}
+		d.Targets = online
 		d.Plan.SetUnknown("node")
 	case len(online) > 0:
 		d.Plan.SetNode(online[0])
 	case len(targets) > 0:
 		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
 			fmt.Sprintf("%s stays on %s until %s is online again and out of maintenance mode, and a plan refreshes the guest. If it works on its current node and should stay there, %s.",
-				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or "), d.howToStay()))
+				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or "), d.HowToStay()))
 	}
 }
 
 // PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
 // source to take one from. It waits for the provider's configuration, whose default comes first.
 func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.needsNode() {
+	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.NeedsNode() {
 		d.Plan.SetNode(slices.Min(allowed))
 	}
 }
 
 // Moves reports whether the update migrates the guest, or may do so.
-func (d *Draft) Moves() bool { return d.State.Exists() && d.Differs("node") }
+func (c *Change) Moves() bool { return c.State.Exists() && c.Differs("node") }
 
 // planPool plans the pool. A guest in another pool is moved; without a configured pool it stays
 // where it is. A template's pool is not computed, so the CLI accepts no prior value for it.
@@ -141,4 +145,46 @@ func (d *Draft) planVMID() {
 			d.Replaces.Append(settings.At("vmid"))
 		}
 	}
+}
+
+// PlanClone makes a template or container the source of a new guest, and plans the guest's node if it has none yet:
+// see [guests.NodeOfClone]. The source is taken as the clone will find it: on another node if the run migrates it first.
+func (d *Draft) PlanClone(source *guestconfig.Config) {
+	node, changes := guests.ChangingTemplate.Get(d.Client.Facts, source.VMID)
+	if changes && node != "" {
+		source = new(*source)
+		source.Node = node
+	}
+	if d.NeedsNode() && (!changes || node != "") {
+		d.Plan.SetNode(guests.NodeOfClone(d.Config, source.Node))
+	}
+	d.inherit(source)
+}
+
+// HasLeft reports whether the node in the state says that it does not have the guest.
+func (c *Change) HasLeft(ctx context.Context) bool {
+	_, err := c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+	return apierrors.IsNotFound(err)
+}
+
+// explainDeparture replaces the errors of the steps that could not read a guest because it was
+// migrated or destroyed after the refresh. The plan that an apply repeats has no refresh of its own.
+func (d *Draft) explainDeparture(ctx context.Context) {
+	missesGuest := func(each diag.Diagnostic) bool {
+		return each.Severity() == diag.SeverityError && strings.Contains(each.Detail(), fmt.Sprintf("/%d.conf", d.State.VMID()))
+	}
+	if d.Creates() || d.Client == nil || !slices.ContainsFunc(*d.Diags, missesGuest) || !d.HasLeft(ctx) {
+		return
+	}
+	*d.Diags = slices.DeleteFunc(*d.Diags, missesGuest)
+	changed := &guests.ChangedError{Changes: []string{"it is no longer on " + d.State.Node()}}
+	changed.Report("update "+d.Kind.Describe(d.State), d.Diags)
+}
+
+// HowToStay returns the edit that keeps a guest on its current node.
+func (c *Change) HowToStay() string {
+	if c.Kind.OnlyTemplates {
+		return fmt.Sprintf("configure node = %q, or remove the node attribute", c.State.Node())
+	}
+	return fmt.Sprintf("configure node = %q, or add %[1]s to allowed_nodes", c.State.Node())
 }

@@ -18,104 +18,81 @@ import (
 // defaultMemory is the memory of a VM or container that sets none, in bytes.
 const defaultMemory = 512 << 20
 
-// targetChoice is a migration whose target the apply chooses.
-type targetChoice struct {
-	// candidates are the allowed nodes that are online.
-	candidates []string
-	// how describes the migration to each candidate that was checked.
-	how map[string]string
-	// tied is set if HA migrates other guests along, so that all of them must have the same target.
-	tied bool
-}
-
-// MigrationCandidate returns a node that the guest may migrate to if the apply chooses among several,
-// and otherwise "".
-func (d *Draft) MigrationCandidate() string {
-	if d.choice == nil {
-		return ""
-	}
-	return d.choice.candidates[0]
-}
-
-// checkNodes runs a plan's checks. If the apply chooses the guest's node, it runs them once per
-// candidate, and returns the nodes that pass.
-func (d *Draft) checkNodes(ctx context.Context, check func()) []string {
+// checkNodes checks a plan against the cluster. If the apply chooses the guest's node, it checks each candidate,
+// and lets the apply choose among those that pass.
+func (d *Draft) checkNodes(ctx context.Context, f *Findings, check func(*Change, *Findings)) {
 	switch allowed := d.Config.AllowedNodes(); {
-	case d.Client != nil && d.choice != nil && len(d.Replaces) == 0:
-		return d.checkTargets(ctx, check)
-	case d.Client == nil || !d.Creates() || !guests.Spreads(d.Config):
-		check()
+	case d.Targets != nil:
+		d.checkOnEach(ctx, f, d.Targets, "is migrated to", check)
+	case !d.Creates() || !guests.Spreads(d.Config):
+		c := d.copied()
+		c.Node = c.checkedNode()
+		check(c, f)
+		f.isHalted = false
 	case len(allowed) == 0: // Unknown until apply.
-		d.Diags.Append(d.checkOn(types.StringUnknown(), check)...)
+		check(d.on(types.StringUnknown()), f)
+		f.isHalted = false
 	default:
-		return d.checkOnEach(ctx, allowed, "is created on", check)
+		d.checkOnEach(ctx, f, allowed, "is created on", check)
 	}
-	return nil
 }
 
-// checkTargets returns the nodes that the guest can migrate to, and announces the migration.
-func (d *Draft) checkTargets(ctx context.Context, check func()) []string {
-	d.choice.how = map[string]string{}
-	fit := d.checkOnEach(ctx, d.choice.candidates, "is migrated to", check)
-	if len(fit) == 0 {
-		return nil
-	}
-	if d.choice.tied {
-		fit = fit[:1]
-	}
-	d.announceMigration(strings.Join(fit, " or "), d.choice.how[fit[0]])
-	return fit
+// on returns the change as if a node were configured.
+func (c *Change) on(node attr.Value) *Change {
+	other := c.copied()
+	other.Config.Values["node"], other.Plan.Values["node"] = node, node
+	other.Node, other.prediction = other.checkedNode(), c.prediction.reset()
+	return other
 }
 
-// checkOnEach returns the nodes on which the checks pass. outcome is what happens to the guest there.
-// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
-func (d *Draft) checkOnEach(ctx context.Context, nodes []string, outcome string, check func()) []string {
+// checkOnEach decides on the nodes on which the checks pass. outcome is what happens to the guest there.
+func (d *Draft) checkOnEach(ctx context.Context, f *Findings, nodes []string, outcome string, check func(*Change, *Findings)) {
 	var fit, reasons []string
-	var failures []diag.Diagnostics
+	var failures diag.Diagnostics
+	found := map[string]*Findings{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		found := d.checkOn(types.StringValue(node), check)
-		d.Diags.Append(slices.DeleteFunc(found.Warnings(), isAboutNode)...)
-		if !found.HasError() {
-			fit = append(fit, node)
+		c, there := d.on(types.StringValue(node)), &Findings{}
+		check(c, there)
+		f.addOfNode(there)
+		if there.HasError() {
+			first := there.Errors()[0]
+			failures, reasons = append(failures, there.Errors()...), append(reasons, node+": "+first.Summary()+". "+first.Detail())
 			continue
 		}
-		first := found.Errors()[0]
-		failures, reasons = append(failures, found.Errors()), append(reasons, node+": "+first.Summary()+". "+first.Detail())
+		mib, _ := c.Predicted("memory.mib").(types.Int64)
+		fit, found[node], d.Decided.Memory = append(fit, node), there, cmp.Or(mib.ValueInt64()<<20, defaultMemory)
 	}
 	if len(fit) == 0 {
-		d.Diags.Append(slices.Concat(failures...)...)
-		return nil
+		f.Append(failures...)
+		return
 	}
+
+	// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
 	inMaintenance := d.Client.View.NodesInMaintenance(ctx)
 	if inService := slices.DeleteFunc(slices.Clone(fit), func(node string) bool { return slices.Contains(inMaintenance, node) }); len(inService) > 0 && len(inService) < len(fit) {
 		fit, reasons = inService, append(reasons, strings.Join(inMaintenance, ", ")+": The node is in maintenance mode.")
 	}
 	if len(reasons) > 0 {
-		d.Diags.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
+		f.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
 			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n\n"), d.Kind, outcome, strings.Join(fit, " or ")))
 	}
-	return fit
-}
-
-// decidePlacement lets the apply choose among the nodes that passed the checks.
-func (d *Draft) decidePlacement(fit []string) {
-	if len(fit) > 0 {
-		d.Decided.Nodes, d.Decided.Memory = fit, cmp.Or(guests.MemoryOf(d.PlannedSettings()), defaultMemory)
+	f.Migration, f.Backup = found[fit[0]].Migration, found[fit[0]].Backup
+	if f.Migration != nil && f.Migration.IsTied {
+		fit = fit[:1]
 	}
+	d.Decided.Nodes = fit
 }
 
-// isAboutNode reports whether a diagnostic applies only to the node that was checked.
-func isAboutNode(found diag.Diagnostic) bool {
-	located, ok := found.(diag.DiagnosticWithPath)
-	return ok && located.Path().Equal(settings.At("node"))
-}
-
-// checkOn runs the checks as if node were configured, and returns their diagnostics.
-func (d *Draft) checkOn(node attr.Value, check func()) diag.Diagnostics {
-	var found diag.Diagnostics
-	diags, configured, planned := d.Diags, d.Config.Values["node"], d.Plan.Values["node"]
-	d.Diags, d.Config.Values["node"], d.Plan.Values["node"] = &found, node, node
-	check()
-	d.Diags, d.Config.Values["node"], d.Plan.Values["node"] = diags, configured, planned
-	return found
+// addOfNode adds the warnings that were found for one candidate, except those about that node itself, and those
+// that another candidate had too.
+func (f *Findings) addOfNode(there *Findings) {
+	earlier := f.Warnings()
+	for _, warning := range there.Warnings() {
+		located, hasPath := warning.(diag.DiagnosticWithPath)
+		isRepeated := slices.ContainsFunc(earlier, func(each diag.Diagnostic) bool { return each.Summary() == warning.Summary() })
+		if !isRepeated && (!hasPath || !located.Path().Equal(settings.At("node"))) {
+			f.Append(warning)
+		}
+	}
+	f.unchecked = slices.Compact(slices.Sorted(slices.Values(append(f.unchecked, there.unchecked...))))
 }

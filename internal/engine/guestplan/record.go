@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -20,12 +19,10 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 		return
 	}
 	d.reportForgotten()
-	d.Decided.NeedsRestart = guests.PolicyOf(d.Plan).Group != "" && d.needsRestart()
-	d.Decided.Disconnects = guests.PolicyOf(d.Plan).Group != "" && d.disconnects()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
-	d.Decided.Removed, d.Decided.Namesake = d.removedPaths(), d.namesake
-	if d.updatesInPlace() {
-		d.Decided.Touches = d.touchedSlots()
+	d.Decided.Removed = d.removedPaths(d.Decided.Applied)
+	if d.UpdatesInPlace() {
+		d.Decided.Touches = d.TouchedSlots()
 	}
 	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
 }
@@ -51,14 +48,14 @@ func (d *Draft) appliedAfter() settings.Applied {
 
 // removedPaths returns the applied paths that are no longer configured. One that the state lacks as well
 // is left alone, since the plan cannot show its removal. Only secrets are never in a state.
-func (d *Draft) removedPaths() settings.Applied {
-	removed := maps.Clone(d.Applied)
-	maps.DeleteFunc(removed, func(at string, _ bool) bool { return d.Decided.Applied[at] })
+func (c *Change) removedPaths(configured settings.Applied) settings.Applied {
+	removed := maps.Clone(c.Applied)
+	maps.DeleteFunc(removed, func(at string, _ bool) bool { return configured[at] })
 	if len(removed) == 0 {
 		return removed
 	}
-	shown := d.Kind.ConfiguredPaths(d.State)
-	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, _, _ attr.Value) { shown[at.String()] = true })
+	shown := c.Kind.ConfiguredPaths(c.State)
+	c.Kind.Table.EachSecret(path.Empty(), c.Plan.Object(), c.State.Object(), func(at path.Path, _, _ attr.Value) { shown[at.String()] = true })
 	maps.DeleteFunc(removed, func(at string, _ bool) bool { return !shown[at] })
 	return removed
 }

@@ -1,7 +1,6 @@
 package guestplan
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,41 +10,39 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// removal is a device of the guest that was applied, and is no longer configured.
-type removal struct {
-	slot string
-	// destroys is set if the state has on_removal = "destroy" for it.
-	destroys bool
+// Removal is a device of the guest that was applied, and is no longer configured.
+type Removal struct {
+	Slot string
+	// Destroys is set if the state has on_removal = "destroy" for it.
+	Destroys bool
 	// undecided is set if it is unknown whether the device is still configured.
 	undecided bool
 }
 
-// removals returns the devices that the plan removes, or may remove.
-func (d *Draft) removals() (all []removal) {
+// Removals returns the devices that the plan removes, or may remove.
+func (c *Change) Removals() (all []Removal) {
 	add := func(slot string, configured, prior attr.Value) {
-		exists := d.Device(slot) != "" || d.Kind.OnlyTemplates // A template's state has no devices attribute.
+		exists := c.Device(slot) != "" || c.Kind.OnlyTemplates // A template's state has no devices attribute.
 		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) {
-			hasName := !codec.RequestsVolume(d.Device(slot)) // A plan cannot name the volume that a pending mount point will get.
-			all = append(all, removal{slot: slot, destroys: guestschema.DestroysOnRemoval(prior) && hasName, undecided: settings.IsUnknown(configured)})
+			hasName := !codec.RequestsVolume(c.Device(slot)) // A plan cannot name the volume that a pending mount point will get.
+			all = append(all, Removal{Slot: slot, Destroys: guestschema.DestroysOnRemoval(prior) && hasName, undecided: settings.IsUnknown(configured)})
 		}
 	}
-	for _, g := range d.Kind.Table.Groups {
-		at, configured, prior := settings.At(g.Name), d.Config.Values[g.Name], d.State.Values[g.Name]
-		if g.Device != "" && !g.NeverRemoved && d.Applied.Has(at) {
+	for _, g := range c.Kind.Table.Groups {
+		at, configured, prior := settings.At(g.Name), c.Config.Values[g.Name], c.State.Values[g.Name]
+		if g.Device != "" && !g.NeverRemoved && c.Applied.Has(at) {
 			add(g.Device, configured, prior)
 		}
 		if g.Slots == nil {
 			continue
 		}
-		for _, slot := range d.Applied.Slots(at) {
+		for _, slot := range c.Applied.Slots(at) {
 			entry := settings.Entries(configured)[slot]
 			if configured != nil && configured.IsUnknown() {
 				entry = configured
@@ -56,22 +53,22 @@ func (d *Draft) removals() (all []removal) {
 	return all
 }
 
-// recreates reports whether the update destroys the guest, and creates it again under its VMID.
-func (d *Draft) recreates() bool { return d.RunsReinstall && d.Kind.Kind == guestconfig.KindContainer }
+// Recreates reports whether the update destroys the guest, and creates it again under its VMID.
+func (c *Change) Recreates() bool { return c.RunsReinstall && c.Kind.Kind == guestconfig.KindContainer }
 
-// updatesInPlace reports whether the plan keeps an existing guest.
-func (d *Draft) updatesInPlace() bool { return !d.Creates() && !d.isGone() && len(d.Replaces) == 0 }
+// UpdatesInPlace reports whether the plan keeps an existing guest.
+func (c *Change) UpdatesInPlace() bool { return !c.Creates() && !c.IsGone() && len(c.Replaces) == 0 }
 
 // unmountsLater reports whether the guest is a container that keeps running during the update. PVE
 // removes a mount point only at its next start.
-func (d *Draft) unmountsLater() bool {
-	return d.Kind.Kind == guestconfig.KindContainer && d.KeepsRunning() && !d.Decided.StopsToMove
+func (c *Change) unmountsLater() bool {
+	return c.Kind.Kind == guestconfig.KindContainer && c.KeepsRunning() && !c.Decided.StopsToMove
 }
 
 // PlanDeletion adds the volume in a slot to those that the update deletes, if it is the guest's own.
 // when is the condition for that, or "".
 func (d *Draft) PlanDeletion(slot, when string) {
-	if volid := d.ownVolume(slot); volid != "" && !d.Decided.Deletes.Has(volid) {
+	if volid := d.OwnVolume(slot); volid != "" && !d.Decided.Deletes.Has(volid) {
 		deletion := proxmox.DeletionOf(slot, d.Device(slot))
 		deletion.When = when
 		d.Decided.Deletes = append(d.Decided.Deletes, deletion)
@@ -94,29 +91,29 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 
 // planRemovals decides what happens to the volumes of removed devices, and warns of those that stay.
 func (d *Draft) planRemovals() {
-	if d.recreates() || d.ResumesReinstall {
+	if d.Recreates() || d.ResumesReinstall {
 		return
 	}
 	var detached []string
 	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
-	for _, r := range d.removals() {
-		volid := d.ownVolume(r.slot)
+	for _, r := range d.Removals() {
+		volid := d.OwnVolume(r.Slot)
 		switch {
-		case volid == "", d.isAlsoElsewhere(r.slot):
-		case r.undecided && r.destroys:
-			d.PlanDeletion(r.slot, "if the configuration, which is unknown until apply, no longer has it")
+		case volid == "", d.IsAlsoElsewhere(r.Slot):
+		case r.undecided && r.Destroys:
+			d.PlanDeletion(r.Slot, "if the configuration, which is unknown until apply, no longer has it")
 		case r.undecided:
-		case d.unmountsLater() && d.outgoing()[r.slot] != "" && !codec.RequestsVolume(d.Device(r.slot)):
-			d.Diags.AddError(fmt.Sprintf("Cannot remove %s of %s: it has a pending volume change", r.slot, d.Kind.Describe(d.State)),
+		case d.unmountsLater() && d.Outgoing()[r.Slot] != "" && !codec.RequestsVolume(d.Device(r.Slot)):
+			d.Diags.AddError(fmt.Sprintf("Cannot remove %s of %s: it has a pending volume change", r.Slot, d.Kind.Describe(d.State)),
 				"Proxmox VE would drop its only reference to "+volid+". Reboot the container first.")
-		case r.destroys && d.unmountsLater():
-			detached = append(detached, r.slot+" ("+volid+")")
+		case r.Destroys && d.unmountsLater():
+			detached = append(detached, r.Slot+" ("+volid+")")
 			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" in the same apply.`
-		case r.destroys:
-			d.PlanDeletion(r.slot, "")
-			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.slot)
+		case r.Destroys:
+			d.PlanDeletion(r.Slot, "")
+			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
 		default:
-			detached = append(detached, r.slot+" ("+volid+")")
+			detached = append(detached, r.Slot+" ("+volid+")")
 		}
 	}
 	if len(detached) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
@@ -126,87 +123,53 @@ func (d *Draft) planRemovals() {
 	}
 }
 
-// isAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a
+// IsAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a
 // volume is only detached.
-func (d *Draft) isAlsoElsewhere(slot string) bool {
-	for other, device := range guests.DevicesIn(d.State) {
-		if other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other) && codec.VolumeIn(device) == d.ownVolume(slot) {
+func (c *Change) IsAlsoElsewhere(slot string) bool {
+	for other, device := range guests.DevicesIn(c.State) {
+		if other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other) && codec.VolumeIn(device) == c.OwnVolume(slot) {
 			return true
 		}
 	}
 	return false
 }
 
-// warnDeletions shows the list of the volumes that the update deletes.
-func (d *Draft) warnDeletions(ctx context.Context) {
-	deletions := slices.Concat(d.Decided.Deletes, d.finishedDeletions())
-	if len(deletions) == 0 {
-		return
-	}
-	var lines []string
-	for _, deletion := range deletions {
-		line := guestconfig.DescribeVolume(deletion.Volume, d.sizeOf(ctx, deletion))
-		if deletion.Slot != "" {
-			line = deletion.Slot + ": " + line
-		}
-		lines = append(lines, strings.TrimSuffix(line+", "+deletion.When, ", "))
-	}
-	d.Diags.AddWarning("The update deletes volumes with their data: "+d.Kind.Describe(d.State), losses.Bullets(lines))
-}
-
-// sizeOf returns a volume's size, or 0 if it cannot be read. Only its storage has that of an unused one.
-func (d *Draft) sizeOf(ctx context.Context, deletion proxmox.Deletion) codec.Size {
-	if deletion.Slot != "" || d.Client == nil {
-		return deletion.Size
-	}
-	storage := codec.Disk{Volume: deletion.Volume}.Storage()
-	listed, _ := d.Client.Storage.VolumesOf(ctx, d.State.Node(), storage, d.Kind.Kind, d.State.VMID())
-	if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == deletion.Volume }); i >= 0 {
-		return codec.Size(listed[i].Size)
-	}
-	return 0
-}
-
-// rejectSnapshottedRemovals rejects deleting a volume that a snapshot refers to. PVE fails for a VM,
-// and silently keeps the volume of a container.
-func (c *Checker) rejectSnapshottedRemovals(ctx context.Context) {
-	d := c.draft
-	if len(d.Decided.DeletedSlots) == 0 {
-		return
-	}
-	snapshots, err := c.Client.Guests(d.Kind.Kind).SnapshotsByVolume(ctx, d.State.Node(), d.State.VMID())
-	explain.AddError(d.Diags, "list the snapshots of "+d.Kind.Describe(d.State), err)
-	for _, slot := range d.Decided.DeletedSlots {
-		if names := snapshots[d.ownVolume(slot)]; len(names) > 0 {
-			d.Diags.AddError(fmt.Sprintf("Cannot delete %s of %s: a snapshot refers to the volume", slot, d.Kind.Describe(d.State)),
-				fmt.Sprintf(`Delete these snapshots first, in an apply of their own: %s. To keep the volume instead, apply on_removal = "detach" for it first.`, strings.Join(names, ", ")))
-		}
-	}
-}
-
-// touchedSlots returns the slots whose devices the update adds, changes or removes. One that finishes a
+// TouchedSlots returns the slots whose devices the update adds, changes or removes. One that finishes a
 // guest writes them all, and a reinstall all its volumes.
-func (d *Draft) touchedSlots() []string {
-	slots := slices.Concat(d.Decided.Touches, d.Decided.DeletedSlots)
-	for _, deletion := range d.Decided.Deletes {
+func (c *Change) TouchedSlots() []string {
+	slots := slices.Concat(c.Decided.Touches, c.Decided.DeletedSlots)
+	for _, deletion := range c.Decided.Deletes {
 		if deletion.Slot != "" {
 			slots = append(slots, deletion.Slot)
 		}
 	}
-	for _, g := range d.Kind.Table.Groups {
-		planned, prior := d.Plan.Values[g.Name], d.State.Values[g.Name]
+	for _, g := range c.Kind.Table.Groups {
+		planned, prior := c.Plan.Values[g.Name], c.State.Values[g.Name]
 		switch {
 		case !g.InDevices:
 		case g.Slots != nil:
-			slots = append(slots, d.Decided.Removed.Slots(settings.At(g.Name))...)
-			writesAll := d.Unfinished() || d.Decided.ReplacesVolumes && g.Volume != nil
+			slots = append(slots, c.Decided.Removed.Slots(settings.At(g.Name))...)
+			writesAll := c.Unfinished() || c.Decided.ReplacesVolumes && g.Volume != nil
 			after, before := settings.Entries(planned), settings.Entries(prior)
 			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && device.Equal(before[slot]) })
 			slots = slices.AppendSeq(slots, maps.Keys(after))
-		case g.Device != "" && (d.Differs(g.Name) || d.Decided.Removed.Has(settings.At(g.Name))):
+		case g.Device != "" && (c.Differs(g.Name) || c.Decided.Removed.Has(settings.At(g.Name))):
 			slots = append(slots, g.Device)
 		}
 	}
 	slices.Sort(slots)
 	return slices.Compact(slots)
+}
+
+// Removed returns the slots of a map attribute that were applied and are no longer configured.
+func Removed(name string, applied settings.Applied, config settings.Document) []string {
+	configured := config.Values[name]
+	if configured != nil && configured.IsUnknown() {
+		return nil
+	}
+	kept := settings.Entries(configured)
+	return slices.DeleteFunc(applied.Slots(settings.At(name)), func(slot string) bool {
+		_, stays := kept[slot]
+		return stays
+	})
 }

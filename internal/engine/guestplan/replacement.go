@@ -1,6 +1,7 @@
 package guestplan
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
@@ -75,7 +77,7 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			continue
 		}
 		d.Diags.Append(found...)
-		d.tainted = guest.VMID
+		d.Tainted = guest.VMID
 		if !byName {
 			d.Predecessor = vmid
 		}
@@ -105,4 +107,11 @@ func getsPlanned(ctx context.Context, r *guests.Resource, vmid int) bool {
 		}
 	}
 	return true
+}
+
+// notePredecessor records the guest that a new one replaces, unless they share a VMID and so never exist together.
+func notePredecessor(r *guests.Resource, d *Draft) {
+	if old := cmp.Or(d.Predecessor, d.Tainted); d.Client != nil && old != 0 && old != d.Config.VMID() {
+		guests.ReplacedNotesOf(r.Data).Add(proxmox.NameGuest(d.Kind.Kind, old, "", ""))
+	}
 }

@@ -63,31 +63,29 @@ func (d *Draft) planInherited() {
 	}
 }
 
-// PlanReported loads the guest's actual settings, and marks the computed attributes that the
-// changes may affect as unknown.
+// PlanReported loads an existing guest's actual settings, and marks the computed attributes as unknown that the update
+// may affect whatever its settings are. [Draft.planPredicted] adds the others.
 func (d *Draft) PlanReported(ctx context.Context) {
+	d.reportsUpdate = true
 	d.LoadActual(ctx)
 	d.planLeftovers()
 	if d.Unfinished() {
 		d.PlanUnfinished()
-		d.planDevices()
 		d.warnStopOfUnfinished()
 		return
 	}
-	waitsForBoot := d.State.Status() != guests.PowerStopped && len(cloudInitInputs(d.Kind, d.Plan, d.State)) > 0
-	if waitsForBoot || len(pendingAttributes(d.Kind, d.Plan.Values, d.State.Values, settings.MayWait)) > 0 {
+	rebootsForEarlierChanges := d.mayReboot() && len(d.Kind.RebootsFor(d.Plan, d.State.RebootRequired())) > 0
+	waitsForBoot := d.State.Status() != guests.PowerStopped && len(d.CloudInitInputs()) > 0
+	if rebootsForEarlierChanges || waitsForBoot {
 		d.Plan.SetUnknown("reboot_required")
 	}
-	d.planDevices()
 	if d.Moves() {
-		d.SetDevicesUnknown(slices.Collect(maps.Keys(d.Plan.Devices()))...)
 		d.Plan.SetUnknown("status")
 	}
-	if d.changesPower() {
+	if d.MayChangePower() {
 		d.Plan.SetUnknown("status", "reboot_required")
 		d.warnHAPowerChange()
 	}
-	d.planAddresses()
 	if d.RunsReinstall {
 		d.planReinstalled()
 	}
@@ -97,7 +95,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 // earlier run.
 func (d *Draft) PlanUnfinished() {
 	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required")
-	d.SetSlotsUncertain()
+	d.finishes = true
 	d.planUnfinishedAddresses()
 }
 
@@ -109,97 +107,81 @@ func (d *Draft) warnStopOfUnfinished() {
 	}
 }
 
-// planReinstalled marks what a reinstall changes besides the addresses as unknown.
+// planReinstalled marks the status as unknown if a reinstall may change it. A VM stays down if it is fenced while its
+// new disks are created.
 func (d *Draft) planReinstalled() {
-	if d.reinstallChangesPower() {
+	isContainer := d.Kind.Kind == guestconfig.KindContainer
+	if d.reinstallChangesPower() || !isContainer && d.State.Status() != guests.PowerStopped {
 		d.Plan.SetUnknown("status")
 	}
 	if len(d.State.RebootRequired()) > 0 {
 		d.Plan.SetUnknown("reboot_required")
 	}
-	if d.Kind.Kind == guestconfig.KindContainer {
+	if isContainer {
 		d.Plan.SetUnknown("provisioned")
-		d.SetSlotsUncertain() // Its volumes get new names.
-		return
-	}
-	if d.State.Status() != guests.PowerStopped {
-		d.Plan.SetUnknown("status") // It stays down if it is fenced while the new disks are created.
-	}
-	effects := d.Plan.Values["reinstallation"]
-	for slot := range d.Plan.Devices() {
-		mayBeReplaced := effects.IsUnknown() && d.Kind.IsVolume(slot, d.Device(slot))
-		if mayBeReplaced || settings.TextOf(settings.Entries(effects)[slot]) == "replaced" {
-			d.SetDevicesUnknown(slot)
-		}
 	}
 }
 
 // reinstallChangesPower reports whether a reinstall may leave the guest in another power state than it
 // is in.
-func (d *Draft) reinstallChangesPower() bool {
-	status := d.State.Status()
+func (c *Change) reinstallChangesPower() bool {
+	status := c.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
-	endsInOther := status == guests.PowerPaused || differs(d.Plan.Power()) || differs(guests.HAPower(d.Plan))
-	return d.RunsReinstall && endsInOther
-}
-
-// PlanApplied marks the record of applied settings as unknown if the set of configured paths
-// changes, or may change once all values are known.
-func (d *Draft) PlanApplied() {
-	if !d.Changes() {
-		return
-	}
-	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(d.appliedAfter(), d.Applied) {
-		d.Plan.SetUnknown(settings.AppliedName)
-	}
+	endsInOther := status == guests.PowerPaused || differs(c.Plan.Power()) || differs(guests.HAPower(c.Plan))
+	return c.RunsReinstall && endsInOther
 }
 
 // nicsChange reports whether a network device is added or removed.
-func (d *Draft) nicsChange() bool {
-	actual := d.State.Addresses()
+func (c *Change) nicsChange() bool {
+	actual := c.State.Addresses()
 	if actual == nil {
-		return d.Differs("network") // The state is from an earlier release.
+		return c.Differs("network") // The state is from an earlier release.
 	}
-	for slot := range d.Plan.Network() {
+	for slot := range c.Plan.Network() {
 		if _, exists := actual[slot]; !exists {
 			return true
 		}
 	}
-	return d.HasUnknown("network") || len(Removed("network", d.Applied, d.Config)) > 0
+	return c.HasUnknown("network") || len(Removed("network", c.Applied, c.Config)) > 0
 }
 
 // newMAC returns the new MAC address of a network device, or null if it does not change.
-func (d *Draft) newMAC(slot string) attr.Value {
-	mac := settings.Fields(d.Plan.Network()[slot])["mac_address"]
-	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), guestnet.MACs(d.State)[slot]) {
+func (c *Change) newMAC(slot string) attr.Value {
+	mac := settings.Fields(c.Plan.Network()[slot])["mac_address"]
+	if settings.IsNull(mac) || strings.EqualFold(settings.TextOf(mac), guestnet.MACs(c.State)[slot]) {
 		return types.StringNull()
 	}
 	return mac
 }
 
 // MACsChange reports whether a network device is added or removed, or its MAC address changes.
-func (d *Draft) MACsChange() bool {
-	return d.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(d.Plan.Network())), func(slot string) bool {
-		return !d.newMAC(slot).IsNull()
+func (c *Change) MACsChange() bool {
+	return c.nicsChange() || slices.ContainsFunc(slices.Collect(maps.Keys(c.Plan.Network())), func(slot string) bool {
+		return !c.newMAC(slot).IsNull()
 	})
 }
 
 // KeepsRunning reports whether the guest is certain to be up while the update changes it.
-func (d *Draft) KeepsRunning() bool {
-	mayBeEnforced := d.Plan.Power() == guests.PowerStopped && d.HasUnknown("enforce_power")
-	mayStop := guests.Stops(d.Plan, d.State) || mayBeEnforced
-	return d.State.Exists() && d.State.Status() != guests.PowerStopped && !mayStop
+func (c *Change) KeepsRunning() bool {
+	mayBeEnforced := c.Plan.Power() == guests.PowerStopped && c.HasUnknown("enforce_power")
+	mayStop := guests.Stops(c.Plan, c.State) || mayBeEnforced
+	return c.State.Exists() && c.State.Status() != guests.PowerStopped && !mayStop
 }
 
-// changesPower reports whether the plan may change the power state, including through an unknown value or
+// MayChangePower reports whether the plan may change the power state, including through an unknown value or
 // HA.
-func (d *Draft) changesPower() bool {
-	ha := d.Plan.Values[guestschema.HA.Name]
-	for _, value := range []attr.Value{d.Plan.Values["power"], d.Plan.Values["enforce_power"], ha, settings.Fields(ha)["state"]} {
+func (c *Change) MayChangePower() bool {
+	ha := c.Plan.Values[guestschema.HA.Name]
+	for _, value := range []attr.Value{c.Plan.Values["power"], c.Plan.Values["enforce_power"], ha, settings.Fields(ha)["state"]} {
 		if value != nil && value.IsUnknown() {
 			return true
 		}
 	}
-	return guests.ChangesPower(d.Plan, d.State) || d.haChangesPower()
+	return guests.ChangesPower(c.Plan, c.State) || c.HAChangesPower()
+}
+
+// HasUnknownPower reports whether an unknown value decides if the guest is stopped, started or rebooted.
+func (c *Change) HasUnknownPower() bool {
+	return slices.ContainsFunc([]string{"power", "enforce_power", "reboot", guestschema.HA.Name}, c.HasUnknown) ||
+		settings.IsUnknown(settings.Field(c.Config.Values[guestschema.HA.Name], "state"))
 }

@@ -16,20 +16,20 @@ func (d *Draft) announceTemplateChange() {
 // FinishesTemplate reports whether the run finishes the creation of a template, which may be nil. The plan of a
 // guest that is copied from it must then leave the checks to the plan that the apply repeats, because an
 // error would block the template's update too.
-func (d *Draft) FinishesTemplate(source *guestconfig.Config) bool {
+func (c *Change) FinishesTemplate(source *guestconfig.Config) bool {
 	if source == nil || !guests.IsUnfinishedTemplate(source) {
 		return false
 	}
-	_, changes := guests.ChangingTemplate.Get(d.Client.Facts, source.VMID)
+	_, changes := guests.ChangingTemplate.Get(c.Client.Facts, source.VMID)
 	return changes
 }
 
 // AwaitsTemplate reports whether the run changes the template that an attribute of a new guest names.
 // What the guest inherits is then known only to the plan that the apply repeats.
-func (d *Draft) AwaitsTemplate(name string) bool {
-	if !d.Creates() || d.Client == nil {
+func (c *Change) AwaitsTemplate(name string) bool {
+	if !c.Creates() || c.Client == nil {
 		return false
 	}
-	_, changes := guests.ChangingTemplate.Get(d.Client.Facts, d.Config.Integer(name))
+	_, changes := guests.ChangingTemplate.Get(c.Client.Facts, c.Config.Integer(name))
 	return changes
 }

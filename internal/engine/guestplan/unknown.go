@@ -37,7 +37,7 @@ func (d *Draft) WarnUndecided(at path.Path) {
 }
 
 // HasUnknown reports whether a configured attribute is unknown, or is a map with an unknown entry.
-func (d *Draft) HasUnknown(name string) bool { return guests.HasUnknownEntry(d.Config.Values[name]) }
+func (c *Change) HasUnknown(name string) bool { return guests.HasUnknownEntry(c.Config.Values[name]) }
 
 // replacedTemplate has the VMIDs of templates that this run replaces by one with another VMID.
 var replacedTemplate runfacts.Set[int]

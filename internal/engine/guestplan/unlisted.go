@@ -78,10 +78,10 @@ func (d *Draft) forgetImported() {
 }
 
 // listedState returns the state without the imported slots that the plan drops.
-func (d *Draft) listedState() settings.Document {
-	listed := d.Kind.ConfiguredPaths(d.Plan)
-	maps.Copy(listed, d.Applied)
-	return d.Kind.Table.WithoutUnlisted(listed, d.State)
+func (c *Change) listedState() settings.Document {
+	listed := c.Kind.ConfiguredPaths(c.Plan)
+	maps.Copy(listed, c.Applied)
+	return c.Kind.Table.WithoutUnlisted(listed, c.State)
 }
 
 // reportForgotten warns about values that the plan shows as removed, but that only leave the state.

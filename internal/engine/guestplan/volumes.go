@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -18,8 +19,8 @@ import (
 
 // WithPriorDrives returns a configuration in which each slot has the drive of the prior state. The plan
 // that the apply repeats then decides as the approved one did, and the apply reports the difference.
-func (d *Draft) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config {
-	prior := d.Kind.Expect(d.State)
+func (c *Change) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config {
+	prior := c.Kind.Expect(c.State)
 	if prior.Devices == nil {
 		return config
 	}
@@ -55,7 +56,7 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 	}
 	planner.Fill(ctx)
 	for _, at := range kept {
-		if d.updatesInPlace() && !d.RunsReinstall {
+		if d.UpdatesInPlace() && !d.RunsReinstall {
 			tfbase.WarnOutgrown(d.Diags, at, "volume in "+d.Kind.SlotAt(at)+" of "+d.Kind.Describe(d.State),
 				settings.InGiB(settings.BytesOf(configured.At(at))), settings.InGiB(settings.BytesOf(d.State.At(at))))
 			continue
@@ -73,10 +74,10 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 // storage's list alone, so two slots would share the new volume. The plan only warns, because it is
 // not told of -replace.
 func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
-	if d.Client == nil || !d.updatesInPlace() || d.RunsReinstall || d.Diags.HasError() {
+	if d.Client == nil || !d.UpdatesInPlace() || d.RunsReinstall || d.Diags.HasError() {
 		return
 	}
-	_, storages := planner.Needs()
+	_, storages := planner.Needs(d.Change)
 	if len(storages) == 0 {
 		return
 	}
@@ -91,18 +92,18 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	}
 }
 
-// ownVolume returns the volume in a slot if it is destroyed with the guest, or "".
-func (d *Draft) ownVolume(slot string) string {
-	if !d.Kind.IsOwnVolume(d.State.VMID(), slot, d.Device(slot)) {
+// OwnVolume returns the volume in a slot if it is destroyed with the guest, or "".
+func (c *Change) OwnVolume(slot string) string {
+	if !c.Kind.IsOwnVolume(c.State.VMID(), slot, c.Device(slot)) {
 		return ""
 	}
-	return codec.VolumeIn(d.Device(slot))
+	return codec.VolumeIn(c.Device(slot))
 }
 
 // planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the
 // steps of the guest's kind, which add those of a reinstall.
-func (d *Draft) planVolumes(ctx context.Context) {
-	if !d.updatesInPlace() {
+func (d *Draft) planVolumes() {
+	if !d.UpdatesInPlace() {
 		return
 	}
 	d.planBlockedDrives()
@@ -110,8 +111,6 @@ func (d *Draft) planVolumes(ctx context.Context) {
 		return
 	}
 	d.planRemovals()
-	d.warnRefilledSlots()
-	d.warnDeletions(ctx)
 }
 
 // recordListedVolumes plans an update if the configuration newly lists a data disk of an adopted
@@ -124,7 +123,7 @@ func (d *Draft) recordListedVolumes() {
 		}
 		for slot := range settings.Entries(d.Config.Values[g.Name]) {
 			isNew := !slices.Contains(d.Known, slot) && !d.Applied.Has(settings.At(g.Name).AtMapKey(slot))
-			if isNew && d.ownVolume(slot) != "" {
+			if isNew && d.OwnVolume(slot) != "" {
 				d.forgets = true
 			}
 		}
@@ -152,4 +151,20 @@ func (d *Draft) forgetVanishedVolumes() {
 			}
 		}
 	}
+}
+
+// Outgoing returns the IDs of the outgoing volumes in the prior state, by slot.
+func (c *Change) Outgoing() map[string]string {
+	volumes := map[string]string{}
+	for key, device := range c.State.Devices() {
+		if slot, isOutgoing := strings.CutSuffix(key, guests.UntilReboot); isOutgoing {
+			volumes[slot] = codec.VolumeIn(settings.TextOf(device))
+		}
+	}
+	return volumes
+}
+
+// PlanOutgoingDeletions adds the outgoing volumes to those that the update deletes.
+func (d *Draft) PlanOutgoingDeletions(when string) {
+	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.Outgoing()))...)
 }

@@ -29,8 +29,8 @@ const SeedKey = "seed"
 // CloudInitKey matches the keys whose values PVE writes into the cloud-init drive's image.
 var CloudInitKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
 
-// isCloudInitKey reports whether an element of reboot_required is a cloud-init change.
-func (k *Kind) isCloudInitKey(key string) bool {
+// IsCloudInitKey reports whether an element of reboot_required is a cloud-init change.
+func (k *Kind) IsCloudInitKey(key string) bool {
 	isInput := key == SeedKey || CloudInitKey.MatchString(key)
 	return k.Kind == guestconfig.KindVM && isInput
 }

@@ -1,6 +1,9 @@
 package guests
 
 import (
+	"maps"
+	"slices"
+
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -73,3 +76,26 @@ const (
 	// KeepOldDisks deletes none.
 	KeepOldDisks
 )
+
+// Clone returns a decision that shares no list or map with this one.
+func (d Decision) Clone() Decision {
+	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes} {
+		*list = slices.Clone(*list)
+	}
+	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
+	return d
+}
+
+// Written returns the paths that an apply treats as applied: those that it removes, and the configured ones that
+// were applied before or are unchanged. The latter avoids writing out an imported guest's defaults, some of
+// which PVE accepts only from root.
+func (d Decision) Written(before, unchanged settings.Applied) settings.Applied {
+	applied := settings.Applied{}
+	maps.Copy(applied, d.Removed)
+	for at := range d.Applied {
+		if before[at] || unchanged[at] {
+			applied[at] = true
+		}
+	}
+	return applied
+}

@@ -96,7 +96,7 @@ func (e *Expected) isFromAnotherSlot(slot, device string) bool {
 // SlotsOf returns the sorted slots that have a device, or are expected to.
 func (e *Expected) SlotsOf(config *guestconfig.Config) []string {
 	slots := slices.AppendSeq(slices.Collect(maps.Keys(e.Devices)), maps.Keys(AllValues(config)))
-	slots = slices.DeleteFunc(slots, func(key string) bool { return strings.HasSuffix(key, UntilReboot) || !e.kind.isDevice(key) })
+	slots = slices.DeleteFunc(slots, func(key string) bool { return strings.HasSuffix(key, UntilReboot) || !e.kind.IsDevice(key) })
 	return slices.Compact(slices.Sorted(slices.Values(slots)))
 }
 
@@ -111,7 +111,7 @@ func (e *Expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 	}
 	for _, w := range writes[e.Taken:] {
 		for _, slot := range slices.AppendSeq(e.SlotsOf(w.Before), maps.Keys(w.Update.Set)) {
-			if e.kind.isDevice(slot) && e.IsSame(slot, e.Devices[slot], w.Before.Wanted(slot)) {
+			if e.kind.IsDevice(slot) && e.IsSame(slot, e.Devices[slot], w.Before.Wanted(slot)) {
 				e.due[slot] = append(e.due[slot], w)
 			}
 		}

@@ -67,8 +67,8 @@ func (k *Kind) IsTemplate(d settings.Document) bool {
 // Capability returns the name of the kind's capability for an action.
 func (k *Kind) Capability(action string) string { return strings.ToLower(k.String()) + "." + action }
 
-// isDevice reports whether a configuration key appears in "devices".
-func (k *Kind) isDevice(key string) bool {
+// IsDevice reports whether a configuration key appears in "devices".
+func (k *Kind) IsDevice(key string) bool {
 	hasDevice := func(g *settings.Group) bool { return g.InDevices && g.Has(key) }
 	return IsDetached(key) || slices.ContainsFunc(k.Table.Groups, hasDevice)
 }

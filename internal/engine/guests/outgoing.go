@@ -29,6 +29,8 @@ type PendingVolumes struct {
 	Incoming []string `json:"incoming,omitempty"`
 	// Foreign are the IDs of other guests' volumes that a container unmounts, and then lists as unused.
 	Foreign []string `json:"foreign,omitempty"`
+	// Hotplug is a VM's current hotplug setting, which decides what stays pending. It is "" for PVE's default.
+	Hotplug string `json:"hotplug,omitempty"`
 }
 
 func SavePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
@@ -41,11 +43,11 @@ func SavePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *gu
 			foreign = append(foreign, volid)
 		}
 	}
-	if len(incoming) == 0 && len(foreign) == 0 && len(config.PendingDestroy) == 0 {
+	if len(incoming) == 0 && len(foreign) == 0 && config.Get("hotplug") == "" && len(config.PendingDestroy) == 0 {
 		PrivatePendingVolumes.Drop(ctx, to, diags)
 		return
 	}
-	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
+	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign, Hotplug: config.Get("hotplug")}, diags)
 }
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.

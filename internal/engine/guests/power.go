@@ -52,7 +52,7 @@ func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 	if RebootsForCloudInit(plan) {
 		return pending
 	}
-	return slices.DeleteFunc(slices.Clone(pending), k.isCloudInitKey)
+	return slices.DeleteFunc(slices.Clone(pending), k.IsCloudInitKey)
 }
 
 // WarnPending warns about changes that are pending until the guest's next start. waiting has
@@ -64,7 +64,7 @@ func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, waiting []string) 
 		return
 	}
 	mode := guestschema.RebootAuto
-	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.isCloudInitKey) {
+	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
 		mode = guestschema.RebootCloudInit
 	}
 	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),

@@ -1,6 +1,9 @@
 package guests
 
-import "terraform-provider-proxmox/internal/runfacts/notes"
+import (
+	"terraform-provider-proxmox/internal/runfacts/notes"
+	"terraform-provider-proxmox/internal/tfbase"
+)
 
 // ReplacedNotes tells an apply which guests its plan replaces. With create_before_destroy, the CLI plans and
 // creates the successor before it mentions the old guest. A guest is given by its kind and VMID, as in "VM 100".
@@ -9,8 +12,9 @@ type ReplacedNotes struct {
 	endpoint string
 }
 
-func (r *Resource) ReplacedNotes() ReplacedNotes {
-	return ReplacedNotes{r.Data.Client.Notes(), r.Data.Endpoint}
+// ReplacedNotesOf returns the notes of a provider configuration.
+func ReplacedNotesOf(data *tfbase.ProviderData) ReplacedNotes {
+	return ReplacedNotes{data.Client.Notes(), data.Endpoint}
 }
 
 func (n ReplacedNotes) fact(guest string) string { return n.endpoint + " " + guest }

@@ -66,7 +66,7 @@ func (k *Kind) Report(state settings.Document, config *guestconfig.Config, cloud
 	}
 	devices := map[string]attr.Value{}
 	for key, value := range EffectiveValues(config) {
-		if k.isDevice(key) {
+		if k.IsDevice(key) {
 			devices[key] = types.StringValue(value)
 		}
 	}

@@ -32,3 +32,11 @@ func canStandFor(f Form, state, config attr.Value) bool {
 	_, isSet := config.(types.Set)
 	return !containsUnknown(config) && (isSet || !slices.ContainsFunc(elementsOf(config), attr.Value.IsNull)) && Satisfies(f, state, config)
 }
+
+// Devices returns a group's devices by slot. A group without slots has at most one.
+func (g *Group) Devices(value attr.Value) map[string]attr.Value {
+	if g.Slots != nil || IsNull(value) {
+		return Entries(value)
+	}
+	return map[string]attr.Value{g.Device: value}
+}

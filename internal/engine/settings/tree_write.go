@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -22,11 +23,16 @@ type Writer struct {
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
+	// predicted is set by [Writer.Predict].
+	predicted *predict.Values
 }
 
 // group writes a group from its configured and planned values.
 func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
+	case w.predicted != nil && IsUnknown(config) && (g.Device != "" || g.Slots != nil):
+		w.predictUnknownDevices(g, at)
+		return
 	case g.Device != "":
 		w.device(g, at, config, planned)
 		return
@@ -37,7 +43,7 @@ func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	wanted := Entries(config)
 	for _, slot := range w.Applied.Slots(at) {
 		if _, kept := wanted[slot]; !kept {
-			w.Desired[g.Slots.KeyOf(slot)] = ""
+			w.remove(g.Slots.KeyOf(slot))
 		}
 	}
 	for slot, element := range wanted {
@@ -52,7 +58,14 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	case w.Applied.Has(at) && g.NeverRemoved:
 		w.Object(g, at, g.Device, nil, planned)
 	case w.Applied.Has(at):
-		w.Desired[g.Device] = ""
+		w.remove(g.Device)
+	}
+}
+
+func (w *Writer) remove(key string) {
+	w.Desired[key] = ""
+	if w.predicted != nil {
+		w.predicted.Set(key, predict.Value{})
 	}
 }
 
@@ -60,6 +73,10 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 	key := slot
 	if g.Slots != nil {
 		key = g.Slots.KeyOf(slot)
+	}
+	if w.predicted != nil && IsUnknown(config) {
+		w.predictUnknownDevice(g, at, key)
+		return
 	}
 	if w.Desired[key] == "" && w.Unchanged.Has(at) {
 		return // It was removed since the plan.
@@ -78,6 +95,9 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 // Object writes one object of a group.
 func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned attr.Value) {
 	given, wanted, applied := sharedFields(config), sharedFields(planned), w.Applied.namesIn(at)
+	if w.predicted != nil && IsUnknown(config) {
+		given = Document{Types: g.ObjectType().AttrTypes}.Unknowns()
+	}
 	for i := range g.Settings {
 		if s := &g.Settings[i]; !IsNull(given[s.Name]) || slices.Contains(applied, s.Name) {
 			w.setting(s, at.AtName(s.Name), slotKey, given[s.Name], wanted[s.Name])
@@ -96,14 +116,15 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	if s.Source != Configured && s.Source != Required || w.Unchanged.Has(at) {
 		return
 	}
-	if IsUnknown(config) {
-		return // A new device keeps its initial value.
+	key := s.keyIn(slotKey)
+	if w.predicted != nil && config != nil && !IsFullyKnown(config) {
+		w.predictSetting(s, key, false)
+		return
 	}
 	isConfigured := !IsNull(config)
 	if !isConfigured && (!w.Applied.Has(at) || s.Kept) {
 		return
 	}
-	key := s.keyIn(slotKey)
 	var value string
 	var err error
 	if isConfigured && IsKnown(planned) && s.Form.Print(planned) != "" {
@@ -113,9 +134,12 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	}
 	if err != nil {
 		w.fail(at, err)
-		return
+	} else {
+		w.Desired[key] = value
 	}
-	w.Desired[key] = value
+	if w.predicted != nil {
+		w.predictSetting(s, key, err == nil)
+	}
 }
 
 // put changes a setting within a key's value, unless that already has an equivalent one. A newly

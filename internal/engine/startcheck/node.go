@@ -11,16 +11,17 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 )
 
-// NodeOf returns the node that a plan is checked on. name is "" if that is not known.
-func NodeOf(ctx context.Context, d *guestplan.Draft, name string) Node {
-	if name == "" {
+// NodeOf returns the node that a plan is checked on.
+func NodeOf(ctx context.Context, c *guestplan.Change) Node {
+	name := c.Node
+	if name == "" || c.Client == nil {
 		return Node{}
 	}
 	return Node{
-		name: name, isNew: d.Moves() && d.KeepsRunning(), defaultBridge: d.Defaults.Bridge,
-		bridgeMTU: func(bridge string) int { return d.Client.View.LargestMTU(ctx, name, bridge) },
+		name: name, isNew: c.Moves() && c.KeepsRunning(),
+		bridgeMTU: func(bridge string) int { return c.Client.View.LargestMTU(ctx, name, bridge) },
 		machineTypes: func() []string {
-			types, _ := d.Client.View.MachineTypes(ctx, name) // The check is then left to PVE.
+			types, _ := c.Client.View.MachineTypes(ctx, name) // The check is then left to PVE.
 			return types
 		},
 	}
@@ -48,7 +49,7 @@ var nodeRules = []rule{
 }
 
 func aboveBridgeMTU(g *guest) string {
-	mtu, bridge := g.integer("network.*.mtu"), cmp.Or(g.text("network.*.bridge"), g.Node.defaultBridge)
+	mtu, bridge := g.integer("network.*.mtu"), g.text("network.*.bridge")
 	if mtu <= 1 || g.undecided || g.Node.bridgeMTU == nil {
 		return ""
 	}
@@ -56,7 +57,7 @@ func aboveBridgeMTU(g *guest) string {
 	if most == 0 || mtu <= most {
 		return ""
 	}
-	return fmt.Sprintf("mtu is %d, but the bridge %s on node %s has %d. Set mtu to at most %[4]d, or raise the MTU in the bridge's configuration first. "+
+	return fmt.Sprintf("mtu is %d, but the bridge %s on node %s has %c. Set mtu to at most %[4]d, or raise the MTU in the bridge's configuration first. "+
 		"If the same apply does that, add the bridge's proxmox_network_interface to depends_on.", mtu, bridge, g.Node.name, most)
 }
 

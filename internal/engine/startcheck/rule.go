@@ -49,8 +49,6 @@ type Facts struct {
 	Unprivileged bool
 	// Running is set if the change is applied to a running guest.
 	Running bool
-	// AwaitsTemplate is set for a new clone whose template the run has yet to change.
-	AwaitsTemplate bool
 	// Major returns PVE's major version, or 0 if it is not known. It may be nil.
 	Major func() int
 	// Node is the guest's planned node.
@@ -66,8 +64,6 @@ type Node struct {
 	// machineTypes returns nil, and bridgeMTU 0, if the node does not tell.
 	machineTypes func() []string
 	bridgeMTU    func(bridge string) int
-	// defaultBridge is the bridge of a new network device that names none.
-	defaultBridge string
 	// OpensByPath reports whether the disk in a slot is known to be a file or a device of the node.
 	OpensByPath func(slot string) bool
 }

@@ -66,7 +66,7 @@ func (d Disk) BaseOwner() int {
 var (
 	cloudInitVolume = regexp.MustCompile(`[:/](vm-\d+-)?cloudinit(\.(raw|qcow2|qed|vmdk|cow|cloop|qcow))?$`)
 	baseVolume      = regexp.MustCompile(`[:/]base-\d+-[^/]+$`)
-	linkedVolume    = regexp.MustCompile(`[:/]base-(\d+)-[^/]+/`)
+	linkedVolume    = regexp.MustCompile(`[:/]base(?:vol)?-(\d+)-[^/]+/`)
 )
 
 // Storage returns the volume's storage, or "" for an empty drive, the node's physical drive, or a

@@ -101,7 +101,7 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		maps.DeleteFunc(had, func(key, _ string) bool {
 			_, stays := mounts[key]
 			isRemovedVolume := ctmodel.OtherVolumes.Has(key) && !stays
-			return isRemovedVolume || isFromTemplate(key, a.State.Text("template"))
+			return isRemovedVolume || slices.Contains(ctmodel.KeysFromTemplate(a.State.Text("template")), key)
 		})
 		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(ctmodel.Table, path.Empty(), config, ctmodel.Kind.AllSettings(had))
 		w.Applied = settings.Applied{}
@@ -122,18 +122,6 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		values[ctmodel.RootSlot] = value
 	}
 	return values, nil
-}
-
-// isFromTemplate reports whether PVE derived a key from the container's template, so that a reinstall
-// does not carry it over.
-func isFromTemplate(key, template string) bool {
-	switch key {
-	case "ostype", "arch":
-		return true
-	case "entrypoint", "env", "cmode":
-		return ctmodel.MayBeOCIImage(template)
-	}
-	return false
 }
 
 // compare returns all changes to a container's configuration as one update. The marker is kept.

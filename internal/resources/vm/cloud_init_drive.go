@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -70,15 +69,11 @@ func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[strin
 	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || vmmodel.DriveLocationOf(config).Slot != "" || a.leavesCloudInitDrive() {
 		return nil
 	}
-	place, slots := vmmodel.DriveLocationIn(a.Managed), vmmodel.DriveSlotsOf(a.Managed)
-	if slot := cmp.Or(place.Slot, a.movedDrive.Slot); slot != "" {
-		slots = []string{slot}
+	slot, err := vmmodel.SlotForDrive(a.Managed, a.movedDrive.Slot, values)
+	if err != nil {
+		return err
 	}
-	i := slices.IndexFunc(slots, func(slot string) bool { return values[slot] == "" })
-	if i < 0 {
-		return fmt.Errorf("there is no free slot for the cloud-init drive among %s: set cloud_init.%s", strings.Join(slots, ", "), vmsettings.DriveSlotName)
-	}
-	values[slots[i]], err = codec.NewVolume(cmp.Or(place.Storage, a.movedDrive.Storage, a.storage(config)), "cloudinit")
+	values[slot], err = codec.NewVolume(cmp.Or(vmmodel.DriveLocationIn(a.Managed).Storage, a.movedDrive.Storage, a.storage(config)), "cloudinit")
 	return err
 }
 

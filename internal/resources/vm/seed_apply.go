@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -62,7 +61,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	a.seed.wanted = &wanted
 	a.seed.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
-		slot := a.seedSlot(config)
+		slot := vmmodel.SlotForSeed(config.WantedValues(), a.Guest.UID, a.seed.obsolete, a.Managed)
 		if slot == "" {
 			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots, ", "))
 		}
@@ -121,32 +120,6 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh vmmodel.SeedImage) {
 	saved.Node = fresh.Node
 }
 
-// seedSlot picks the drive for a seed without a configured slot. It skips slots that are configured
-// in cdrom.
-func (a *vmApply) seedSlot(config *guestconfig.Config) string {
-	drives, images := config.CDROMs(), a.Managed.CDROMs()
-	if own := seedDrives(guests.EffectiveValues(config), a.Guest.UID, a.Managed); len(own) > 0 {
-		return own[0] // An apply that failed has inserted it.
-	}
-	if len(a.seed.obsolete) > 0 {
-		return a.seed.obsolete[0]
-	}
-	for slot, drive := range drives {
-		if _, configured := images[slot]; drive.IsCloudInit() && !configured {
-			return slot
-		}
-	}
-	for _, slot := range vmmodel.CloudInitSlots {
-		_, configured := images[slot]
-		_, isDisk := a.Managed.Disks()[slot]
-		isEmpty := config.Wanted(slot) == "" || drives[slot].Volume == vmsettings.NoMedium
-		if !configured && !isDisk && isEmpty {
-			return slot
-		}
-	}
-	return ""
-}
-
 // seedMACs returns the MAC addresses that the network devices will have.
 func (a *vmApply) seedMACs(config *guestconfig.Config, given vmmodel.SeedModel) map[string]string {
 	macs := map[string]string{}
@@ -188,7 +161,7 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 		now[slot] = vmsettings.EmptyDrive
 	}
 	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
-		for _, other := range seedDrives(now, a.Guest.UID, a.Managed) {
+		for _, other := range vmmodel.SeedDrives(now, a.Guest.UID, a.Managed) {
 			now[other], a.seed.emptied = vmsettings.EmptyDrive, append(a.seed.emptied, other)
 			if image := (vmmodel.SeedImage{Node: a.Guest.Node, VolID: vmmodel.MediumIn(actual[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.saved.Outdated, image) {
 				a.seed.saved.Outdated = append(a.seed.saved.Outdated, image)
@@ -205,15 +178,6 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 	}
 	now[slot], err = vmsettings.Medium{}.Put("", volid)
 	return err
-}
-
-// seedDrives returns the drives that contain a seed of the VM with the uid, except those in a
-// document's cdrom.
-func seedDrives(values map[string]string, uid string, d settings.Document) []string {
-	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
-		name, isSeed := records.ParseSeed(vmmodel.MediumIn(values[slot]))
-		return !isSeed || name.UID != uid || d.CDROMs()[slot] != nil
-	})
 }
 
 // isOwnSeed reports whether a volume is one of this guest's seeds.

@@ -3,13 +3,10 @@ package vm
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
 
@@ -23,14 +20,9 @@ func (a *vmApply) findObsoleteSeeds(ctx context.Context, config *guestconfig.Con
 		return nil, nil
 	}
 	values := guests.EffectiveValues(config)
-	for _, slot := range slices.Sorted(slices.Values(vmsettings.CDROMGroup.Slots.Found(values))) {
-		volid := vmmodel.MediumIn(values[slot])
-		name, isSeed := records.ParseSeed(volid)
-		if !isSeed || a.isOwnSeed(volid) || a.Managed.CDROMs()[slot] != nil {
-			continue
-		}
+	for slot, name := range vmmodel.InheritedSeeds(values, a.Guest.UID, a.Managed) {
 		if !hasOwn || name.OtherLabel {
-			size, err := seedconfig.Size(ctx, a.Client, config.Node, volid)
+			size, err := seedconfig.Size(ctx, a.Client, config.Node, vmmodel.MediumIn(values[slot]))
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the seed in %s: %w", slot, err)
 			}

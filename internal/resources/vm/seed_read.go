@@ -50,8 +50,8 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		problem = "The seed " + volid + " was changed outside Terraform"
 	case vmmodel.MediumIn(values[prior.Slot.ValueString()]) != volid:
 		problem = "The seed " + volid + " is no longer in its drive"
-	case len(seedDrives(values, f.Guest.UID, state)) > 1:
-		problem = "The VM has a seed in each of the drives " + strings.Join(seedDrives(values, f.Guest.UID, state), ", ")
+	case len(vmmodel.SeedDrives(values, f.Guest.UID, state)) > 1:
+		problem = "The VM has a seed in each of the drives " + strings.Join(vmmodel.SeedDrives(values, f.Guest.UID, state), ", ")
 	}
 	if problem == "" {
 		if size != 0 && !unmoved {

@@ -75,3 +75,11 @@ func IsUnprivileged(d settings.Document) bool {
 	value := d.Values["unprivileged"]
 	return settings.IsNull(value) || settings.IsTrue(value)
 }
+
+// KeysFromTemplate returns the keys that PVE derives from an OS template, so that a reinstall does not carry them over.
+func KeysFromTemplate(template string) []string {
+	if MayBeOCIImage(template) {
+		return []string{"ostype", "arch", "entrypoint", "env", "cmode"}
+	}
+	return []string{"ostype", "arch"}
+}

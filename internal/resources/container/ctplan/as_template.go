@@ -47,75 +47,75 @@ func (d *containerDraft) planTemplateVolumes() {
 		d.Replaces.Append(settings.At(ctmodel.MountGroup.Name))
 	}
 	for slot, size := range ctmodel.VolumeValues(d.Config, "size_gib") {
-		actual := codec.ParseMount(d.Device(slot))
+		actual := codec.ParseMount(deviceOf(d.Change, slot))
 		resizes := settings.IsKnown(size) && actual.Size != nil && !actual.Size.Satisfies(settings.BytesOf(size))
-		if resizes || d.changesStorage(slot) || d.Device(slot) == "" {
+		if resizes || changesStorage(d.Change, slot) || deviceOf(d.Change, slot) == "" {
 			d.Replaces.Append(ctmodel.VolumeAt(slot))
 		}
 	}
 }
 
 // expectsTemplate reports whether this run creates a template with the VMID.
-func (d *containerDraft) expectsTemplate(vmid int) bool {
-	return d.Client != nil && expectedTemplate.Has(d.Client.Facts, vmid)
+func expectsTemplate(c *guestplan.Change, vmid int) bool {
+	return c.Client != nil && expectedTemplate.Has(c.Client.Facts, vmid)
 }
 
 // checkAsTemplate rejects settings that a template cannot have.
-func (d *containerDraft) checkAsTemplate() {
-	if !ctmodel.IsTemplate(d.Config) {
+func checkAsTemplate(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !ctmodel.IsTemplate(c.Config) {
 		return
 	}
 	refuse := func(name, reason string) {
-		d.Diags.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
+		f.AddAttributeError(settings.At(name), fmt.Sprintf("A container template cannot have %s", name), reason+" Remove the attribute, or set it on the clones.")
 	}
 	for _, name := range []string{"ha", "replication", "wait_for", "reinstall", "linked_clone", "rolling_update", "anti_affinity"} {
-		if value := d.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guestschema.WaitNone)) {
+		if value := c.Config.Values[name]; !settings.IsNull(value) && !value.Equal(types.BoolValue(false)) && !value.Equal(types.StringValue(guestschema.WaitNone)) {
 			refuse(name, "A template never runs, and its volumes are full copies that never change.")
 		}
 	}
-	if d.Config.Power() == guests.PowerRunning {
+	if c.Config.Power() == guests.PowerRunning {
 		refuse("power", "A template never runs.")
 	}
-	for slot, mount := range d.Elements(ctmodel.MountGroup.Name) {
-		isMounted := !d.Creates() && settings.TextOf(mount["volume"]) == codec.VolumeIn(d.Device(slot))
+	for slot, mount := range c.Elements(ctmodel.MountGroup.Name) {
+		isMounted := !c.Creates() && settings.TextOf(mount["volume"]) == codec.VolumeIn(deviceOf(c, slot))
 		if !settings.IsNull(mount["volume"]) && !isMounted {
-			d.Diags.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
+			f.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "A container template cannot mount an existing volume or a path of the node",
 				"Proxmox VE converts all of a template's volumes, and cannot clone a bind mount. Mount it in the clones.")
 		}
 	}
 }
 
 // checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
-func (d *containerDraft) checkTemplateStorages(ctx context.Context, c *guestplan.Checker) {
-	if !ctmodel.IsTemplate(d.Config) || !d.Creates() {
+func checkTemplateStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !ctmodel.IsTemplate(c.Config) || !c.Creates() {
 		return
 	}
-	wanted := d.storages()
+	wanted := storagesOf(c)
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
 		if at, used := wanted[storage.Storage]; used && storage.Features().Thick {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
+			f.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
 				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
 		}
 	}
 }
 
 // checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
-func (d *containerDraft) checkLinked(ctx context.Context, c *guestplan.Checker) {
+func checkLinked(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	refuse := func(reason string) {
-		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", d.source.VMID), reason+", or remove linked_clone for a full copy.")
+		f.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", c.Source.VMID), reason+", or remove linked_clone for a full copy.")
 	}
-	if !d.source.Template() {
+	if !c.Source.Template() {
 		refuse("The source is not a template. Convert it to a template")
 		return
 	}
-	storages, err := c.Client.View.Storages(ctx, d.source.Node)
+	storages, err := c.Client.View.Storages(ctx, c.Source.Node)
 	if err != nil {
-		explain.AddError(d.Diags, "list the storages of node "+d.source.Node, err)
+		explain.AddError(&f.Diagnostics, "list the storages of node "+c.Source.Node, err)
 		return
 	}
-	configured := ctmodel.VolumeValues(d.Config, "storage")
-	for slot, mount := range d.source.Mounts() {
+	configured := ctmodel.VolumeValues(c.Config, "storage")
+	for slot, mount := range c.Source.Mounts() {
 		storage, listed := storages.Lookup(mount.Storage())
 		switch {
 		case !listed: // checkClone reports it.
@@ -125,8 +125,8 @@ func (d *containerDraft) checkLinked(ctx context.Context, c *guestplan.Checker) 
 			refuse(fmt.Sprintf("The source's %s is a subvolume on Btrfs. Create the template's volumes with a size_gib above 0", slot))
 		case ctmodel.IsElsewhere(mount, configured[slot]):
 			refuse(fmt.Sprintf("A linked clone's %s must stay on the template's storage, %s. Remove that volume's storage attribute", slot, mount.Storage()))
-		case !bool(storage.Shared) && c.Node != d.source.Node:
-			refuse(fmt.Sprintf("The template's storage %s is local, so a linked clone must be on the same node. Set node = %q", mount.Storage(), d.source.Node))
+		case !bool(storage.Shared) && c.Node != c.Source.Node:
+			refuse(fmt.Sprintf("The template's storage %s is local, so a linked clone must be on the same node. Set node = %q", mount.Storage(), c.Source.Node))
 		}
 	}
 }

@@ -14,10 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -25,9 +23,7 @@ import (
 // containerDraft is a container's plan under construction, and its [guestplan.Planner].
 type containerDraft struct {
 	*guestplan.Draft
-	// source is the configuration of the container that a new one is cloned or restored from. It is
-	// nil if there is none, or it is unknown.
-	source *guestconfig.Config
+	predictor
 }
 
 // Plan plans a container.
@@ -35,6 +31,11 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	guestplan.Plan(ctx, r, req, resp, func(_ context.Context, draft *guestplan.Draft) guestplan.Planner {
 		return &containerDraft{Draft: draft}
 	})
+}
+
+// Needs returns the privilege scope, and the storages that the plan creates volumes on.
+func (*containerDraft) Needs(c *guestplan.Change) (privileges.Scope, map[string]path.Path) {
+	return scopeOf(c), storagesOf(c)
 }
 
 // Fill computes the planned values.
@@ -48,7 +49,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planClone(ctx)
 	staysClone := ctmodel.IsClone(d.State) && ctmodel.IsClone(d.Config) && !guests.IsRestored(d.State)
 	d.PlanLinked(staysClone)
-	d.PlanRestore(d.knowsSource())
+	d.PlanRestore(knowsSource(d.Change))
 	if d.OnlyImported() {
 		return
 	}
@@ -67,17 +68,6 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planUndo(ctx)
 	d.planResumedDeletions(ctx)
 	d.planStop()
-	d.PlanRestart()
-	d.PlanApplied()
-}
-
-// CheckRun has nothing to check: a container attaches no proxmox_volume.
-func (*containerDraft) CheckRun(context.Context) {}
-
-func (d *containerDraft) CheckSettings() { d.checkSettings() }
-
-func (d *containerDraft) Needs() (privileges.Scope, map[string]path.Path) {
-	return d.scope(), d.storages()
 }
 
 // Report plans the default of unprivileged.
@@ -86,60 +76,6 @@ func (d *containerDraft) Report() {
 	if isFromOSTemplate && d.Defaults.ReportInherited && settings.IsNull(d.Plan.Values["unprivileged"]) {
 		d.Plan.Values["unprivileged"] = types.BoolValue(true)
 	}
-}
-
-// CheckCluster checks the plan's prerequisites against the cluster.
-func (d *containerDraft) CheckCluster(ctx context.Context, c *guestplan.Checker) {
-	ok := d.checkOperation(ctx, c)
-	node := startcheck.NodeOf(ctx, d.Draft, c.Node)
-	d.checkStart(startcheck.Actual(ctx, d.Draft, node), node)
-	c.CheckValues(ctx)
-	if d.Creates() && ctmodel.IsLinked(d.Config) && ctmodel.IsClone(d.Config) {
-		tfbase.CheckPlannedTemplate(ctx, c.Client, ctmodel.Kind.Kind, d.Config.Integer("clone_from"), d.Diags)
-	}
-	d.recordPlanned(c)
-	if !ok || !c.CheckPlaced(ctx, d.uses(ctx, c)) {
-		return
-	}
-	d.checkUnlimited(ctx, c)
-	d.checkReplicatedVolumes(ctx, c)
-	c.CheckReplicatedHostPaths(ctx, d.source, "mount_points", "volume")
-	d.checkTemplateStorages(ctx, c)
-}
-
-// checkOperation checks the source of a new container, or the planned operations on an existing
-// one. It reports whether further checks are possible.
-func (d *containerDraft) checkOperation(ctx context.Context, c *guestplan.Checker) bool {
-	if d.Creates() {
-		if !c.CheckNew(ctx) {
-			return false
-		}
-		switch {
-		case guests.IsRestored(d.Config):
-			d.checkBackup(ctx, c)
-		case ctmodel.IsClone(d.Config):
-			d.checkClone(ctx, c)
-		case c.CheckNodeOfNew(ctx):
-			d.checkTemplate(ctx, c)
-		}
-		return true
-	}
-	if d.RunsReinstall && !c.CanCreate(ctx) {
-		return false
-	}
-	if d.Moves() && !c.CheckMove(ctx, d.describeMigration) {
-		return false
-	}
-	c.CheckMembership(ctx)
-	c.RejectSnapshotted(ctx, d.moves())
-	c.RejectUsedElsewhere(ctx, d.renamedSlots())
-	if d.RunsReinstall {
-		// The reinstall runs on the current node; any migration follows it.
-		c.Node = d.State.Node()
-		d.checkTemplate(ctx, c)
-		d.checkReinstall(ctx, c)
-	}
-	return true
 }
 
 // planPrivilege plans unprivileged. Changing it forces replacement.
@@ -166,15 +102,15 @@ func (d *containerDraft) planTemplate() {
 		return
 	}
 	inPlace := !settings.IsNull(d.Config.Values["reinstall"])
-	forces := d.knowsSource() && !guests.IsRestored(d.State) && !inPlace
+	forces := knowsSource(d.Change) && !guests.IsRestored(d.State) && !inPlace
 	if !settings.IsNull(config) && !d.KeepUndecided("template", forces) {
 		d.Plan.Values["template"] = config
 	}
-	changed := d.knowsSource() && settings.IsKnown(config) && !config.Equal(state)
-	mayChange := d.knowsSource() && config.IsUnknown()
+	changed := knowsSource(d.Change) && settings.IsKnown(config) && !config.Equal(state)
+	mayChange := knowsSource(d.Change) && config.IsUnknown()
 	switch {
 	case inPlace:
-		d.decideReinstall(changed || triggered(d.Plan, d.State), mayChange || d.mayTrigger())
+		d.decideReinstall(changed || triggered(d.Plan, d.State), mayChange || mayTrigger(d.Change))
 	case changed && forces:
 		d.Replaces.Append(settings.At("template"))
 	}
@@ -188,7 +124,7 @@ func (d *containerDraft) decideReinstall(wanted, possible bool) {
 	case wanted:
 		d.RunsReinstall, d.Decided.ReplacesVolumes = true, true
 		d.planReinstall("is")
-		if !d.knowsKeptVolumes() {
+		if !knowsKeptVolumes(d.Change) {
 			d.Plan.SetUnknown("reinstallation")
 		}
 	case possible:
@@ -201,9 +137,9 @@ func (d *containerDraft) decideReinstall(wanted, possible bool) {
 }
 
 // knowsKeptVolumes reports whether the plan knows which volumes a reinstall keeps.
-func (d *containerDraft) knowsKeptVolumes() bool {
-	isKeepUnknown := isUnknown(d.Plan.At(settings.At("reinstall").AtName("keep"))) || slices.Contains(ctmodel.KeptSlots(d.Plan), "")
-	return !isKeepUnknown && !d.HasUnknown("reinstall") && !d.HasUnknown("mount_points")
+func knowsKeptVolumes(c *guestplan.Change) bool {
+	isKeepUnknown := isUnknown(c.Plan.At(settings.At("reinstall").AtName("keep"))) || slices.Contains(ctmodel.KeptSlots(c.Plan), "")
+	return !isKeepUnknown && !c.HasUnknown("reinstall") && !c.HasUnknown("mount_points")
 }
 
 func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
@@ -217,10 +153,10 @@ func triggered(plan, state settings.Document) bool {
 }
 
 // mayTrigger reports whether an unknown trigger may cause a reinstall.
-func (d *containerDraft) mayTrigger() bool {
-	want := d.Plan.Reinstall()["trigger"]
-	isUndecided := isUnknown(want) || d.HasUnknown("reinstall")
-	return isUndecided && !settings.IsNull(d.State.Values["reinstall"])
+func mayTrigger(c *guestplan.Change) bool {
+	want := c.Plan.Reinstall()["trigger"]
+	isUndecided := isUnknown(want) || c.HasUnknown("reinstall")
+	return isUndecided && !settings.IsNull(c.State.Values["reinstall"])
 }
 
 // warnNewTrigger warns that a newly added trigger has no effect yet.
@@ -243,56 +179,56 @@ func (d *containerDraft) planVolumes() {
 	case !d.RunsReinstall:
 		storages := ctmodel.VolumeValues(d.Config, "storage")
 		d.setVolumesUnknown(func(slot string) bool {
-			return d.changesStorage(slot) || isUnknown(storages[slot])
+			return changesStorage(d.Change, slot) || isUnknown(storages[slot])
 		})
 	}
 }
 
-// scope returns the privilege scope with the template's storage.
-func (d *containerDraft) scope() privileges.Scope {
-	storage, _, err := codec.SplitVolID(d.Plan.Text("template"))
+// scopeOf returns the privilege scope with the template's storage.
+func scopeOf(c *guestplan.Change) privileges.Scope {
+	storage, _, err := codec.SplitVolID(c.Plan.Text("template"))
 	if err != nil {
 		return privileges.Scope{}
 	}
 	return privileges.Scope{"vztmpl": {storage}}
 }
 
-// storages maps each storage that the plan creates volumes on to the attribute that names it.
-func (d *containerDraft) storages() map[string]path.Path {
+// storagesOf maps each storage that the plan creates volumes on to the attribute that names it.
+func storagesOf(c *guestplan.Change) map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
-		stays := !d.isNewVolume(slot) && !d.RunsReinstall && !d.changesStorage(slot)
+		stays := !isNewVolume(c, slot) && !c.RunsReinstall && !changesStorage(c, slot)
 		if stays || settings.IsKnown(volume["volume"]) || isUnknown(volume["storage"]) {
 			return
 		}
-		current := codec.ParseMount(d.Device(slot)).Storage() // A reinstall stays on it.
-		if name := cmp.Or(settings.TextOf(volume["storage"]), current, d.Defaults.Storage); name != "" {
+		current := codec.ParseMount(deviceOf(c, slot)).Storage() // A reinstall stays on it.
+		if name := cmp.Or(settings.TextOf(volume["storage"]), current, c.Defaults.Storage); name != "" {
 			wanted[name] = at
 		}
 	}
-	if storage := ctmodel.StorageOfClone(d.Config, d.Defaults); d.Creates() && inherits(d.Config) && storage != "" {
+	if storage := ctmodel.StorageOfClone(c.Config, c.Defaults); c.Creates() && inherits(c.Config) && storage != "" {
 		wanted[storage] = settings.At("root_volume")
 	}
-	want(settings.At("root_volume"), ctmodel.RootSlot, settings.Fields(d.Config.Values["root_volume"]))
-	for slot, mount := range d.Elements("mount_points") {
+	want(settings.At("root_volume"), ctmodel.RootSlot, settings.Fields(c.Config.Values["root_volume"]))
+	for slot, mount := range c.Elements("mount_points") {
 		want(settings.At("mount_points").AtMapKey(slot), slot, mount)
 	}
 	return wanted
 }
 
-// uses returns the capabilities that the plan requires besides creating a container.
-func (d *containerDraft) uses(ctx context.Context, c *guestplan.Checker) []tfbase.Use {
+// usesOf returns the capabilities that the plan requires besides creating a container.
+func usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	switch {
-	case d.Creates() && guests.IsRestored(d.Config):
-		return d.usesOfRestore(ctx, c)
-	case d.Creates() && ctmodel.IsClone(d.Config):
-		return d.usesOfClone()
-	case d.RunsReinstall:
-		uses = d.usesOfReinstall(ctx, c)
+	case c.Creates() && guests.IsRestored(c.Config):
+		return usesOfRestore(ctx, c)
+	case c.Creates() && ctmodel.IsClone(c.Config):
+		return usesOfClone(c)
+	case c.RunsReinstall:
+		uses = usesOfReinstall(ctx, c)
 	}
-	unpacks := d.Creates() || d.RunsReinstall
-	if !unpacks || d.Plan.Values["unprivileged"].IsUnknown() || ctmodel.IsUnprivileged(d.Plan) {
+	unpacks := c.Creates() || c.RunsReinstall
+	if !unpacks || c.Plan.Values["unprivileged"].IsUnknown() || ctmodel.IsUnprivileged(c.Plan) {
 		return uses
 	}
 	return append(uses, tfbase.Use{Capability: "container.privileged", Action: "create a privileged container"})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,26 +16,26 @@ import (
 
 // describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
-func (d *containerDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (how, refusal string, err error) {
-	target := d.Plan.Node()
+func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal string, err error) {
+	target := c.Plan.Node()
 	storages, err := c.Client.View.Storages(ctx, target)
 	if err != nil {
 		return "", "", err
 	}
-	mounts := maps.Collect(d.volumes())
+	mounts := maps.Collect(volumesOf(c))
 	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
 	if refusal := firstBindMount(mounts); refusal != "" {
 		return "", refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet", nil
 	}
 	copied, refusal := volumesToCopy(mounts, storages)
 	if refusal == "" {
-		refusal, err = d.unmigratableVolume(ctx, c, mounts, storages)
+		refusal, err = unmigratableVolume(ctx, c, mounts, storages)
 	}
 	if refusal != "" || err != nil {
 		return "", refusal, err
 	}
 	how = "The container is not running, so it is migrated offline."
-	if d.State.Status() == guests.PowerRunning {
+	if c.State.Status() == guests.PowerRunning {
 		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started on the target node."
 	}
 	if len(copied) > 0 {
@@ -54,16 +53,16 @@ func isSharedBind(mount codec.Mount) bool {
 
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
-func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Checker, mounts map[string]codec.Mount, storages proxmox.NodeStorages) (string, error) {
-	vmid := d.State.VMID()
-	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), vmid)
+func unmigratableVolume(ctx context.Context, c *guestplan.Change, mounts map[string]codec.Mount, storages proxmox.NodeStorages) (string, error) {
+	vmid := c.State.VMID()
+	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, c.State.Node(), vmid)
 	if err != nil {
 		return "", err
 	}
 	volids := slices.Collect(maps.Keys(snapshots))
-	effects := d.effects()
+	effects := effectsOf(c)
 	for slot, mount := range mounts {
-		if !d.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
+		if !c.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
 			volids = append(volids, mount.Volume)
 		}
 	}
@@ -82,7 +81,7 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Ch
 			return fmt.Sprintf("%s belongs to VMID %d and is on a local storage; detach it first", volid, codec.VolumeOwner(volid)), nil
 		case !features.MigratesContainers:
 			return fmt.Sprintf("Proxmox VE cannot migrate a volume on a local storage of type %s; move %s to another storage first", storage.Type, volid), nil
-		case linkedVolume.MatchString(volid):
+		case codec.Disk{Volume: volid}.IsLinked():
 			return volid + " is a linked clone on a local storage; move it to another storage first", nil
 		case len(names) > 0 && !features.MigratesSnapshots:
 			return fmt.Sprintf("Proxmox VE cannot migrate snapshots on a storage of type %s; delete %s first", storage.Type, strings.Join(names, ", ")), nil
@@ -90,9 +89,6 @@ func (d *containerDraft) unmigratableVolume(ctx context.Context, c *guestplan.Ch
 	}
 	return "", nil
 }
-
-// linkedVolume matches the volume ID of a linked clone, which starts with the template's volume.
-var linkedVolume = regexp.MustCompile(`[:/]base(vol)?-\d+-[^/]+/`)
 
 // firstBindMount describes the container's first bind mount or device, or returns "".
 func firstBindMount(mounts map[string]codec.Mount) string {

@@ -1,10 +1,13 @@
 package ctplan
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -12,19 +15,19 @@ import (
 )
 
 // changesStorage reports whether the update moves a volume to another storage.
-func (d *containerDraft) changesStorage(slot string) bool {
-	wanted := ctmodel.VolumeValues(d.Config, "storage")[slot]
-	if ctmodel.IsTemplate(d.State) && !d.Unfinished() && settings.IsSame(wanted, ctmodel.VolumeValues(d.State, "storage")[slot]) {
+func changesStorage(c *guestplan.Change, slot string) bool {
+	wanted := ctmodel.VolumeValues(c.Config, "storage")[slot]
+	if ctmodel.IsTemplate(c.State) && !c.Unfinished() && settings.IsSame(wanted, ctmodel.VolumeValues(c.State, "storage")[slot]) {
 		return false // A template's volume stays where an operator has moved it.
 	}
-	return ctmodel.IsElsewhere(codec.ParseMount(d.Device(slot)), wanted)
+	return ctmodel.IsElsewhere(codec.ParseMount(deviceOf(c, slot)), wanted)
 }
 
-// moves maps the slots whose volumes the update moves to the attribute that requests the move.
-func (d *containerDraft) moves() map[string]path.Path {
+// movesOf maps the slots whose volumes the update moves to the attribute that requests the move.
+func movesOf(c *guestplan.Change) map[string]path.Path {
 	moves := map[string]path.Path{}
-	for slot := range ctmodel.VolumeValues(d.Config, "storage") {
-		if d.changesStorage(slot) && d.keepsVolume(slot) {
+	for slot := range ctmodel.VolumeValues(c.Config, "storage") {
+		if changesStorage(c, slot) && keepsVolume(c, slot) {
 			moves[slot] = ctmodel.VolumeAt(slot).AtName("storage")
 		}
 	}
@@ -32,8 +35,8 @@ func (d *containerDraft) moves() map[string]path.Path {
 }
 
 // keepsVolume reports whether a slot has the same volume after the update.
-func (d *containerDraft) keepsVolume(slot string) bool {
-	return !d.RunsReinstall || d.effects()[slot] == volumeKept
+func keepsVolume(c *guestplan.Change, slot string) bool {
+	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
 }
 
 // stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
@@ -49,14 +52,14 @@ func stopsToMove(config, plan, state settings.Document) bool {
 }
 
 // mayStopToMove reports whether an unknown storage may make [stopsToMove] true.
-func (d *containerDraft) mayStopToMove() bool {
-	unknown := d.HasUnknown("root_volume") || d.HasUnknown("mount_points")
-	for slot, storage := range ctmodel.VolumeValues(d.Config, "storage") {
-		if d.Device(slot) != "" && settings.IsUnknown(storage) {
+func mayStopToMove(c *guestplan.Change) bool {
+	unknown := c.HasUnknown("root_volume") || c.HasUnknown("mount_points")
+	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
+		if deviceOf(c, slot) != "" && settings.IsUnknown(storage) {
 			unknown = true
 		}
 	}
-	return unknown && mayStop(d.Plan, d.State)
+	return unknown && mayStop(c.Plan, c.State)
 }
 
 // mayStop reports whether the container runs, and the plan lets the apply stop and start it.
@@ -72,12 +75,12 @@ func (d *containerDraft) planStop() {
 		return
 	}
 	d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State)
-	if !d.Decided.StopsToMove && !d.mayStopToMove() {
+	if !d.Decided.StopsToMove && !mayStopToMove(d.Change) {
 		return
 	}
 	d.Plan.SetUnknown("provisioned")
 	if !d.Decided.StopsToMove {
-		d.MayStop()
+		d.MayStopToMove = true
 		d.Diags.AddAttributeWarning(settings.At("reboot"), "A container may be stopped while its volumes move",
 			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", ctmodel.Kind.Describe(d.State)))
 		return
@@ -89,28 +92,28 @@ func (d *containerDraft) planStop() {
 
 // checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves
 // in a container that must keep running.
-func (d *containerDraft) checkMoves() {
-	if d.Creates() || len(d.Replaces) > 0 {
+func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Creates() || len(c.Replaces) > 0 {
 		return
 	}
-	volumes := ctmodel.VolumeValues(d.Config, "volume")
-	for slot, storage := range ctmodel.VolumeValues(d.Config, "storage") {
-		actual, given := codec.ParseMount(d.Device(slot)), volumes[slot]
+	volumes := ctmodel.VolumeValues(c.Config, "volume")
+	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
+		actual, given := codec.ParseMount(deviceOf(c, slot)), volumes[slot]
 		here := ctmodel.VolumeAt(slot)
 		switch {
-		case ctmodel.IsElsewhere(actual, storage) && d.keepsVolume(slot) && d.RejectForeign(here.AtName("storage"), slot, "move"), d.RunsReinstall:
+		case ctmodel.IsElsewhere(actual, storage) && keepsVolume(c, slot) && guestcheck.RejectForeign(c, f, here.AtName("storage"), slot, "move"), c.RunsReinstall:
 		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != ctmodel.RawLine.Decode(actual.Volume):
-			d.Diags.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
+			f.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
 				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
-		case settings.IsNull(given) && settings.IsKnown(storage) && !actual.IsVolume() && !d.Unfinished():
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot become a volume: it is a bind mount or a device",
+		case settings.IsNull(given) && settings.IsKnown(storage) && !actual.IsVolume() && !c.Unfinished():
+			f.AddAttributeError(here.AtName("storage"), slot+" cannot become a volume: it is a bind mount or a device",
 				fmt.Sprintf("It mounts %s of the node. To get a new, empty volume instead, give the mount point a new slot. To keep it, remove storage and size_gib.", actual.Volume))
 		case !ctmodel.IsElsewhere(actual, storage):
 		case settings.IsKnown(given):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
+			f.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
 				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
-		case d.KeepsRunning() && !stopsToMove(d.Config, d.Plan, d.State):
-			d.Diags.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
+		case c.KeepsRunning() && !stopsToMove(c.Config, c.Plan, c.State):
+			f.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
 					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",
 					actual.Storage(), guests.PowerStopped))

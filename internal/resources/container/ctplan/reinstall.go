@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -32,13 +34,13 @@ const (
 // planReinstall shows in the plan what happens to each volume of a container that is, or may be,
 // reinstalled.
 func (d *containerDraft) planReinstall(verb string) {
-	effects := d.effects()
+	effects := effectsOf(d.Change)
 	values := make(map[string]attr.Value, len(effects))
 	var lines []string
 	for _, slot := range slices.Sorted(maps.Keys(effects)) {
 		values[slot] = types.StringValue(effects[slot])
 		line := fmt.Sprintf("  %s: %s", slot, effects[slot])
-		if mount := codec.ParseMount(d.Device(slot)); d.survives(mount) && effects[slot] != volumeKept {
+		if mount := codec.ParseMount(deviceOf(d.Change, slot)); survives(d.Change, mount) && effects[slot] != volumeKept {
 			line += fmt.Sprintf(" (%s does not belong to the container, and keeps its data)", mount.Volume)
 		}
 		lines = append(lines, line)
@@ -59,8 +61,8 @@ func (d *containerDraft) planReinstallDeletions() {
 	if !d.Decided.ReplacesVolumes && !d.Unfinished() {
 		when = "if the container is reinstalled"
 	}
-	effects := d.effects()
-	for slot := range d.volumes() {
+	effects := effectsOf(d.Change)
+	for slot := range volumesOf(d.Change) {
 		if effects[slot] == volumeKept {
 			d.Decided.Touches = append(d.Decided.Touches, slot)
 		} else {
@@ -70,34 +72,34 @@ func (d *containerDraft) planReinstallDeletions() {
 	d.PlanOutgoingDeletions(when)
 }
 
-// volumes iterates over the container's mounted and detached volumes, bind mounts and devices,
+// volumesOf iterates over the container's mounted and detached volumes, bind mounts and devices,
 // sorted by slot.
-func (d *containerDraft) volumes() iter.Seq2[string, codec.Mount] {
-	devices := d.State.Devices()
+func volumesOf(c *guestplan.Change) iter.Seq2[string, codec.Mount] {
+	devices := c.State.Devices()
 	return func(yield func(string, codec.Mount) bool) {
 		for _, slot := range slices.Sorted(maps.Keys(devices)) {
-			if (slot == ctmodel.RootSlot || ctmodel.OtherVolumes.Has(slot)) && !yield(slot, codec.ParseMount(d.Device(slot))) {
+			if (slot == ctmodel.RootSlot || ctmodel.OtherVolumes.Has(slot)) && !yield(slot, codec.ParseMount(deviceOf(c, slot))) {
 				return
 			}
 		}
 	}
 }
 
-// effects returns the effect of a reinstall on each volume, by slot.
-func (d *containerDraft) effects() map[string]string {
+// effectsOf returns the effect of a reinstall on each volume, by slot.
+func effectsOf(c *guestplan.Change) map[string]string {
 	effects := map[string]string{ctmodel.RootSlot: volumeRebuilt}
-	kept := ctmodel.KeptSlots(d.Plan)
-	wanted := d.Config.MountPoints()
-	for slot, mount := range d.volumes() {
+	kept := ctmodel.KeptSlots(c.Plan)
+	wanted := c.Config.MountPoints()
+	for slot, mount := range volumesOf(c) {
 		configured, stays := wanted[slot]
 		byID := !settings.IsNull(settings.Fields(configured)["volume"])
 		switch {
 		case slot == ctmodel.RootSlot:
-		case slices.Contains(kept, slot), byID && d.survives(mount):
+		case slices.Contains(kept, slot), byID && survives(c, mount):
 			effects[slot] = volumeKept
 		case stays:
 			effects[slot] = volumeRebuilt
-		case d.survives(mount):
+		case survives(c, mount):
 			effects[slot] = volumeDetached
 		default:
 			effects[slot] = volumeDestroyed
@@ -108,8 +110,8 @@ func (d *containerDraft) effects() map[string]string {
 
 // survives reports whether a mount's data outlives the container: another guest's volume, a bind
 // mount or a device.
-func (d *containerDraft) survives(mount codec.Mount) bool {
-	return !mount.IsVolume() || codec.IsForeign(mount.Volume, d.State.VMID())
+func survives(c *guestplan.Change, mount codec.Mount) bool {
+	return !mount.IsVolume() || codec.IsForeign(mount.Volume, c.State.VMID())
 }
 
 // setVolumesUnknown marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
@@ -139,34 +141,41 @@ func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 
 // checkReinstall rejects, before anything is changed, a container with anything that could not be
 // restored.
-func (d *containerDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
-	here := settings.At("reinstall")
-	vmid := d.State.VMID()
-	d.checkKept()
-	d.checkByID()
-	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
-	if err != nil {
-		explain.AddAttributeError(d.Diags, here, "read the container that is to be reinstalled", err)
+func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.RunsReinstall {
 		return
 	}
-	if config.Get("protection") == "1" && !d.MayTurnProtectionOff() {
-		d.Diags.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", guestplan.UnprotectRemedy)
+	if !guestcheck.CanCreate(ctx, c, f) {
+		f.Halt()
+		return
+	}
+	here, vmid := settings.At("reinstall"), c.State.VMID()
+	checkTemplate(ctx, c, f)
+	checkKept(c, f)
+	checkByID(c, f)
+	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
+	if err != nil {
+		explain.AddAttributeError(&f.Diagnostics, here, "read the container that is to be reinstalled", err)
+		return
+	}
+	if config.Get("protection") == "1" && !c.MayTurnProtectionOff() {
+		f.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", guestplan.UnprotectRemedy)
 	}
 	if lost := unwritable(c, config); len(lost) > 0 {
-		d.Diags.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
+		f.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
 			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
-	d.checkUnmanagedVolumes(config)
-	d.checkSnapshots(ctx, c, config)
-	d.checkRawLines(ctx, c)
-	d.checkUnmanagedHA(ctx, c)
-	d.checkACL(ctx, c)
+	checkUnmanagedVolumes(c, config, &f.Diagnostics)
+	checkSnapshots(ctx, c, f, config)
+	checkRawLines(ctx, c, f)
+	checkUnmanagedHA(ctx, c, f)
+	checkACL(ctx, c, f)
 }
 
 // checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
-func (d *containerDraft) checkUnmanagedVolumes(config *guestconfig.Config) {
-	if err := ctmodel.Kind.CheckUnknown(d.Plan, config, d.knownSlots(), ctmodel.KeptSlots(d.Plan)); err != nil {
-		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
+func checkUnmanagedVolumes(c *guestplan.Change, config *guestconfig.Config, diags *diag.Diagnostics) {
+	if err := ctmodel.Kind.CheckUnknown(c.Plan, config, knownSlots(c), ctmodel.KeptSlots(c.Plan)); err != nil {
+		diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
 			". To keep them in this container, add them to mount_points and to reinstall.keep.")
 	}
 }
@@ -176,38 +185,38 @@ const backupSnapshot = "vzdump"
 
 // checkSnapshots rejects a container with snapshots. A running backup's snapshot is ignored,
 // because the apply waits for the backup.
-func (d *containerDraft) checkSnapshots(ctx context.Context, c *guestplan.Checker, config *guestconfig.Config) {
+func checkSnapshots(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, config *guestconfig.Config) {
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
-	explain.AddAttributeError(d.Diags, here, "list the container's snapshots", err)
+	explain.AddAttributeError(&f.Diagnostics, here, "list the container's snapshots", err)
 	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
 	if len(names) > 0 {
-		d.Diags.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
+		f.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
 			"A reinstall cannot move volumes that have snapshots, and would lose these snapshots: "+strings.Join(names, ", ")+". Delete them first.")
 	}
 }
 
 // checkRawLines rejects a container with raw lxc.* lines, except those from an OCI image.
-func (d *containerDraft) checkRawLines(ctx context.Context, c *guestplan.Checker) {
-	here, vmid := settings.At("reinstall"), d.State.VMID()
+func checkRawLines(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here, vmid := settings.At("reinstall"), c.State.VMID()
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
-	explain.AddAttributeError(d.Diags, here, "read the container's raw lxc.* lines", err)
+	explain.AddAttributeError(&f.Diagnostics, here, "read the container's raw lxc.* lines", err)
 	switch lost := slices.DeleteFunc(slices.Clone(keys), ctmodel.IsFromImage); {
 	case len(lost) > 0:
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
+		f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
 			fmt.Sprintf("It has %s. %s.", strings.Join(lost, ", "), ctmodel.RawRemedy(vmid)))
 	case len(keys) > 0:
-		d.Diags.AddAttributeWarning(here, "A reinstall takes the init settings from the new image",
+		f.AddAttributeWarning(here, "A reinstall takes the init settings from the new image",
 			fmt.Sprintf("Container %d has %s, which Proxmox VE sets from an OCI image. Changes made to these lines on the node are lost.", vmid, strings.Join(keys, ", ")))
 	}
 }
 
 // checkUnmanagedHA rejects a container whose HA resource is not configured in ha. PVE would refuse
 // to destroy it, but only after it was stopped.
-func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guestplan.Checker) {
-	vmid := d.State.VMID()
+func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	vmid := c.State.VMID()
 	listed, _, err := c.Client.View.Guest(ctx, vmid)
-	if err != nil || listed.HAState == "" || !settings.IsNull(d.State.Values["ha"]) {
+	if err != nil || listed.HAState == "" || !settings.IsNull(c.State.Values["ha"]) {
 		return
 	}
 	// The cluster's list still shows the HA resource for a few seconds after an interrupted
@@ -215,19 +224,19 @@ func (d *containerDraft) checkUnmanagedHA(ctx context.Context, c *guestplan.Chec
 	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(guestconfig.KindContainer, vmid)].Settings() == nil {
 		return
 	}
-	d.Diags.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
+	f.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
 		"A reinstall removes the HA resource and creates it again from the ha attribute. "+
 			"Configure ha and apply that first, with the old template and reinstall.trigger, or remove the container from HA.")
 }
 
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
-func (d *containerDraft) checkACL(ctx context.Context, c *guestplan.Checker) {
-	vmid := d.State.VMID()
+func checkACL(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	vmid := c.State.VMID()
 	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
 	}
 	entries, err := c.Client.Access.GuestACL(ctx, vmid)
-	explain.AddAttributeError(d.Diags, settings.At("reinstall"), "list the container's ACL entries", err)
+	explain.AddAttributeError(&f.Diagnostics, settings.At("reinstall"), "list the container's ACL entries", err)
 	if len(entries) == 0 {
 		return
 	}
@@ -235,21 +244,21 @@ func (d *containerDraft) checkACL(ctx context.Context, c *guestplan.Checker) {
 	for i, entry := range entries {
 		names[i] = entry.String()
 	}
-	d.Diags.AddAttributeWarning(settings.At("reinstall"), "A reinstall may lose ACL entries",
+	f.AddAttributeWarning(settings.At("reinstall"), "A reinstall may lose ACL entries",
 		fmt.Sprintf("Container %d has %s. The token lacks Permissions.Modify, so it can restore only roles whose privileges it holds itself. "+
 			"The apply names the entries that it could not keep.", vmid, strings.Join(names, ", ")))
 }
 
 // usesOfReinstall returns the capabilities for restoring what the resource did not configure:
 // replication jobs, and mounts of other guests' volumes.
-func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guestplan.Checker) []tfbase.Use {
+func usesOfReinstall(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
-	if targets, err := c.ReplicationTargets(ctx); err == nil && len(targets) > 0 {
+	if targets, err := guestcheck.ReplicationTargets(ctx, c); err == nil && len(targets) > 0 {
 		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
 	}
-	effects := d.effects()
-	for slot, mount := range d.volumes() {
-		if effects[slot] == volumeKept && mount.IsVolume() && d.survives(mount) {
+	effects := effectsOf(c)
+	for slot, mount := range volumesOf(c) {
+		if effects[slot] == volumeKept && mount.IsVolume() && survives(c, mount) {
 			uses = append(uses, tfbase.UseOfVolume(ctx, c.Client, mount.Volume))
 		}
 	}
@@ -259,14 +268,15 @@ func (d *containerDraft) usesOfReinstall(ctx context.Context, c *guestplan.Check
 // ignoredVolume explains a volume attribute that the user did not write. The CLI copies all of an
 // ignored mount point from the state into the configuration, and then requires it to stay.
 const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, also sets volume. " +
+
 	`Ignore single attributes instead, such as mount_points["mp0"].size_gib.`
 
 // checkByID rejects a mount point that names a volume which the reinstall destroys.
-func (d *containerDraft) checkByID() {
-	for slot, mount := range d.Elements("mount_points") {
+func checkByID(c *guestplan.Change, f *guestplan.Findings) {
+	for slot, mount := range c.Elements("mount_points") {
 		volid := settings.TextOf(mount["volume"])
-		if codec.MayBelongTo(volid, d.State.VMID()) && !slices.Contains(ctmodel.KeptSlots(d.Plan), slot) {
-			d.Diags.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
+		if codec.MayBelongTo(volid, c.State.VMID()) && !slices.Contains(ctmodel.KeptSlots(c.Plan), slot) {
+			f.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
 				fmt.Sprintf("The reinstall would destroy %s, so the new container could not mount it. Remove the volume attribute. To keep the data, "+
 					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot)+ignoredVolume)
 		}
@@ -275,27 +285,27 @@ func (d *containerDraft) checkByID() {
 
 // checkKept rejects entries of reinstall.keep that do not exist, or whose configured volume ID
 // would change.
-func (d *containerDraft) checkKept() {
+func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At("reinstall").AtName("keep")
-	configured := d.Config.MountPoints()
-	for _, slot := range ctmodel.KeptSlots(d.Plan) {
+	configured := c.Config.MountPoints()
+	for _, slot := range ctmodel.KeptSlots(c.Plan) {
 		mount, listed := configured[slot]
 		switch {
 		case slot == ctmodel.RootSlot:
-			d.Diags.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
+			f.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
 		case !ctmodel.MountGroup.Has(slot):
-			d.Diags.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
+			f.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
 		case !listed:
-			d.Diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
-		case d.Device(slot) == "":
-			d.rejectMissingKept(slot)
-		case codec.IsForeign(codec.VolumeIn(d.Device(slot)), d.State.VMID()):
-		case codec.ParseMount(d.Device(slot)).IsDirectorySubvolume():
-			d.Diags.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
+			f.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
+		case deviceOf(c, slot) == "":
+			rejectMissingKept(slot, &f.Diagnostics)
+		case codec.IsForeign(codec.VolumeIn(deviceOf(c, slot)), c.State.VMID()):
+		case codec.ParseMount(deviceOf(c, slot)).IsDirectorySubvolume():
+			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
 				"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+
 					"Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size.")
 		case !settings.IsNull(settings.Fields(mount)["volume"]):
-			d.Diags.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set",
+			f.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set",
 				"A kept volume is renamed during the reinstall. Remove the volume attribute. "+
 					"A bind mount or a device keeps its data anyway: for one of those, remove the slot from reinstall.keep instead."+ignoredVolume)
 		}
@@ -303,7 +313,7 @@ func (d *containerDraft) checkKept() {
 }
 
 // unwritable returns the keys that the current credentials could not write again.
-func unwritable(c *guestplan.Checker, config *guestconfig.Config) []string {
+func unwritable(c *guestplan.Change, config *guestconfig.Config) []string {
 	if c.Client.IsRoot() {
 		return nil
 	}
@@ -323,11 +333,11 @@ func unwritable(c *guestplan.Checker, config *guestconfig.Config) []string {
 }
 
 // knownSlots returns the slots of the volumes that may be destroyed or are kept.
-func (d *containerDraft) knownSlots() []string {
-	return ctmodel.WithConfigured(d.Known, d.Config, d.Plan)
+func knownSlots(c *guestplan.Change) []string {
+	return ctmodel.WithConfigured(c.Known, c.Config, c.Plan)
 }
 
-func (d *containerDraft) rejectMissingKept(slot string) {
-	d.Diags.AddAttributeError(settings.At("reinstall").AtName("keep"), slot+" in reinstall.keep does not exist",
+func rejectMissingKept(slot string, diags *diag.Diagnostics) {
+	diags.AddAttributeError(settings.At("reinstall").AtName("keep"), slot+" in reinstall.keep does not exist",
 		"The container has no volume in that slot. Remove the slot from reinstall.keep.")
 }

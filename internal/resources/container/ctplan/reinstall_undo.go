@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -37,7 +38,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 				guest.VMID, holders[0].Guest))
 		return
 	}
-	if len(holders) != 1 || !d.isReverted(holders[0]) {
+	if len(holders) != 1 || !isReverted(d.Change, holders[0]) {
 		return
 	}
 	here := settings.At("reinstall")
@@ -50,7 +51,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
 			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
 				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
-	case d.isLostSinceRefresh(ctx, guest):
+	case isLostSinceRefresh(ctx, d.Change, guest):
 		d.Diags.AddAttributeError(here, "Cannot undo the reinstall of "+ctmodel.Kind.Describe(d.State)+": it has changed since the plan",
 			"The old container no longer exists. Plan again, without -refresh=false, and check that the new plan does what you want.")
 	default:
@@ -60,9 +61,9 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	}
 }
 
-func (d *containerDraft) isLostSinceRefresh(ctx context.Context, guest proxmox.Guest) bool {
-	inspection, err := d.Client.Inspect(ctx, guest)
-	return err == nil && inspection.Ownership.Lost() && !d.IsLost()
+func isLostSinceRefresh(ctx context.Context, c *guestplan.Change, guest proxmox.Guest) bool {
+	inspection, err := c.Client.Inspect(ctx, guest)
+	return err == nil && inspection.Ownership.Lost() && !c.IsLost()
 }
 
 // checkStillKept rejects a slot that was added to reinstall.keep while the reinstall was unfinished,
@@ -70,8 +71,8 @@ func (d *containerDraft) isLostSinceRefresh(ctx context.Context, guest proxmox.G
 func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
 	for _, holder := range holders {
 		for _, slot := range ctmodel.KeptSlots(d.Plan) {
-			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && d.Device(slot) == "" {
-				d.rejectMissingKept(slot)
+			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && deviceOf(d.Change, slot) == "" {
+				rejectMissingKept(slot, d.Diags)
 			}
 		}
 	}
@@ -95,7 +96,7 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
 			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
 		d.planReinstallDeletions()
-		d.checkUnmanagedVolumes(config)
+		checkUnmanagedVolumes(d.Change, config, d.Diags)
 	}
 }
 
@@ -120,12 +121,12 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 
 // isReverted reports whether the configuration asks for the container as it was before the holder's
 // reinstall. The state does not suffice: an interrupted run saves what it planned.
-func (d *containerDraft) isReverted(holder ctreinstall.Holder) bool {
+func isReverted(c *guestplan.Change, holder ctreinstall.Holder) bool {
 	switch {
-	case settings.IsNull(d.Plan.Values["reinstall"]):
+	case settings.IsNull(c.Plan.Values["reinstall"]):
 		return true
 	case holder.OldSource != "":
-		return holder.OldSource == ctmodel.SourceDigest(d.Plan)
+		return holder.OldSource == ctmodel.SourceDigest(c.Plan)
 	}
-	return ctmodel.SourceDigest(d.Plan) == ctmodel.SourceDigest(d.State)
+	return ctmodel.SourceDigest(c.Plan) == ctmodel.SourceDigest(c.State)
 }

@@ -1,8 +1,11 @@
 package vmmodel
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -98,3 +101,16 @@ const (
 
 var ErrPasswordHashed = errors.New("the VM is running with an os_type that is not Windows, so Proxmox VE would store a hash of the password, " +
 	`which Windows cannot use. Set power = "stopped" for this apply, or restart the VM with the new os_type first`)
+
+// SlotForDrive returns the slot of a cloud-init drive that is created. former is the slot that it leaves, or "".
+func SlotForDrive(config settings.Document, former string, values map[string]string) (string, error) {
+	slots := DriveSlotsOf(config)
+	if slot := cmp.Or(DriveLocationIn(config).Slot, former); slot != "" {
+		slots = []string{slot}
+	}
+	i := slices.IndexFunc(slots, func(slot string) bool { return values[slot] == "" })
+	if i < 0 {
+		return "", fmt.Errorf("there is no free slot for the cloud-init drive among %s: set cloud_init.%s", strings.Join(slots, ", "), vmsettings.DriveSlotName)
+	}
+	return slots[i], nil
+}

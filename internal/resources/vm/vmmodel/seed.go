@@ -2,6 +2,7 @@ package vmmodel
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
@@ -107,4 +109,46 @@ func HasSeedImage(d settings.Document) bool {
 // SharedSeedSlots returns the drives of a plan or state that are known to have a shared seed.
 func SharedSeedSlots(d settings.Document) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.CDROMs())), func(slot string) bool { return records.SeedDigest(guests.Medium(d, slot)) == "" })
+}
+
+// SeedDrives returns the drives that contain a seed of the VM with the uid, except those in a
+// document's cdrom.
+func SeedDrives(values map[string]string, uid string, d settings.Document) []string {
+	return slices.DeleteFunc(vmsettings.CDROMGroup.Slots.Found(values), func(slot string) bool {
+		name, isSeed := records.ParseSeed(MediumIn(values[slot]))
+		return !isSeed || name.UID != uid || d.CDROMs()[slot] != nil
+	})
+}
+
+// InheritedSeeds visits the drives that contain another VM's seed, in the order of their slots, except those
+// in a configuration's cdrom.
+func InheritedSeeds(values map[string]string, uid string, config settings.Document) iter.Seq2[string, records.Seed] {
+	return func(yield func(string, records.Seed) bool) {
+		for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
+			name, isSeed := records.ParseSeed(MediumIn(values[slot]))
+			if isSeed && name.UID != uid && config.CDROMs()[slot] == nil && !yield(slot, name) {
+				return
+			}
+		}
+	}
+}
+
+// SlotForSeed picks the drive for a seed without a configured slot, or returns "" if none is free. obsolete are
+// the drives whose inherited seeds are ejected.
+func SlotForSeed(values map[string]string, uid string, obsolete []string, config settings.Document) string {
+	if own := SeedDrives(values, uid, config); len(own) > 0 {
+		return own[0] // An apply that failed has inserted it.
+	}
+	if len(obsolete) > 0 {
+		return obsolete[0]
+	}
+	if drive := DriveLocationOf(&guestconfig.Config{Current: values}).Slot; drive != "" && config.CDROMs()[drive] == nil {
+		return drive
+	}
+	for _, slot := range CloudInitSlots {
+		if config.CDROMs()[slot] == nil && config.Disks()[slot] == nil && HasNoMedium(values[slot]) {
+			return slot
+		}
+	}
+	return ""
 }

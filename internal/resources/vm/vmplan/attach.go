@@ -1,6 +1,7 @@
 package vmplan
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,10 +24,10 @@ func isExternal(disk map[string]attr.Value) bool {
 
 // checkAttach requires the volume for a new slot to be an unused volume of this VM. It rejects a
 // size, storage or format, because the volume's own are known only once it is attached.
-func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Value) {
+func checkAttach(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, disk map[string]attr.Value) {
 	for _, name := range []string{"size_gib", "storage", "format"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Remove the "+name+" attribute and apply to attach the volume. Then set "+name+" and apply again.")
+			f.AddAttributeError(at.AtName(name), fmt.Sprintf("Cannot change %s of %s while attaching its volume", name, slot), "Remove the "+name+" attribute and apply to attach the volume. Then set "+name+" and apply again.")
 		}
 	}
 	volume := settings.TextOf(disk["attach"])
@@ -34,7 +35,7 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 		return // Not known yet.
 	}
 	var unused []string
-	for slot, device := range d.State.Devices() {
+	for slot, device := range c.State.Devices() {
 		if prior, err := codec.ParseDisk(settings.TextOf(device)); err == nil && guestconfig.UnusedSlots.Has(slot) {
 			unused = append(unused, prior.Volume)
 		}
@@ -47,45 +48,45 @@ func (d *vmDraft) checkAttach(at path.Path, slot string, disk map[string]attr.Va
 	if len(unused) > 0 {
 		detail = "Its unused volumes are: " + strings.Join(unused, ", ") + "."
 	}
-	d.Diags.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM",
+	f.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM",
 		detail+" Set attach to an unused volume, or remove the disk from the configuration.")
 }
 
 // attached reports whether a disk already has the volume named in attach. The volume may have been
 // moved since it was attached.
-func (d *vmDraft) attached(slot string, actual codec.Disk, disk map[string]attr.Value) bool {
-	prior := settings.Fields(d.State.Disks()[slot])
+func attached(c *guestplan.Change, slot string, actual codec.Disk, disk map[string]attr.Value) bool {
+	prior := settings.Fields(c.State.Disks()[slot])
 	return !settings.IsKnown(disk["attach"]) || settings.TextOf(disk["attach"]) == actual.Volume || disk["attach"].Equal(prior["attach"])
 }
 
 // checkHostDevice rejects volume-only attributes on a host device, and a host device in a slot that
 // contains another disk. actual is empty for a new slot.
-func (d *vmDraft) checkHostDevice(at path.Path, slot string, actual codec.Disk, disk map[string]attr.Value) {
-	if device := settings.TextOf(disk["host_device"]); device != "" && actual.Volume != "" && device != actual.Volume && len(d.Replaces) == 0 {
-		d.Diags.AddAttributeError(at.AtName("host_device"), "Cannot set host_device: "+slot+" already has another disk",
+func checkHostDevice(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, actual codec.Disk, disk map[string]attr.Value) {
+	if device := settings.TextOf(disk["host_device"]); device != "" && actual.Volume != "" && device != actual.Volume && len(c.Replaces) == 0 {
+		f.AddAttributeError(at.AtName("host_device"), "Cannot set host_device: "+slot+" already has another disk",
 			"The slot contains "+actual.Volume+". Choose a free slot, or remove this disk in a separate apply first.")
 		return
 	}
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach"} {
 		if !settings.IsNull(disk[name]) {
-			d.Diags.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a host device, which does not support %s", slot, name), "Remove the "+name+" attribute from this disk.")
+			f.AddAttributeError(at.AtName(name), fmt.Sprintf("%s is a host device, which does not support %s", slot, name), "Remove the "+name+" attribute from this disk.")
 		}
 	}
 }
 
 // checkHostDeviceOptions rejects a change to a host device's options by anyone but root@pam,
 // because the device's path is sent with them.
-func (d *vmDraft) checkHostDeviceOptions(c *guestplan.Checker) {
+func checkHostDeviceOptions(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client.IsRoot() {
 		return
 	}
-	d.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
+	c.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
 		if s.Source != settings.Configured || !steps[0].Equal(path.PathStepAttributeName(vmsettings.DisksGroup.Name)) {
 			return
 		}
-		if slot := string(steps[1].(path.PathStepElementKeyString)); vmsettings.IsHostDevice(d.Device(slot)) {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
+		if slot := string(steps[1].(path.PathStepElementKeyString)); vmsettings.IsHostDevice(c.Device(slot)) {
+			f.AddAttributeError(at, fmt.Sprintf("Only root@pam can set %s", at),
 				slot+" is a host device. Log in as root@pam with its password, or change this setting on the node, outside Terraform.")
 		}
 	})

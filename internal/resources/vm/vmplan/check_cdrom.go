@@ -20,126 +20,126 @@ import (
 )
 
 // checkDrives rejects CD-ROM drives in slots that are used for something else.
-func (d *vmDraft) checkDrives() {
-	if slot := settings.TextOf(d.Config.Seed()["slot"]); !settings.IsNull(d.Config.CDROMs()[slot]) {
-		d.Diags.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
+func checkDrives(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if slot := settings.TextOf(c.Config.Seed()["slot"]); !settings.IsNull(c.Config.CDROMs()[slot]) {
+		f.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
 	}
-	if seed := d.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(vmmodel.CloudInitSlots, d.isUnclaimed) {
-		d.Diags.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
+	if seed := c.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(vmmodel.CloudInitSlots, func(slot string) bool { return isUnclaimed(c, slot) }) {
+		f.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
 			"Drives or disks are configured in all of "+strings.Join(vmmodel.CloudInitSlots, ", ")+". Leave one of them free, or set seed.slot.")
 	}
-	for _, slot := range d.drives() {
-		if _, isDisk := d.Config.Disks()[slot]; isDisk {
-			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
+	for _, slot := range driveSlots(c) {
+		if _, isDisk := c.Config.Disks()[slot]; isDisk {
+			f.AddAttributeError(driveAt(c, slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
 			continue
 		}
-		device, exists := d.diskInState(slot)
+		device, exists := diskInState(c, slot)
 		switch {
-		case !exists || len(d.Replaces) > 0:
+		case !exists || len(c.Replaces) > 0:
 		case device.IsCloudInit():
-			d.keepCloudInitDrive(slot)
+			keepCloudInitDrive(c, f, slot)
 		case !device.IsCDROM():
-			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
+			f.AddAttributeError(driveAt(c, slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
 		}
 	}
 }
 
 // checkMedia rejects a volume that is no ISO image, unless it is in that drive already.
-func (d *vmDraft) checkMedia() {
-	for slot, drive := range d.Elements("cdrom") {
-		volume, prior := drive["volume_id"], settings.Fields(d.State.CDROMs()[slot])["volume_id"]
+func checkMedia(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, drive := range c.Elements("cdrom") {
+		volume, prior := drive["volume_id"], settings.Fields(c.State.CDROMs()[slot])["volume_id"]
 		if !settings.IsKnown(volume) || vmsettings.IsInsertable(settings.TextOf(volume)) || volume.Equal(prior) {
 			continue
 		}
-		d.Diags.AddAttributeError(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "Only an ISO image can be inserted into a CD-ROM drive",
+		f.AddAttributeError(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "Only an ISO image can be inserted into a CD-ROM drive",
 			settings.TextOf(volume)+" is not the volume id of an ISO image, such as local:iso/debian.iso. Another volume can only stay in a drive that "+
 				"already has it. Set an image or none, or configure a disk in disks.")
 	}
 }
 
 // warnOfEjectedVolumes names the VM's own volumes that leave a drive. PVE does not list them as unused.
-func (d *vmDraft) warnOfEjectedVolumes() {
-	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
-		drive, _ := d.diskInState(slot)
-		if !drive.IsCDROM() || drive.IsCloudInit() || !codec.MayBelongTo(drive.Volume, d.State.VMID()) {
+func warnOfEjectedVolumes(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for _, slot := range slices.Sorted(maps.Keys(c.State.Devices())) {
+		drive, _ := diskInState(c, slot)
+		if !drive.IsCDROM() || drive.IsCloudInit() || !codec.MayBelongTo(drive.Volume, c.State.VMID()) {
 			continue
 		}
-		configured := d.Config.CDROMs()[slot]
-		isManaged := !settings.IsNull(configured) || slices.Contains(d.Applied.Slots(settings.At("cdrom")), slot)
+		configured := c.Config.CDROMs()[slot]
+		isManaged := !settings.IsNull(configured) || slices.Contains(c.Applied.Slots(settings.At("cdrom")), slot)
 		if isManaged && settings.TextOf(settings.Fields(configured)["volume_id"]) != drive.Volume {
-			d.Diags.AddAttributeWarning(settings.At("cdrom"), "An ejected volume stays on its storage",
+			f.AddAttributeWarning(settings.At("cdrom"), "An ejected volume stays on its storage",
 				fmt.Sprintf("%s leaves %s, and Proxmox VE does not list it as an unused disk. To get it back, run `qm disk rescan --vmid %d` "+
-					"on the node. To delete it, use `pvesm free`.", drive.Volume, slot, d.State.VMID()))
+					"on the node. To delete it, use `pvesm free`.", drive.Volume, slot, c.State.VMID()))
 		}
 	}
 }
 
 // isUnclaimed reports whether neither a drive nor a disk is configured in a slot.
-func (d *vmDraft) isUnclaimed(slot string) bool {
-	return d.Config.CDROMs()[slot] == nil && d.Config.Disks()[slot] == nil
+func isUnclaimed(c *guestplan.Change, slot string) bool {
+	return c.Config.CDROMs()[slot] == nil && c.Config.Disks()[slot] == nil
 }
 
 // keepCloudInitDrive rejects a drive that would displace the cloud-init drive while cloud_init is
 // configured.
-func (d *vmDraft) keepCloudInitDrive(slot string) {
-	if settings.IsNull(d.Config.Values["cloud_init"]) || vmmodel.DriveLocationIn(d.Config).Slot != "" {
+func keepCloudInitDrive(c *guestplan.Change, f *guestplan.Findings, slot string) {
+	if settings.IsNull(c.Config.Values["cloud_init"]) || vmmodel.DriveLocationIn(c.Config).Slot != "" {
 		return
 	}
-	d.Diags.AddAttributeError(d.driveAt(slot), slot+" is the cloud-init drive and cannot be removed",
+	f.AddAttributeError(driveAt(c, slot), slot+" is the cloud-init drive and cannot be removed",
 		"PVE uses this drive to pass cloud_init to the VM, and the configured CD-ROM drive would replace it. Give the CD-ROM drive "+
 			"another slot, or use seed instead of cloud_init.")
 }
 
-// drives returns the sorted slots of the configured drives, including the seed's.
-func (d *vmDraft) drives() []string {
-	slots := slices.Collect(maps.Keys(d.Config.CDROMs()))
-	if slot := settings.TextOf(d.Config.Seed()["slot"]); slot != "" {
+// driveSlots returns the sorted slots of the configured drives, including the seed's.
+func driveSlots(c *guestplan.Change) []string {
+	slots := slices.Collect(maps.Keys(c.Config.CDROMs()))
+	if slot := settings.TextOf(c.Config.Seed()["slot"]); slot != "" {
 		slots = append(slots, slot)
 	}
 	slices.Sort(slots)
 	return slots
 }
 
-func (d *vmDraft) driveAt(slot string) path.Path {
-	if _, isDrive := d.Config.CDROMs()[slot]; isDrive {
+func driveAt(c *guestplan.Change, slot string) path.Path {
+	if _, isDrive := c.Config.CDROMs()[slot]; isDrive {
 		return settings.At("cdrom").AtMapKey(slot)
 	}
 	return settings.At("seed").AtName("slot")
 }
 
 // checkTemplateDrives refuses drives in slots that are disks of the template.
-func (d *vmDraft) checkTemplateDrives(template *guestconfig.Config) {
+func checkTemplateDrives(c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
 	disks, drives := template.Disks(), template.CDROMs()
-	for _, slot := range d.drives() {
+	for _, slot := range driveSlots(c) {
 		if drives[slot].IsCloudInit() {
-			d.keepCloudInitDrive(slot)
+			keepCloudInitDrive(c, f, slot)
 		}
 		if _, isDisk := disks[slot]; isDisk {
-			d.Diags.AddAttributeError(d.driveAt(slot), "Cannot add a CD-ROM drive: "+slot+" is a disk",
+			f.AddAttributeError(driveAt(c, slot), "Cannot add a CD-ROM drive: "+slot+" is a disk",
 				fmt.Sprintf("In %s it is %s=%s. A drive needs another slot.", origin(template), slot, template.Get(slot)))
 		}
 	}
 }
 
 // checkImages checks that newly inserted images exist on the VM's node.
-func (d *vmDraft) checkImages(ctx context.Context, c *guestplan.Checker) {
-	for slot, drive := range d.Elements("cdrom") {
+func checkImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, drive := range c.Elements("cdrom") {
 		volume := drive["volume_id"]
-		prior := settings.Fields(d.State.CDROMs()[slot])["volume_id"]
+		prior := settings.Fields(c.State.CDROMs()[slot])["volume_id"]
 		if !settings.IsKnown(volume) || !vmsettings.IsImage(settings.TextOf(volume)) || volume.Equal(prior) {
 			continue
 		}
-		d.checkImage(ctx, c, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))
+		checkImage(ctx, c, f, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))
 	}
 }
 
-func (d *vmDraft) checkImage(ctx context.Context, c *guestplan.Checker, here path.Path, volid string) {
+func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, here path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
-		explain.AddAttributeError(d.Diags, here, "use the image "+volid, err)
+		explain.AddAttributeError(&f.Diagnostics, here, "use the image "+volid, err)
 		return
 	}
-	found, ok := d.findStorage(ctx, c, storage, "iso", here)
+	found, ok := findStorage(ctx, c, f, storage, "iso", here)
 	if !ok {
 		return
 	}
@@ -148,11 +148,11 @@ func (d *vmDraft) checkImage(ctx context.Context, c *guestplan.Checker, here pat
 	}
 	images, err := c.Client.View.Images(ctx, c.Node, storage)
 	if err != nil {
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
 		return
 	}
 	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return
 	}
-	d.rejectMissingImage(here, volid, c.Node, bool(found.Shared))
+	rejectMissingImage(f, here, volid, c.Node, bool(found.Shared))
 }

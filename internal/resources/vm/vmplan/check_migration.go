@@ -1,12 +1,12 @@
 package vmplan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -21,41 +21,45 @@ type migrationQuery struct {
 	err    error
 }
 
-func (d *vmDraft) queryMigration(ctx context.Context, target string) {
-	migration, err := d.Client.VMs.CheckMigration(ctx, d.State.Node(), d.State.VMID(), target)
-	migration.Running = migration.Running && codec.Bool(d.keepsRunning())
-	d.migration = migrationQuery{migration, target, err}
+func queryMigration(ctx context.Context, c *guestplan.Change, target string) migrationQuery {
+	migration, err := c.Client.VMs.CheckMigration(ctx, c.State.Node(), c.State.VMID(), target)
+	migration.Running = migration.Running && codec.Bool(keepsRunning(c))
+	return migrationQuery{migration, target, err}
 }
 
 // resolveMigration asks PVE about a planned migration, and plans the seed again if it cannot follow.
 func (d *vmDraft) resolveMigration(ctx context.Context) {
-	target := cmp.Or(d.Plan.Node(), d.MigrationCandidate())
+	target := d.Plan.Node()
+	if d.Targets != nil {
+		target = d.Targets[0]
+	}
 	if !d.Moves() || target == "" {
 		return
 	}
-	d.queryMigration(ctx, target)
+	d.migration = queryMigration(ctx, d.Change, target)
 	d.planReleases()
-	if d.migration.err == nil && slices.ContainsFunc(d.migration.Images(), d.isOwnSeed) {
+	if d.migration.err == nil && slices.ContainsFunc(d.migration.Images(), func(volid string) bool { return isOwnSeed(d.Change, volid) }) {
 		d.leavesSeed = true
 		d.planSeed(ctx)
 	}
 }
 
-func (d *vmDraft) isOwnSeed(volid string) bool {
+func isOwnSeed(c *guestplan.Change, volid string) bool {
 	name, ok := records.ParseSeed(volid)
-	return ok && name.UID == d.State.UID()
+	return ok && name.UID == c.State.UID()
 }
 
 // describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
 // prevent that, because it is recreated on the target node.
-func (d *vmDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (how, refusal string, err error) {
-	if d.migration.target != d.Plan.Node() { // The apply chooses among several.
-		d.queryMigration(ctx, d.Plan.Node())
+func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal string, err error) {
+	query := v.migration
+	if query.target != c.Plan.Node() { // The apply chooses among several.
+		query = queryMigration(ctx, c, c.Plan.Node())
 	}
-	if d.migration.err != nil {
-		return "", "", d.migration.err
+	if query.err != nil {
+		return "", "", query.err
 	}
-	migration, target := d.afterReleases(), d.Plan.Node()
+	migration, target := afterReleases(c, query), c.Plan.Node()
 	how = "It is migrated offline."
 	if migration.Running {
 		how = "It keeps running during the migration."
@@ -63,50 +67,50 @@ func (d *vmDraft) describeMigration(ctx context.Context, c *guestplan.Checker) (
 	if disks := migration.Copied(); len(disks) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
 	}
-	foreign := slices.DeleteFunc(migration.Images(), func(volid string) bool { return d.isOwnSeed(volid) || d.ejects(volid) })
-	if released := slices.Concat(d.Decided.Ejects, d.Decided.Unplugs); len(released) > 0 {
+	foreign := slices.DeleteFunc(migration.Images(), func(volid string) bool { return isOwnSeed(c, volid) || ejectsImage(c, volid) })
+	if released := slices.Concat(c.Decided.Ejects, c.Decided.Unplugs); len(released) > 0 {
 		how += " These devices are ejected or removed first: " + strings.Join(released, ", ") + "."
 	}
-	if d.leavesSeed {
+	if v.leavesSeed {
 		how += " Its seed is on a storage that is not shared, and is recreated on the target node."
 	}
 	landing := ""
-	if d.Unfinished() && !d.Kind.OnlyTemplates {
-		landing = d.storage()
+	if c.Unfinished() && !c.Kind.OnlyTemplates {
+		landing = targetStorage(c)
 	}
 	refusal = migration.Refusal(target, landing)
-	if removed := d.removedAmong(migration.LocalResources); refusal != "" && len(removed) > 0 {
+	if removed := removedAmong(c, migration.LocalResources); refusal != "" && len(removed) > 0 {
 		refusal += fmt.Sprintf(`. The running VM keeps %s during the migration: set power = "stopped" for this apply, or change node in a later one`, strings.Join(removed, ", "))
 	}
 	if refusal == "" && len(foreign) > 0 {
 		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first. %s",
-			strings.Join(foreign, ", "), d.howToEject(foreign))
+			strings.Join(foreign, ", "), howToEject(c, foreign))
 	}
 	if refusal == "" {
-		refusal, err = d.migrationBlocker(ctx, c, migration)
+		refusal, err = migrationBlocker(ctx, c, migration)
 	}
 	if refusal == "" && err == nil {
-		refusal = d.cloudInitNameTaken(ctx, c, migration)
+		refusal = cloudInitNameTaken(ctx, c, migration)
 	}
 	return how, refusal, err
 }
 
 // migrationBlocker returns why the migration task would fail even though PVE's precondition check
 // allows the node, or "" if no reason is known.
-func (d *vmDraft) migrationBlocker(ctx context.Context, c *guestplan.Checker, migration proxmox.Migration) (string, error) {
+func migrationBlocker(ctx context.Context, c *guestplan.Change, migration proxmox.Migration) (string, error) {
 	if len(migration.LocalDisks) == 0 {
 		return "", nil
 	}
-	targets, err := c.ReplicationTargets(ctx)
+	targets, err := guestcheck.ReplicationTargets(ctx, c)
 	if err != nil {
 		return "", err
 	}
-	replicated := slices.Contains(targets, d.Plan.Node())
+	replicated := slices.Contains(targets, c.Plan.Node())
 	if bool(migration.Running) && len(targets) > 0 && !replicated {
 		return fmt.Sprintf("a running VM that is replicated migrates only to a replication target (%s), so add the new node to the VM's "+
 			"replication attribute first, or stop the VM", strings.Join(targets, ", ")), nil
 	}
-	storages, err := c.Client.View.Storages(ctx, d.State.Node())
+	storages, err := c.Client.View.Storages(ctx, c.State.Node())
 	if err != nil {
 		return "", err
 	}
@@ -117,7 +121,7 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guestplan.Checker, mi
 		switch {
 		case err != nil:
 			return "", err
-		case codec.IsForeign(disk.VolID, d.State.VMID()):
+		case codec.IsForeign(disk.VolID, c.State.VMID()):
 			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):
@@ -134,13 +138,13 @@ func (d *vmDraft) migrationBlocker(ctx context.Context, c *guestplan.Checker, mi
 // cloudInitNameTaken returns a refusal if the target node has a volume with the name of the VM's local
 // cloud-init drive, as a migration that could not delete its source leaves it. PVE would rename the copy,
 // which turns the drive into a plain image that is never generated again.
-func (d *vmDraft) cloudInitNameTaken(ctx context.Context, c *guestplan.Checker, migration proxmox.Migration) string {
+func cloudInitNameTaken(ctx context.Context, c *guestplan.Change, migration proxmox.Migration) string {
 	for _, disk := range migration.LocalDisks {
 		volume := codec.Disk{Volume: disk.VolID}
-		if !volume.IsCloudInit() || d.Unfinished() {
+		if !volume.IsCloudInit() || c.Unfinished() {
 			continue
 		}
-		listed, _ := c.Client.Storage.VolumesOf(ctx, d.Plan.Node(), volume.Storage(), vmmodel.Kind.Kind, d.State.VMID()) // The task reports a storage that fails.
+		listed, _ := c.Client.Storage.VolumesOf(ctx, c.Plan.Node(), volume.Storage(), vmmodel.Kind.Kind, c.State.VMID()) // The task reports a storage that fails.
 		if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == disk.VolID }) {
 			return fmt.Sprintf("that node has an old copy of its cloud-init drive, so run \"pvesm free %s\" there first", disk.VolID)
 		}

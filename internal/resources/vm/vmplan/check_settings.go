@@ -1,6 +1,7 @@
 package vmplan
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,38 +12,12 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkHardware checks the settings against the table's constraints and against each other.
-func (d *vmDraft) checkHardware() {
-	d.checkMedia()
-	d.warnOfEjectedVolumes()
-	d.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
-		if s.Fixed && settings.IsKnown(prior) && len(d.Replaces) == 0 {
-			d.Diags.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
-				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so.")
-		}
-	})
-	for slot, disk := range d.Elements("disks") {
-		here := settings.At("disks").AtMapKey(slot)
-		d.checkBus(here, slot, disk)
-		d.checkLimits(here.AtName("limits"), settings.Fields(disk["limits"]))
-	}
-	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup} {
-		for slot, device := range d.Elements(g.Name) {
-			d.checkMappingOrHost(settings.At(g.Name).AtMapKey(slot), device)
-		}
-	}
-	d.checkBootOrder()
-	d.checkStart(d.Actual, startcheck.Facts{})
-	d.CheckProtection()
-}
-
 // checkBus rejects settings that PVE supports only on other buses.
-func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value) {
+func checkBus(f *guestplan.Findings, at path.Path, slot string, disk map[string]attr.Value) {
 	bus := strings.TrimRight(slot, "0123456789")
 	for i := range vmsettings.DisksGroup.Settings {
 		s := &vmsettings.DisksGroup.Settings[i]
@@ -50,7 +25,7 @@ func (d *vmDraft) checkBus(at path.Path, slot string, disk map[string]attr.Value
 		if s.SupportedOnBus(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
 			continue
 		}
-		d.Diags.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
+		f.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
 			fmt.Sprintf("PVE supports it on %s disks only.", strings.Join(s.Buses, ", ")))
 	}
 }
@@ -62,23 +37,23 @@ var (
 	LimitSubjects = []string{"", "_read", "_write"}
 )
 
-func (d *vmDraft) checkLimits(at path.Path, limits map[string]attr.Value) {
+func checkLimits(f *guestplan.Findings, at path.Path, limits map[string]attr.Value) {
 	for _, kind := range LimitKinds {
 		for _, subject := range LimitSubjects {
 			bound := kind + subject
-			d.checkLimitRequires(at, limits, bound+"_max", bound)
-			d.checkLimitRequires(at, limits, bound+"_max_seconds", bound+"_max")
+			checkLimitRequires(f, at, limits, bound+"_max", bound)
+			checkLimitRequires(f, at, limits, bound+"_max_seconds", bound+"_max")
 			if subject != "" && !isZero(limits[bound]) && !isZero(limits[kind]) {
-				d.Diags.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
+				f.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
 					"Set either the combined limit, or separate limits for reads and writes.")
 			}
 		}
 	}
 }
 
-func (d *vmDraft) checkLimitRequires(at path.Path, limits map[string]attr.Value, name, needed string) {
+func checkLimitRequires(f *guestplan.Findings, at path.Path, limits map[string]attr.Value, name, needed string) {
 	if !isZero(limits[name]) && isZero(limits[needed]) && !vmmodel.IsUnknown(limits[needed]) {
-		d.Diags.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too.")
+		f.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too.")
 	}
 }
 
@@ -88,13 +63,13 @@ func isZero(value attr.Value) bool {
 }
 
 // checkMappingOrHost requires exactly one of mapping and host.
-func (d *vmDraft) checkMappingOrHost(at path.Path, device map[string]attr.Value) {
+func checkMappingOrHost(f *guestplan.Findings, at path.Path, device map[string]attr.Value) {
 	mapping, host := device["mapping"], device["host"]
 	switch {
 	case settings.IsNull(mapping) && settings.IsNull(host):
-		d.Diags.AddAttributeError(at, "Missing mapping or host for a passthrough device", "Set mapping to the name of a resource mapping, or set host to a device of the node.")
+		f.AddAttributeError(at, "Missing mapping or host for a passthrough device", "Set mapping to the name of a resource mapping, or set host to a device of the node.")
 	case !settings.IsNull(mapping) && !settings.IsNull(host):
-		d.Diags.AddAttributeError(at.AtName("host"), "mapping and host are mutually exclusive", "Set only one of them.")
+		f.AddAttributeError(at.AtName("host"), "mapping and host are mutually exclusive", "Set only one of them.")
 	}
 }
 
@@ -106,13 +81,37 @@ func integerOf(value attr.Value) int64 {
 
 // checkBootOrder rejects removing a device that is listed in boot_order, because PVE would drop it
 // from the order.
-func (d *vmDraft) checkBootOrder() {
+func checkBootOrder(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for _, name := range []string{"network", "cdrom"} {
-		for _, slot := range guestplan.Removed(name, d.Applied, d.Config) {
-			_, isDisk := d.Config.Disks()[slot]
-			if len(d.Replaces) == 0 && !isDisk && slices.Contains(d.Config.List("boot_order"), slot) {
-				d.Diags.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")
+		for _, slot := range guestplan.Removed(name, c.Applied, c.Config) {
+			_, isDisk := c.Config.Disks()[slot]
+			if len(c.Replaces) == 0 && !isDisk && slices.Contains(c.Config.List("boot_order"), slot) {
+				f.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")
 			}
+		}
+	}
+}
+
+// checkFixedSettings rejects the change of a setting that counts only when its device is created.
+func checkFixedSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	c.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		if s.Fixed && settings.IsKnown(prior) && !c.Creates() && len(c.Replaces) == 0 {
+			f.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
+				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so.")
+		}
+	})
+}
+
+// checkDeviceOptions checks the options of each disk, USB device and PCI device against each other.
+func checkDeviceOptions(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, disk := range c.Elements("disks") {
+		here := settings.At("disks").AtMapKey(slot)
+		checkBus(f, here, slot, disk)
+		checkLimits(f, here.AtName("limits"), settings.Fields(disk["limits"]))
+	}
+	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup} {
+		for slot, device := range c.Elements(g.Name) {
+			checkMappingOrHost(f, settings.At(g.Name).AtMapKey(slot), device)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -23,19 +24,19 @@ import (
 
 // checkVolumes rejects volume settings that Proxmox VE would reject, or would silently apply
 // differently.
-func (d *vmDraft) checkVolumes(ctx context.Context, c *guestplan.Checker) {
+func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	moves := map[string]path.Path{}
-	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
-		actual, exists := d.diskInState(slot)
-		if d.replacesDisk(slot) {
+	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
+		actual, exists := diskInState(c, slot)
+		if replacesDisk(c, slot) {
 			return
 		}
 		if !exists {
-			d.checkFormat(ctx, c, at, volume, d.storageOfNew(slot))
+			checkFormat(ctx, c, f, at, volume, storageOfNew(c, slot))
 			return
 		}
 		if size := volume["size_gib"]; settings.IsKnown(size) && actual.Size != nil && settings.BytesOf(size) > *actual.Size {
-			d.RejectForeign(at.AtName("size_gib"), slot, "grow")
+			guestcheck.RejectForeign(c, f, at.AtName("size_gib"), slot, "grow")
 		}
 		cause, action := at.AtName("storage"), "move"
 		switch storage, format := settings.TextOf(volume["storage"]), settings.TextOf(volume["format"]); {
@@ -47,57 +48,57 @@ func (d *vmDraft) checkVolumes(ctx context.Context, c *guestplan.Checker) {
 		default:
 			return
 		}
-		if !d.RejectForeign(cause, slot, action) {
+		if !guestcheck.RejectForeign(c, f, cause, slot, action) {
 			moves[slot] = cause
-			d.checkFormat(ctx, c, at, volume, actual.Storage())
-			d.checkLiveMove(ctx, c, cause, slot, actual, settings.TextOf(volume["storage"]))
+			checkFormat(ctx, c, f, at, volume, actual.Storage())
+			checkLiveMove(ctx, c, f, cause, slot, actual, settings.TextOf(volume["storage"]))
 		}
 	})
-	c.RejectSnapshotted(ctx, moves)
-	c.RejectUsedElsewhere(ctx, slices.AppendSeq(slices.Collect(maps.Keys(moves)), maps.Keys(d.sources)))
+	guestcheck.RejectSnapshotted(ctx, c, f, moves)
+	guestcheck.RejectUsedElsewhere(ctx, c, f, slices.AppendSeq(slices.Collect(maps.Keys(moves)), maps.Keys(c.NewDisks)))
 }
 
 // recordPlanned records a new VM's disks for the plans of its clones and snapshots.
-func (d *vmDraft) recordPlanned(c *guestplan.Checker) {
-	if !d.Creates() {
+func recordPlanned(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
+	if !c.Creates() {
 		return
 	}
 	volumes := map[string]proxmox.PlannedVolume{}
-	if d.template != nil && !vmmodel.IsUnknown(d.Config.Values["disks"]) {
-		for slot := range d.template.Disks() {
-			volumes[slot] = proxmox.PlannedVolume{Storage: d.storageOfNew(slot)}
+	if c.Inherited != nil && !vmmodel.IsUnknown(c.Config.Values["disks"]) {
+		for slot := range c.Inherited.Disks() {
+			volumes[slot] = proxmox.PlannedVolume{Storage: storageOfNew(c, slot)}
 		}
 	}
-	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
+	eachVolume(c, func(slot string, _ path.Path, volume map[string]attr.Value) {
 		delete(volumes, slot)
 		if volume != nil && guestconfig.DiskSlots.Has(slot) && !vmmodel.IsUnknown(volume["storage"]) && settings.IsNull(volume["attach"]) {
-			volumes[slot] = proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(volume["storage"]), d.storageOfNew(slot)), Format: settings.TextOf(volume["format"])}
+			volumes[slot] = proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(volume["storage"]), storageOfNew(c, slot)), Format: settings.TextOf(volume["format"])}
 		}
 	})
-	for slot, volid := range vmmodel.HeldVolumes(d.Config) {
-		if planned, known := c.PlannedHeld(volid); known {
+	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
+		if planned, known := guestcheck.PlannedHeld(c, volid); known {
 			volumes[slot] = planned
 		}
 	}
-	for slot := range d.Config.Disks() {
-		if lun := vmmodel.LUNIn(d.Config, slot); lun != "" {
+	for slot := range c.Config.Disks() {
+		if lun := vmmodel.LUNIn(c.Config, slot); lun != "" {
 			volumes[slot] = proxmox.PlannedVolume{Storage: codec.Disk{Volume: lun}.Storage(), Format: "raw"}
 		}
 	}
-	c.RecordPlanned(volumes)
+	guestcheck.RecordPlanned(c, volumes)
 }
 
 // devicesAsConfig returns the VM's cached configuration, or else as much of it as the state
 // contains.
-func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
-	if d.Client != nil {
-		if config, seen := d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), d.State.VMID()); seen {
+func devicesAsConfig(c *guestplan.Change) *guestconfig.Config {
+	if c.Client != nil {
+		if config, seen := c.Client.View.CachedConfig(guestconfig.KindVM, c.State.Node(), c.State.VMID()); seen {
 			return config
 		}
 	}
-	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: d.State.VMID(), Current: map[string]string{}}
-	for slot := range d.State.Devices() {
-		config.Current[slot] = d.Device(slot)
+	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: c.State.VMID(), Current: map[string]string{}}
+	for slot := range c.State.Devices() {
+		config.Current[slot] = c.Device(slot)
 	}
 	return config
 }
@@ -105,43 +106,43 @@ func (d *vmDraft) devicesAsConfig() *guestconfig.Config {
 // checkFormat rejects a format that the volume's storage does not support: on every apply, Proxmox
 // VE would copy the disk into the storage's default format. otherwise is the storage to use if the
 // volume specifies none.
-func (d *vmDraft) checkFormat(ctx context.Context, c *guestplan.Checker, at path.Path, volume map[string]attr.Value, otherwise string) {
+func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volume map[string]attr.Value, otherwise string) {
 	format := settings.TextOf(volume["format"])
 	if format == "" || vmmodel.IsUnknown(volume["storage"]) {
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		c.ExplainNode(ctx, err)
+		guestcheck.ExplainNode(ctx, c, f, err)
 		return
 	}
 	storage := storages.Usable(cmp.Or(settings.TextOf(volume["storage"]), otherwise))
 	if storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
-		d.Diags.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
+		f.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
 			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}
 }
 
 // keepsRunning reports whether the VM is running while the apply changes it.
-func (d *vmDraft) keepsRunning() bool {
-	swapsDisksFirst := d.reinstalls.Wanted && !d.reinstalls.HasSwapped(d.Plan) && !d.Moves()
-	return d.KeepsRunning() && !swapsDisksFirst
+func keepsRunning(c *guestplan.Change) bool {
+	swapsDisksFirst := c.Swap.Least > 0 && !c.Moves()
+	return c.KeepsRunning() && !swapsDisksFirst
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.
-func (d *vmDraft) checkLiveMove(ctx context.Context, c *guestplan.Checker, at path.Path, slot string, disk codec.Disk, target string) {
+func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, disk codec.Disk, target string) {
 	var reason string
 	switch {
-	case !d.keepsRunning():
+	case !keepsRunning(c):
 		return
 	case slot == vmsettings.TPMGroup.Device:
 		reason = "Proxmox VE does not move the TPM state of a running VM."
-	case guestconfig.DiskSlots.Has(slot) && d.losesIOUring(ctx, c, disk, target):
+	case guestconfig.DiskSlots.Has(slot) && losesIOUring(ctx, c, disk, target):
 		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)
 	default:
 		return
 	}
-	d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, d.State.VMID()),
+	f.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, c.State.VMID()),
 		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`)
 }
 
@@ -150,7 +151,7 @@ func (d *vmDraft) checkLiveMove(ctx context.Context, c *guestplan.Checker, at pa
 var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
-func (d *vmDraft) losesIOUring(ctx context.Context, c *guestplan.Checker, disk codec.Disk, target string) bool {
+func losesIOUring(ctx context.Context, c *guestplan.Change, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	lacks := func(name string) bool {
 		return storages.Usable(name).Features().NoIOUring
@@ -165,17 +166,17 @@ func (d *vmDraft) losesIOUring(ctx context.Context, c *guestplan.Checker, disk c
 	if err != nil || lacks(disk.Storage()) {
 		return false
 	}
-	return version.Major < 9 || machineBefore10.MatchString(d.devicesAsConfig().Get("machine"))
+	return version.Major < 9 || machineBefore10.MatchString(devicesAsConfig(c).Get("machine"))
 }
 
 // checkBackupDrives rejects a backup whose drives Proxmox VE restores incorrectly: it rewrites a
 // drive's line only if the line contains no space, and otherwise leaves the original's volume in
 // it.
-func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
+func checkBackupDrives(f *guestplan.Findings, backup *guestconfig.Config) {
 	volumes := backup.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		if guestconfig.VolumeSlots.Has(slot) && strings.Contains(backup.Get(slot), " ") {
-			d.Diags.AddAttributeError(settings.At("restore_from"), fmt.Sprintf("Cannot restore %s: its options contain a space", slot),
+			f.AddAttributeError(settings.At("restore_from"), fmt.Sprintf("Cannot restore %s: its options contain a space", slot),
 				fmt.Sprintf("The backup has %s: %s. Proxmox VE would attach the original VM's volume to the restored VM, and leave the restored data as an unused disk. "+
 					"Restore the backup in Proxmox VE, swap the two disks before the VM's first start, and import the VM with the id prefix \"adopt:\".", slot, backup.Get(slot)))
 		}
@@ -185,9 +186,9 @@ func (d *vmDraft) checkBackupDrives(backup *guestconfig.Config) {
 // checkBackupEFIDisk rejects a backup that names an EFI disk without containing it, which is so unless
 // the VM's BIOS was OVMF. Dropping the disk is no remedy: under the original's VMID, a restored disk
 // may have its name.
-func (d *vmDraft) checkBackupEFIDisk(backup *guestconfig.Config) {
+func checkBackupEFIDisk(f *guestplan.Findings, backup *guestconfig.Config) {
 	if volid := codec.VolumeIn(backup.Get("efidisk0")); volid != "" && backup.Get("bios") != "ovmf" {
-		d.Diags.AddAttributeError(settings.At("restore_from"), "Cannot restore efidisk0: the backup does not contain it",
+		f.AddAttributeError(settings.At("restore_from"), "Cannot restore efidisk0: the backup does not contain it",
 			fmt.Sprintf("Proxmox VE backs up an EFI disk only if the BIOS is OVMF, and would attach the original VM's volume %s to the restored VM. "+
 				"Remove the EFI disk from the original, or set its BIOS to OVMF, and back it up again. Or restore the backup in Proxmox VE, "+
 				"delete the line efidisk0 from /etc/pve/qemu-server/<vmid>.conf, and import the VM with the id prefix \"adopt:\".", volid))
@@ -196,20 +197,20 @@ func (d *vmDraft) checkBackupEFIDisk(backup *guestconfig.Config) {
 
 // checkMovesOfPending rejects the move of a volume that is only pending on a running VM. PVE would move
 // the volume that the VM still uses in that slot instead.
-func (d *vmDraft) checkMovesOfPending(ctx context.Context, c *guestplan.Checker) {
-	d.eachVolume(func(slot string, at path.Path, volume map[string]attr.Value) {
-		planned, exists := d.diskInState(slot)
+func checkMovesOfPending(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
+		planned, exists := diskInState(c, slot)
 		storage := settings.TextOf(volume["storage"])
-		if !exists || storage == "" || storage == planned.Storage() || !d.keepsRunning() || !slices.Contains(d.State.RebootRequired(), slot) {
+		if !exists || storage == "" || storage == planned.Storage() || !keepsRunning(c) || !slices.Contains(c.State.RebootRequired(), slot) {
 			return
 		}
-		config, err := c.Client.VMs.Pending(ctx, d.State.Node(), d.State.VMID())
+		config, err := c.Client.VMs.Pending(ctx, c.State.Node(), c.State.VMID())
 		if err != nil || codec.VolumeIn(config.Get(slot)) == planned.Volume {
 			return // On error, the check is left to PVE.
 		}
 		// A volume that does not exist has an error of its own, because a reboot would be the wrong advice.
 		if listed, _ := c.Client.View.Disk(ctx, config.Node, planned.Volume); !listed.Missing {
-			d.Diags.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
+			f.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
 				"Reboot the VM first, or set power = \"stopped\" for this apply.")
 		}
 	})

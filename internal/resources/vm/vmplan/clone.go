@@ -6,12 +6,15 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -25,17 +28,17 @@ func (d *vmDraft) planStorage() {
 }
 
 // checkLinkedStorage rejects a storage for a new linked clone.
-func (d *vmDraft) checkLinkedStorage() {
-	if d.Creates() && vmmodel.IsLinked(d.Config) && !settings.IsNull(d.Config.Values["storage"]) {
-		d.Diags.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
+func checkLinkedStorage(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Creates() && vmmodel.IsLinked(c.Config) && !settings.IsNull(c.Config.Values["storage"]) {
+		f.AddAttributeError(settings.At("storage"), "storage cannot be set for a linked clone",
 			"A linked clone's disks stay on the template's storage. Remove either the storage attribute or linked_clone.")
 	}
 }
 
 // checkLinked rejects a linked clone of disks that are not base images. PVE converts a template's
 // disks to base images, except on LVM and iSCSI.
-func (d *vmDraft) checkLinked(template *guestconfig.Config) {
-	if !vmmodel.IsLinked(d.Config) {
+func checkLinked(c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
+	if !vmmodel.IsLinked(c.Config) {
 		return
 	}
 	disks := template.Disks()
@@ -46,7 +49,7 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 		if disks[slot].IsBase() {
 			continue
 		}
-		d.Diags.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
+		f.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
 			fmt.Sprintf("The template's disk %s is %s, and the storage %q does not support linked clones: LVM and iSCSI allow full "+
 				"clones only. Remove linked_clone, or move the template to another storage.",
 				slot, disks[slot].Volume, disks[slot].Storage()))
@@ -56,19 +59,21 @@ func (d *vmDraft) checkLinked(template *guestconfig.Config) {
 
 // checkCrossNodeClone rejects an impossible clone to a node other than the template's, and warns if the
 // VM has to be migrated there.
-func (d *vmDraft) checkCrossNodeClone(ctx context.Context, c *guestplan.Checker, template *guestconfig.Config) {
+func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
 	here := settings.At("node")
-	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, d.storage())
+	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, targetStorage(c))
 	switch {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
 	case way.Local == "":
-	case vmmodel.IsLinked(d.Plan):
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),
+	case vmmodel.IsLinked(c.Plan):
+		f.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),
 			"The template's disks are not on shared storage. Create the VM on that node, or remove linked_clone.")
 	default:
-		d.relocates = true
-		d.Diags.AddAttributeWarning(here, "The VM is cloned on another node, and migrated before its first start",
+		guestcheck.Can(ctx, c, f, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
+			return need.Privilege == "VM.Config.Disk" && targetStorage(c) == ""
+		}})
+		f.AddAttributeWarning(here, "The VM is cloned on another node, and migrated before its first start",
 			fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start. ", template.Node, c.Node)+
 				fmt.Sprintf("PVE clones to another node only between shared storages, and %s and %s do not share %s. Both steps run in the same apply.", template.Node, c.Node, way.Local))
 	}

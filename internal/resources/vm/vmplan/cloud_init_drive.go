@@ -2,8 +2,10 @@ package vmplan
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -18,38 +20,38 @@ func hasUnknownDriveLocation(config settings.Document) bool {
 
 // checkCloudInitDrive rejects an occupied slot, and a move while the VM is running: PVE allows only
 // one cloud-init drive, and cannot hot-unplug it.
-func (d *vmDraft) checkCloudInitDrive() {
-	slot, here := vmmodel.DriveLocationIn(d.Config).Slot, settings.At(vmsettings.CloudInitGroup.Name)
-	if slot != "" && !d.isUnclaimed(slot) {
-		d.Diags.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "The cloud-init drive's slot is also in the disks or cdrom attribute. Choose a free slot for the cloud-init drive.")
+func checkCloudInitDrive(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	slot, here := vmmodel.DriveLocationIn(c.Config).Slot, settings.At(vmsettings.CloudInitGroup.Name)
+	if slot != "" && !isUnclaimed(c, slot) {
+		f.AddAttributeError(here.AtName(vmsettings.DriveSlotName), slot+" is configured twice", "The cloud-init drive's slot is also in the disks or cdrom attribute. Choose a free slot for the cloud-init drive.")
 		return
 	}
-	if len(d.Replaces) > 0 {
+	if len(c.Replaces) > 0 {
 		return
 	}
-	d.checkDriveSlot(d.Device(slot))
-	if vmmodel.MovesCloudInitDrive(d.Config, d.State) && d.keepsRunning() {
-		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", d.State.VMID()), d.howToMoveDrive())
+	checkDriveSlot(c, f, c.Device(slot))
+	if vmmodel.MovesCloudInitDrive(c.Config, c.State) && keepsRunning(c) {
+		f.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", c.State.VMID()), howToMoveDrive(c))
 	}
 }
 
 // warnOfUnmovedDrive warns that the plan of an imported VM is empty, although its drive is configured elsewhere.
 func (d *vmDraft) warnOfUnmovedDrive() {
 	if vmmodel.MovesCloudInitDrive(d.Config, d.State) {
-		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive of a running VM is not moved", d.howToMoveDrive())
+		d.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive of a running VM is not moved", howToMoveDrive(d.Change))
 	}
 }
 
-func (d *vmDraft) howToMoveDrive() string {
-	drive := vmmodel.DriveInState(d.State)
+func howToMoveDrive(c *guestplan.Change) string {
+	drive := vmmodel.DriveInState(c.State)
 	return fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", drive.Slot, drive.Storage)
 }
 
 // checkDriveSlot rejects any device other than the cloud-init drive that the VM or its template has
 // in the configured slot.
-func (d *vmDraft) checkDriveSlot(device string) {
+func checkDriveSlot(c *guestplan.Change, f *guestplan.Findings, device string) {
 	if drive, err := codec.ParseDisk(device); device != "" && err == nil && !drive.IsCloudInit() {
-		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveLocationIn(d.Config).Slot+" is in use",
+		f.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveLocationIn(c.Config).Slot+" is in use",
 			"It contains "+device+". Choose a free slot for the cloud-init drive.")
 	}
 }

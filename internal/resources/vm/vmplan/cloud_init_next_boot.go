@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -15,39 +16,39 @@ import (
 )
 
 // warnNextBoot warns of what cloud-init does with the update at the next boot of the VM's present system.
-func (d *vmDraft) warnNextBoot(ctx context.Context) {
-	if !d.Changes() || !d.State.Provisioned() || d.RunsReinstall || len(d.Replaces) > 0 {
+func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Changes() || !c.State.Provisioned() || c.RunsReinstall || len(c.Replaces) > 0 {
 		return
 	}
-	d.warnSharedSeedMACs(ctx)
-	boot := seedconfig.NextBoot{Guest: vmmodel.Kind.Describe(d.State), At: settings.At("seed"), KeepHostKeys: seedconfig.KeepHostKeys}
+	warnSharedSeedMACs(ctx, c, f)
+	boot := seedconfig.NextBoot{Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), KeepHostKeys: seedconfig.KeepHostKeys}
 	switch {
-	case vmmodel.IsUnknown(d.Plan.Values["seed"]):
+	case vmmodel.IsUnknown(c.Plan.Values["seed"]):
 		boot.Instance = seedconfig.MaybeNewInstance
-	case vmmodel.HasSeedImage(d.Plan) && vmmodel.HasSeedImage(d.State):
-		change := d.seedChange(ctx)
-		change.Warn(ctx, d.Diags)
-		change.WarnFormerMACs(d.formerMACs(), d.Diags)
+	case vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State):
+		change := v.seedChange(ctx, c, f)
+		change.Warn(ctx, &f.Diagnostics)
+		change.WarnFormerMACs(formerMACs(c), &f.Diagnostics)
 		return
-	case vmmodel.HasSeedImage(d.Plan):
-		d.describeFirstSeed(ctx, &boot)
-	case d.insertsOtherSeed():
+	case vmmodel.HasSeedImage(c.Plan):
+		describeFirstSeed(ctx, c, f, &boot)
+	case insertsOtherSeed(c):
 		boot.At, boot.Instance = settings.At(vmsettings.CDROMGroup.Name), seedconfig.MaybeNewInstance
-	case vmmodel.DriveInState(d.State).Slot != "" || !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]):
-		d.describeOwnDrive(&boot)
+	case vmmodel.DriveInState(c.State).Slot != "" || !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]):
+		v.describeOwnDrive(c, &boot)
 	}
-	boot.Warn(d.Diags)
+	boot.Warn(&f.Diagnostics)
 }
 
-func (d *vmDraft) seedChange(ctx context.Context) seedconfig.Change {
-	given, _ := vmmodel.SeedOf(ctx, d.Config.Values["seed"], d.Diags)
-	prior, _ := vmmodel.SeedOf(ctx, d.State.Values["seed"], d.Diags)
-	planned, _ := vmmodel.SeedOf(ctx, d.Plan.Values["seed"], d.Diags)
+func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) seedconfig.Change {
+	given, _ := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
+	prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics)
+	planned, _ := vmmodel.SeedOf(ctx, c.Plan.Values["seed"], &f.Diagnostics)
 	return seedconfig.Change{
-		Guest: vmmodel.Kind.Describe(d.State), At: settings.At("seed"), Config: given.Model, State: prior.Model, Plan: planned.Model,
-		Prior:         seedconfig.Context{Scope: d.Plan.UID(), HostName: d.State.Name(), MACs: guestnet.MACs(d.State)},
-		CurrentFormat: d.seed.CurrentFormat, OtherContents: d.changesSeed(ctx), Windows: d.plansWindows(),
-		OtherMAC: d.changesFallbackMAC() || d.changesMAC(maps.Keys(given.Interfaces.Elements())),
+		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: prior.Model, Plan: planned.Model,
+		Prior:         seedconfig.Context{Scope: c.Plan.UID(), HostName: c.State.Name(), MACs: guestnet.MACs(c.State)},
+		CurrentFormat: v.seed.CurrentFormat, OtherContents: v.getsOtherSeed, Windows: plansWindows(c),
+		OtherMAC: changesFallbackMAC(c) || changesMAC(c, maps.Keys(given.Interfaces.Elements())),
 	}
 }
 
@@ -56,12 +57,12 @@ func loginIn(fields map[string]attr.Value) seedconfig.Login {
 }
 
 // describeFirstSeed describes the boot of a VM that had no seed.
-func (d *vmDraft) describeFirstSeed(ctx context.Context, boot *seedconfig.NextBoot) {
-	seed := d.Config.Seed()
+func describeFirstSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, boot *seedconfig.NextBoot) {
+	seed := c.Config.Seed()
 	hasLogin := !settings.IsNull(seed["user"]) || !settings.IsNull(seed["ssh_keys"]) // Otherwise it may be in the user data.
-	if vmmodel.DriveInState(d.State).Slot != "" && hasLogin {
-		given, _ := vmmodel.SeedOf(ctx, d.Config.Values["seed"], d.Diags)
-		boot.Before, boot.After = loginIn(settings.Fields(d.State.Values[vmmodel.EffectiveName])), given.Login()
+	if vmmodel.DriveInState(c.State).Slot != "" && hasLogin {
+		given, _ := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
+		boot.Before, boot.After = loginIn(settings.Fields(c.State.Values[vmmodel.EffectiveName])), given.Login()
 	}
 	if slices.ContainsFunc([]string{"instance_id", "meta_data", "meta_data_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) }) {
 		boot.Instance = seedconfig.MaybeNewInstance
@@ -73,10 +74,10 @@ func (d *vmDraft) describeFirstSeed(ctx context.Context, boot *seedconfig.NextBo
 }
 
 // formerMACs returns the MAC addresses that the update is known to replace.
-func (d *vmDraft) formerMACs() []string {
+func formerMACs(c *guestplan.Change) []string {
 	var macs []string
-	for slot, mac := range guestnet.MACs(d.State) {
-		if settings.IsKnown(settings.Fields(d.Plan.Network()[slot])["mac_address"]) && d.changesMAC(slices.Values([]string{slot})) {
+	for slot, mac := range guestnet.MACs(c.State) {
+		if settings.IsKnown(settings.Fields(c.Plan.Network()[slot])["mac_address"]) && changesMAC(c, slices.Values([]string{slot})) {
 			macs = append(macs, mac)
 		}
 	}
@@ -86,18 +87,18 @@ func (d *vmDraft) formerMACs() []string {
 
 // describeOwnDrive describes the boot of a VM with Proxmox VE's cloud-init drive. Its instance id is a
 // digest of the user data and the network configuration, unless a snippet has the meta data.
-func (d *vmDraft) describeOwnDrive(boot *seedconfig.NextBoot) {
+func (v *vmFacts) describeOwnDrive(c *guestplan.Change, boot *seedconfig.NextBoot) {
 	name := vmsettings.CloudInitGroup.Name
 	boot.At, boot.Renew = settings.At(name), "change the instance-id in the snippet of cloud_init.custom.meta"
 	boot.KeepHostKeys = "Proxmox VE derives the id from the VM's name, its MAC addresses and the settings of cloud_init. " +
 		"To keep the host keys, set ssh_deletekeys: false in the guest's /etc/cloud/cloud.cfg.d."
-	before := settings.Fields(d.State.Values[vmmodel.EffectiveName])
+	before := settings.Fields(c.State.Values[vmmodel.EffectiveName])
 	after := before
-	if d.Differs(name) {
-		after = d.plannedEffective()
+	if c.Differs(name) {
+		after = plannedEffective(c)
 	}
 	if before == nil || after == nil {
-		if d.Differs(name, "name") {
+		if c.Differs(name, "name") {
 			boot.Instance = seedconfig.MaybeNewInstance
 		}
 		return
@@ -109,16 +110,16 @@ func (d *vmDraft) describeOwnDrive(boot *seedconfig.NextBoot) {
 	changes := differ(priorSnippets, snippets, "user", "network")
 	if settings.IsNull(snippets["user"]) {
 		boot.Before, boot.After = loginIn(before), loginIn(after)
-		boot.NewPassword = d.changesPassword() && !settings.IsNull(settings.Fields(d.Config.Values[name])["password_wo"])
-		changes = changes || d.Differs("name") || d.changesPassword() || differ(before, after, "user", "ssh_keys", "upgrade") ||
+		boot.NewPassword = v.changesPassword(c) && !settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"])
+		changes = changes || c.Differs("name") || v.changesPassword(c) || differ(before, after, "user", "ssh_keys", "upgrade") ||
 			differ(settings.Fields(before["dns"]), settings.Fields(after["dns"]), "domain")
 	}
 	if settings.IsNull(snippets["network"]) {
-		changes = changes || differ(before, after, "interfaces", "dns") || d.changesMAC(maps.Keys(settings.Entries(after["interfaces"])))
+		changes = changes || differ(before, after, "interfaces", "dns") || changesMAC(c, maps.Keys(settings.Entries(after["interfaces"])))
 	}
 	switch {
-	case vmmodel.DriveInState(d.State).Slot == "":
-		boot.Before, boot.Instance = loginIn(d.State.Seed()), seedconfig.NewInstance
+	case vmmodel.DriveInState(c.State).Slot == "":
+		boot.Before, boot.Instance = loginIn(c.State.Seed()), seedconfig.NewInstance
 	case differ(priorSnippets, snippets, "meta") || settings.IsUnknown(after["custom"]):
 		boot.Instance = seedconfig.MaybeNewInstance
 	case !settings.IsNull(snippets["meta"]):

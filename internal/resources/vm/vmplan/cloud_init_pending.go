@@ -7,48 +7,47 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// cloudInitChanges returns the attributes that change what cloud-init reads at the VM's next boot.
-func (d *vmDraft) cloudInitChanges(ctx context.Context) []string {
-	if !d.Changes() {
-		return nil
-	}
+// checkRestart is [guestcheck.Restart] with the attributes that change what cloud-init reads at the VM's next boot.
+func (v *vmFacts) checkRestart(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var names []string
-	g, planned, prior := vmsettings.CloudInitGroup, d.Plan.Values, d.State.Values
-	if d.Actual != nil {
-		planned, prior = d.PlannedSettings(), settings.Fields(d.Actual)
+	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() {
+		before, after := c.Before(), c.After()
+		changes := len(c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtCloudInit)) > 0 || before.CloudInitDrive() != after.CloudInitDrive()
+		if c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan) || v.changesPassword(c) {
+			names = append(names, name)
+		}
+		if c.Differs("name") && before.CloudInitDrive() != "" {
+			names = append(names, "name")
+		}
+		if v.getsOtherSeed || changesFallbackMAC(c) || changesSharedSeed(c) {
+			names = append(names, "seed")
+		}
 	}
-	before, after := prior[g.Name], planned[g.Name]
-	if settings.IsNull(before) && vmmodel.DriveInState(d.State).Slot != "" {
-		// The drive exists and has no settings, so only a configured one changes it.
-		before, after = g.Object(settings.Document{Types: g.ObjectType().AttrTypes}.Nulls()), d.Plan.Values[g.Name]
-	}
-	if d.Differs(g.Name) && g.Waits(after, before, settings.WaitsForCloudInit) || d.changesPassword() {
-		names = append(names, g.Name)
-	}
-	if d.Differs("name") && vmmodel.DriveInState(d.State).Slot != "" {
-		names = append(names, "name")
-	}
-	if d.changesSeed(ctx) || d.changesFallbackMAC() || d.changesSharedSeed() {
-		names = append(names, "seed")
-	}
-	return names
+	guestcheck.RestartWith(c, f, names)
+}
+
+// changesBootData reports whether cloud-init reads something else at the next boot that no key of the configuration shows.
+func (v *vmFacts) changesBootData(c *guestplan.Change) bool {
+	return v.getsOtherSeed || v.changesPassword(c) || changesSharedSeed(c)
 }
 
 // changesPassword reports whether the update sets or deletes the password.
-func (d *vmDraft) changesPassword() bool {
+func (v *vmFacts) changesPassword(c *guestplan.Change) bool {
 	name := vmsettings.CloudInitGroup.Name
-	given, prior := settings.Fields(d.Config.Values[name]), settings.Fields(d.State.Values[name])
-	if !d.Applied.Has(settings.At(name).AtName("password_wo")) {
-		return !d.keepsPassword && !settings.IsNull(given["password_wo"])
+	given, prior := settings.Fields(c.Config.Values[name]), settings.Fields(c.State.Values[name])
+	if !c.Applied.Has(settings.At(name).AtName("password_wo")) {
+		return !v.keepsPassword && !settings.IsNull(given["password_wo"])
 	}
 	if settings.IsNull(given["password_wo"]) {
-		return d.Differs(name) // Only then is it deleted.
+		return c.Differs(name) // Only then is it deleted.
 	}
 	return !settings.IsSame(given["password_wo_version"], prior["password_wo_version"])
 }
@@ -65,14 +64,14 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 		return false
 	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
-	otherMAC := d.changesMAC(maps.Keys(planned.Interfaces.Elements()))
+	otherMAC := changesMAC(d.Change, maps.Keys(planned.Interfaces.Elements()))
 	return !had || !vmmodel.HasSeedImage(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
 }
 
 // changesMAC reports whether one of these existing network devices may get another MAC address.
-func (d *vmDraft) changesMAC(slots iter.Seq[string]) bool {
+func changesMAC(c *guestplan.Change, slots iter.Seq[string]) bool {
 	for slot := range slots {
-		mac, prior := settings.Fields(d.Plan.Network()[slot])["mac_address"], guestnet.MACs(d.State)[slot]
+		mac, prior := settings.Fields(c.Plan.Network()[slot])["mac_address"], guestnet.MACs(c.State)[slot]
 		if prior != "" && !settings.IsNull(mac) && !strings.EqualFold(settings.TextOf(mac), prior) {
 			return true
 		}
@@ -80,7 +79,7 @@ func (d *vmDraft) changesMAC(slots iter.Seq[string]) bool {
 	return false
 }
 
-// changesFallbackMAC is [vmDraft.changesMAC] for the [vmmodel.FallbackDevice].
-func (d *vmDraft) changesFallbackMAC() bool {
-	return d.changesMAC(slices.Values([]string{vmmodel.FallbackDevice(d.Plan, d.State)}))
+// changesFallbackMAC is [changesMAC] for the [vmmodel.FallbackDevice].
+func changesFallbackMAC(c *guestplan.Change) bool {
+	return changesMAC(c, slices.Values([]string{vmmodel.FallbackDevice(c.Plan, c.State)}))
 }

@@ -74,35 +74,35 @@ func (d *vmDraft) cannotResume(ctx context.Context) bool {
 }
 
 // checkCustomize checks that a new template can boot with its seed.
-func (d *vmDraft) checkCustomize(ctx context.Context, c *guestplan.Checker) {
-	wanted, ok := vmmodel.CustomizeOf(ctx, d.Config, d.Diags)
+func checkCustomize(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	wanted, ok := vmmodel.CustomizeOf(ctx, c.Config, &f.Diagnostics)
 	if !ok {
 		return
 	}
 	at := settings.At(vmmodel.CustomizeName)
 	if !wanted.Storage.IsUnknown() && c.Node != "" {
-		seedconfig.CheckStorage(ctx, c.Client, c.Node, wanted.Storage.ValueString(), at.AtName("storage"), d.Diags)
-		wanted.Model("").CheckResolver(ctx, c.Client, c.Node, at, d.Diags)
+		seedconfig.CheckStorage(ctx, c.Client, c.Node, wanted.Storage.ValueString(), at.AtName("storage"), &f.Diagnostics)
+		wanted.Model("").CheckResolver(ctx, c.Client, c.Node, at, &f.Diagnostics)
 	}
-	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, d.HasUnknown)
-	knowsDrive := !vmmodel.IsUnknown(d.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(d.Config)
-	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(d.Config) == "" {
-		d.Diags.AddAttributeError(at, "The seed needs a drive", vmmodel.ErrNoCustomizeSlot.Error())
+	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, c.HasUnknown)
+	knowsDrive := !vmmodel.IsUnknown(c.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(c.Config)
+	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(c.Config) == "" {
+		f.AddAttributeError(at, "The seed needs a drive", vmmodel.ErrNoCustomizeSlot.Error())
 	}
-	imports := d.HasUnknown("disks")
-	for _, disk := range d.Elements("disks") {
+	imports := c.HasUnknown("disks")
+	for _, disk := range c.Elements("disks") {
 		imports = imports || !settings.IsNull(disk["import_from"])
 	}
 	if !imports {
-		d.Diags.AddAttributeError(at, "The template has no system to customize", "Set import_from of a disk to a cloud image, or remove customize.")
+		f.AddAttributeError(at, "The template has no system to customize", "Set import_from of a disk to a cloud image, or remove customize.")
 	}
-	if d.HasUnknown("network") {
+	if c.HasUnknown("network") {
 		return
 	}
-	devices := d.Config.Network()
+	devices := c.Config.Network()
 	for slot, settingsOfDevice := range wanted.Interfaces.Elements() {
 		if devices[slot] == nil && settings.IsKnown(settingsOfDevice) {
-			d.Diags.AddAttributeError(at.AtName("interfaces").AtMapKey(slot), "The template has no network device "+slot,
+			f.AddAttributeError(at.AtName("interfaces").AtMapKey(slot), "The template has no network device "+slot,
 				fmt.Sprintf("Configure network.%s, or remove %[1]s from customize.interfaces.", slot))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -28,7 +29,7 @@ func (d *vmDraft) planImports() {
 	for slot := range d.State.Disks() {
 		at, image, before := settings.At("disks").AtMapKey(slot).AtName("import_from"), vmmodel.ImageOf(d.Config, slot), vmmodel.ImageOf(d.State, slot)
 		switch {
-		case settings.IsNull(image) || d.inPlace():
+		case settings.IsNull(image) || inPlace(d.Change):
 		case settings.IsNull(before):
 			// No image is copied into a disk that was created blank or found by an import.
 		case image.IsUnknown():
@@ -42,14 +43,14 @@ func (d *vmDraft) planImports() {
 
 // freshImages returns the images that new disks are created from, by slot. Disks from the template
 // do not count as new.
-func (d *vmDraft) freshImages() map[string]string {
+func freshImages(c *guestplan.Change) map[string]string {
 	images := map[string]string{}
-	for slot, disk := range d.Elements("disks") {
+	for slot, disk := range c.Elements("disks") {
 		image := settings.TextOf(disk["import_from"])
-		if image == "" || d.Device(slot) != "" || d.Unfinished() {
+		if image == "" || c.Device(slot) != "" || c.Unfinished() {
 			continue
 		}
-		if d.template == nil || d.template.Get(slot) == "" {
+		if c.Inherited == nil || c.Inherited.Get(slot) == "" {
 			images[slot] = image
 		}
 	}
@@ -58,13 +59,13 @@ func (d *vmDraft) freshImages() map[string]string {
 
 // usesOfNew returns the capabilities needed to create disks from images, and to set the controller
 // of a VM without a template.
-func (d *vmDraft) usesOfNew() []tfbase.Use {
+func usesOfNew(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
-	if d.Creates() && !inherits(d.Plan) {
+	if c.Creates() && !inherits(c.Plan) {
 		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
 	}
-	for _, image := range slices.Concat(slices.Collect(maps.Values(d.freshImages())), slices.Collect(maps.Values(d.sources))) {
-		isOldDisk := d.Decided.RestoresOldDisks && codec.VolumeOwner(image) == d.State.VMID()
+	for _, image := range slices.Concat(slices.Collect(maps.Values(freshImages(c))), slices.Collect(maps.Values(c.NewDisks))) {
+		isOldDisk := c.Decided.RestoresOldDisks && codec.VolumeOwner(image) == c.State.VMID()
 		if image == "" || isOldDisk {
 			continue
 		}
@@ -85,24 +86,24 @@ func (d *vmDraft) usesOfNew() []tfbase.Use {
 
 // checkImports checks that images exist on the VM's node, and are no larger than the disks created
 // from them.
-func (d *vmDraft) checkImports(ctx context.Context, c *guestplan.Checker) {
-	images := d.freshImages()
-	for slot, disk := range d.Elements("disks") {
+func checkImports(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	images := freshImages(c)
+	for slot, disk := range c.Elements("disks") {
 		if image := images[slot]; image != "" {
-			d.checkImport(ctx, c, settings.At("disks").AtMapKey(slot), slot, image, disk["size_gib"])
+			checkImport(ctx, c, f, settings.At("disks").AtMapKey(slot), slot, image, disk["size_gib"])
 		}
 	}
 }
 
-func (d *vmDraft) checkImport(ctx context.Context, c *guestplan.Checker, at path.Path, slot, image string, size attr.Value) {
+func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, slot, image string, size attr.Value) {
 	here := at.AtName("import_from")
 	storage, _, err := codec.SplitVolID(image)
 	if err != nil {
-		explain.AddAttributeError(d.Diags, here, "use the image "+image, err)
+		explain.AddAttributeError(&f.Diagnostics, here, "use the image "+image, err)
 		return
 	}
 	if strings.HasPrefix(image, storage+":iso/") {
-		d.Diags.AddAttributeError(here, "Cannot import "+image,
+		f.AddAttributeError(here, "Cannot import "+image,
 			`A file of the content type iso cannot be imported: store it with content = "import" and a file_name that ends in .qcow2 or .raw. `+
 				fmt.Sprintf("A new import_from replaces the VMs that already have this disk. To keep them, first add disks[%q].import_from to ignore_changes.", slot))
 		return
@@ -111,16 +112,16 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guestplan.Checker, at path
 	var ok bool
 	copies := codec.VolumeOwner(image) != 0
 	if copies {
-		ok = d.checkOwnerOfSource(ctx, c, here, image)
+		ok = checkOwnerOfSource(ctx, c, f, here, image)
 	} else {
-		found, ok = d.findStorage(ctx, c, storage, "import", here)
+		found, ok = findStorage(ctx, c, f, storage, "import", here)
 	}
 	if !ok {
 		return
 	}
 	if archive, inOVA := codec.OVAOf(image); inOVA {
-		d.checkOVA(ctx, c, here, archive, found)
-		d.checkVersionForOVA(ctx, c, here)
+		checkOVA(ctx, c, f, here, archive, found)
+		checkVersionForOVA(ctx, c, f, here)
 		return
 	}
 	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
@@ -128,20 +129,20 @@ func (d *vmDraft) checkImport(ctx context.Context, c *guestplan.Checker, at path
 	switch {
 	case copies && !isListed: // Copying another VM's disk does not require the privilege to list it.
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
 	case !exists:
-		d.rejectMissingImage(here, image, c.Node, bool(found.Shared))
+		rejectMissingImage(f, here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
-		d.checkGrowth(at, slot, size, codec.Size(volume.Size), "of the image is")
+		checkGrowth(c, f, at, slot, size, codec.Size(volume.Size), "of the image is")
 	}
 }
 
 // checkOwnerOfSource checks the VM whose disk is copied, and reports whether the copy is allowed.
-func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guestplan.Checker, at path.Path, volid string) bool {
+func checkOwnerOfSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string) bool {
 	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
-	explain.AddAttributeError(d.Diags, at, "import a disk", err)
+	explain.AddAttributeError(&f.Diagnostics, at, "import a disk", err)
 	if interrupts {
-		d.Diags.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
+		f.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
 			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
 				"or suspends and resumes it, even if it was paused. Stop that VM first to avoid this.", codec.VolumeOwner(volid), volid))
 	}
@@ -149,7 +150,7 @@ func (d *vmDraft) checkOwnerOfSource(ctx context.Context, c *guestplan.Checker, 
 }
 
 // checkOVA checks the OVA that a disk is extracted from. Storages list the archive, not its disks.
-func (d *vmDraft) checkOVA(ctx context.Context, c *guestplan.Checker, at path.Path, archive string, storage proxmox.NodeStorage) {
+func checkOVA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, archive string, storage proxmox.NodeStorage) {
 	var err error
 	_, exists := c.Client.View.PlannedFile(c.Node, archive)
 	if !exists {
@@ -157,11 +158,11 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guestplan.Checker, at path.Pa
 	}
 	switch {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
+		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
 	case !exists:
-		d.rejectMissingImage(at, archive, c.Node, bool(storage.Shared))
+		rejectMissingImage(f, at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(vmmodel.Kind.Content):
-		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
+		f.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
 			fmt.Sprintf("Proxmox VE extracts the disk on the OVA's storage, and %s does not allow the content type images. "+
 				"Allow that content type, or put the OVA on a storage that allows it.", storage.Storage))
 	}
@@ -169,36 +170,36 @@ func (d *vmDraft) checkOVA(ctx context.Context, c *guestplan.Checker, at path.Pa
 
 // checkVersionForOVA rejects a disk from an OVA for an existing VM, if PVE would wait for the VM's lock
 // while it holds it. The fix came with an update of 9.1.
-func (d *vmDraft) checkVersionForOVA(ctx context.Context, c *guestplan.Checker, at path.Path) {
-	if d.Creates() || len(d.Replaces) > 0 {
+func checkVersionForOVA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
+	if c.Creates() || len(c.Replaces) > 0 {
 		return
 	}
 	version, err := c.Client.Cluster.Version(ctx)
-	explain.AddError(d.Diags, "read the version of Proxmox VE", err)
+	explain.AddError(&f.Diagnostics, "read the version of Proxmox VE", err)
 	if err == nil && !version.AtLeast(9, 1) {
-		d.Diags.AddAttributeError(at, "Importing from an OVA into an existing VM requires Proxmox VE 9.2",
+		f.AddAttributeError(at, "Importing from an OVA into an existing VM requires Proxmox VE 9.2",
 			"The cluster runs "+version.String()+", which imports an OVA's disk only into a new VM. Upgrade it, or import the disk into a proxmox_template, "+
 				"or store the disk alone: a proxmox_image with compression = \"tar\" and a file_name that ends in .vmdk extracts it from the OVA.")
 	}
 }
 
 // findStorage finds a storage that the VM's node can use for a content type.
-func (d *vmDraft) findStorage(ctx context.Context, c *guestplan.Checker, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
+func findStorage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		c.ExplainNode(ctx, err)
+		guestcheck.ExplainNode(ctx, c, f, err)
 		return proxmox.NodeStorage{}, false
 	}
-	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, d.Diags)
+	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, &f.Diagnostics)
 }
 
 // rejectMissingImage reports an image that is missing on the VM's node.
-func (d *vmDraft) rejectMissingImage(at path.Path, volid, node string, shared bool) {
+func rejectMissingImage(f *guestplan.Findings, at path.Path, volid, node string, shared bool) {
 	storage, _, _ := strings.Cut(volid, ":")
 	detail := "Upload the image, or choose another image."
 	if !shared {
 		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
 	}
 	detail += " If a proxmox_image creates the image, refer to its volume_id."
-	d.Diags.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
+	f.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
 }

@@ -3,6 +3,7 @@ package vmplan
 import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -37,7 +38,7 @@ func (d *vmDraft) planUnfinishedEffective() {
 // planEffective plans what a change of cloud_init changes in cloud_init_effective. The CLI displays an
 // unknown object as if all its values were removed, so as little as possible is unknown.
 func (d *vmDraft) planEffective() {
-	if effective := d.plannedEffective(); effective != nil {
+	if effective := plannedEffective(d.Change); effective != nil {
 		d.Plan.Values[vmmodel.EffectiveName] = vmmodel.EffectiveGroup.Object(effective)
 	} else {
 		d.Plan.SetUnknown(vmmodel.EffectiveName)
@@ -45,13 +46,13 @@ func (d *vmDraft) planEffective() {
 }
 
 // plannedEffective returns the attributes of cloud_init_effective after the change, or nil if all are unknown.
-func (d *vmDraft) plannedEffective() map[string]attr.Value {
+func plannedEffective(c *guestplan.Change) map[string]attr.Value {
 	name := vmsettings.CloudInitGroup.Name
-	effective := settings.Fields(d.State.Values[vmmodel.EffectiveName])
-	if effective == nil || d.Plan.Values[name].IsUnknown() {
+	effective := settings.Fields(c.State.Values[vmmodel.EffectiveName])
+	if effective == nil || c.Plan.Values[name].IsUnknown() {
 		return nil
 	}
-	planned, prior, predicted := settings.Fields(d.Plan.Values[name]), settings.Fields(d.State.Values[name]), d.predictEffective()
+	planned, prior, predicted := settings.Fields(c.Plan.Values[name]), settings.Fields(c.State.Values[name]), predictEffective(c)
 	for attribute, value := range effective {
 		switch want := planned[attribute]; {
 		case settings.IsSame(want, prior[attribute]):
@@ -67,12 +68,12 @@ func (d *vmDraft) plannedEffective() map[string]attr.Value {
 // predictEffective writes the plan over the state's effective values as the apply would, and reads the
 // result. It uses nothing from the cluster, so the plan that the apply repeats predicts the same. It
 // returns nil if that fails.
-func (d *vmDraft) predictEffective() map[string]attr.Value {
-	g, prior := vmsettings.CloudInitGroup, d.State.Values[vmmodel.EffectiveName]
+func predictEffective(c *guestplan.Change) map[string]attr.Value {
+	g, prior := vmsettings.CloudInitGroup, c.State.Values[vmmodel.EffectiveName]
 	w := &settings.Writer{Desired: map[string]string{}}
 	w.Object(g, settings.At(g.Name), "", prior, prior)
-	w.Applied = d.Applied
-	w.Object(g, settings.At(g.Name), "", d.Config.Values[g.Name], d.Plan.Values[g.Name])
+	w.Applied = c.Applied
+	w.Object(g, settings.At(g.Name), "", c.Config.Values[g.Name], c.Plan.Values[g.Name])
 	if len(w.Problems) > 0 {
 		return nil
 	}

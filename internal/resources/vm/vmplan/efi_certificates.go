@@ -14,14 +14,14 @@ import (
 )
 
 // checkCertificates rejects an ms_cert that PVE would not enroll, and warns before an enrollment.
-func (d *vmDraft) checkCertificates(ctx context.Context, c *guestplan.Checker) {
+func checkCertificates(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	efi := vmsettings.EFIGroup
-	given, at := settings.Fields(d.Config.Values[efi.Name]), settings.At(efi.Name).AtName(vmsettings.CertificatesName)
+	given, at := settings.Fields(c.Config.Values[efi.Name]), settings.At(efi.Name).AtName(vmsettings.CertificatesName)
 	wanted := given[vmsettings.CertificatesName]
-	if settings.IsNull(wanted) || !d.Differs(efi.Name) {
+	if settings.IsNull(wanted) || !c.Differs(efi.Name) {
 		return
 	}
-	vm := d.configBeforeEnrollment(ctx, c)
+	vm := configBeforeEnrollment(ctx, c, f)
 	if vm == nil {
 		return
 	}
@@ -33,32 +33,32 @@ func (d *vmDraft) checkCertificates(ctx context.Context, c *guestplan.Checker) {
 	switch known := settings.IsKnown(wanted); {
 	case known && settings.TextOf(wanted) == current:
 	case known && settings.TextOf(wanted) != vmsettings.AllCertificates:
-		d.Diags.AddAttributeError(at, "Cannot enroll only some of Microsoft's certificates",
+		f.AddAttributeError(at, "Cannot enroll only some of Microsoft's certificates",
 			`Proxmox VE enrolls all the 2023 certificates at once, and removes none. Set ms_cert = "2023k", or remove the attribute.`)
 	case known && !hasKeys:
-		d.Diags.AddAttributeError(at, "Cannot enroll certificates: the EFI disk has no pre-enrolled keys",
+		f.AddAttributeError(at, "Cannot enroll certificates: the EFI disk has no pre-enrolled keys",
 			`Proxmox VE ignores ms_cert for such a disk. Remove ms_cert, or create the disk with type = "4m" and pre_enrolled_keys = true.`)
-	case known && !isAttached && (disk != "" || d.changesRunning()):
-		d.Diags.AddAttributeError(at, "Cannot enroll certificates: the EFI disk is pending until the VM's next start",
+	case known && !isAttached && (disk != "" || changesRunning(c)):
+		f.AddAttributeError(at, "Cannot enroll certificates: the EFI disk is pending until the VM's next start",
 			"Proxmox VE would record ms_cert without enrolling anything. Apply without ms_cert, restart the VM, and then set it.")
-	case isAttached && current != vmsettings.AllCertificates && (!d.Creates() || vm.Get(vmsettings.TPMGroup.Device) != ""):
-		d.Diags.AddAttributeWarning(at, "New Secure Boot certificates make BitLocker ask for its recovery key",
+	case isAttached && current != vmsettings.AllCertificates && (!c.Creates() || vm.Get(vmsettings.TPMGroup.Device) != ""):
+		f.AddAttributeWarning(at, "New Secure Boot certificates make BitLocker ask for its recovery key",
 			fmt.Sprintf("VM %q boots with Microsoft's 2023 certificates from its next start, which changes what its TPM measures. If it uses BitLocker, first run "+
-				"`manage-bde -protectors -disable C:` in it, for each encrypted drive, or have the recovery key ready. Other disks that the TPM unlocks need their passphrase too.", d.Plan.Name()))
+				"`manage-bde -protectors -disable C:` in it, for each encrypted drive, or have the recovery key ready. Other disks that the TPM unlocks need their passphrase too.", c.Plan.Name()))
 	}
 }
 
 // configBeforeEnrollment returns the configuration that the VM has or inherits, or nil if it is not known.
-func (d *vmDraft) configBeforeEnrollment(ctx context.Context, c *guestplan.Checker) *guestconfig.Config {
+func configBeforeEnrollment(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) *guestconfig.Config {
 	switch {
-	case !d.Creates():
-		config, err := c.Client.VMs.Pending(ctx, d.State.Node(), d.State.VMID())
-		explain.AddError(d.Diags, "read the EFI disk of "+vmmodel.Kind.Describe(d.State), err)
+	case !c.Creates():
+		config, err := c.Client.VMs.Pending(ctx, c.State.Node(), c.State.VMID())
+		explain.AddError(&f.Diagnostics, "read the EFI disk of "+vmmodel.Kind.Describe(c.State), err)
 		return config
-	case !inherits(d.Plan):
+	case !inherits(c.Plan):
 		return &guestconfig.Config{}
-	case d.AwaitsTemplate("template"):
+	case c.AwaitsTemplate("template"):
 		return nil
 	}
-	return d.template
+	return c.Inherited
 }

@@ -36,152 +36,152 @@ func planRelease(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 
 // checkHeldInRun checks that the VM's volumes are where it expects them, and checks them for conflicts
 // with the other plans of the run. It also runs for a plan without changes.
-func (d *vmDraft) checkHeldInRun(ctx context.Context, data *tfbase.ProviderData) {
-	if len(d.Replaces) > 0 {
-		rejectMovedHeld(d.State, d.Defaults, d.Diags)
+func checkHeldInRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if len(c.Replaces) > 0 {
+		rejectMovedHeld(c.State, c.Defaults, &f.Diagnostics)
 		return
 	}
-	if d.Client == nil || !settings.IsKnown(d.Plan.Values["name"]) {
+	if c.Client == nil || !settings.IsKnown(c.Plan.Values["name"]) {
 		return
 	}
-	for slot := range d.State.Devices() {
-		if volid := codec.VolumeIn(d.Device(slot)); codec.IsForeign(volid, d.State.VMID()) && data.Volumes().Keep(volid) {
-			d.Diags.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
+	for slot := range c.State.Devices() {
+		if volid := codec.VolumeIn(c.Device(slot)); codec.IsForeign(volid, c.State.VMID()) && c.Data.Volumes().Keep(volid) {
+			f.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
 				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
-					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", vmmodel.Kind.Describe(d.State), slot))
+					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", vmmodel.Kind.Describe(c.State), slot))
 		}
 	}
-	for slot, volid := range vmmodel.HeldVolumes(d.Config) {
-		claim := tfbase.VolumeClaim{By: d.diskName(slot), Held: volid == codec.VolumeIn(d.Device(slot))}
+	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
+		claim := tfbase.VolumeClaim{By: diskName(c, slot), Held: volid == codec.VolumeIn(c.Device(slot))}
 		if claim.Held && volid != "" {
-			d.checkAttachedHeld(ctx, slot, volid)
+			checkAttachedHeld(ctx, c, f, slot, volid)
 		}
-		if other := data.Volumes().Claim(volid, claim); volid != "" && other != "" {
-			d.Diags.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
+		if other := c.Data.Volumes().Claim(volid, claim); volid != "" && other != "" {
+			f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
 		}
 	}
 }
 
 // diskName names a disk in the same way in both plans of a replacement.
-func (d *vmDraft) diskName(slot string) string {
-	return fmt.Sprintf("%s of VM %q", slot, d.Plan.Name())
+func diskName(c *guestplan.Change, slot string) string {
+	return fmt.Sprintf("%s of VM %q", slot, c.Plan.Name())
 }
 
 // checkHeld checks the disks that are configured with a proxmox_volume.
-func (d *vmDraft) checkHeld(ctx context.Context, c *guestplan.Checker, data *tfbase.ProviderData) {
-	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
-		if !vmmodel.IsHeld(disk) || !d.checkHeldSlot(ctx, slot, disk) {
+func checkHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, disk := range c.Elements(vmsettings.DisksGroup.Name) {
+		if !vmmodel.IsHeld(disk) || !checkHeldSlot(ctx, c, f, slot, disk) {
 			continue
 		}
 		volid := settings.TextOf(disk[vmsettings.HeldName])
-		d.warnOfForgottenVolume(ctx, slot, volid)
+		warnOfForgottenVolume(ctx, c, f, slot, volid)
 		switch {
 		case volid == "":
-			d.checkFutureVolume(c, data, slot)
-		case volid == codec.VolumeIn(d.Device(slot)):
-			if d.Differs("node", "allowed_nodes", "ha", "replication") && !d.lacksVolume(ctx, volid) {
-				d.checkVolumeReachable(ctx, c, slot, volid, d.State.Node())
+			checkFutureVolume(c, f, slot)
+		case volid == codec.VolumeIn(c.Device(slot)):
+			if c.Differs("node", "allowed_nodes", "ha", "replication") && !lacksVolume(ctx, c, volid) {
+				checkVolumeReachable(ctx, c, f, slot, volid, c.State.Node())
 			}
 		default:
-			d.checkNewHeld(ctx, c, data, slot, volid)
+			checkNewHeld(ctx, c, f, slot, volid)
 		}
 	}
 }
 
 // warnOfForgottenVolume names a volume that leaves a slot for another one, unless the state is known to
 // have it. The CLI may not have loaded its resource yet, so this cannot be an error.
-func (d *vmDraft) warnOfForgottenVolume(ctx context.Context, slot, volid string) {
-	had := codec.VolumeIn(d.Device(slot))
-	if had == volid || !codec.IsForeign(had, d.State.VMID()) || handover.PlanOf(ctx).InState(claim.Volume(had)) {
+func warnOfForgottenVolume(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
+	had := codec.VolumeIn(c.Device(slot))
+	if had == volid || !codec.IsForeign(had, c.State.VMID()) || handover.PlanOf(ctx).InState(claim.Volume(had)) {
 		return
 	}
-	d.Diags.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume that may be in no state is swapped out",
+	f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume that may be in no state is swapped out",
 		fmt.Sprintf("%s has the volume %s in %s, and the apply puts another volume in its place. The old volume keeps its data, but is no longer "+
 			"in the VM's backups. If its proxmox_volume was lost from the state, do not apply, and import it:\n  terraform import <address> '%[2]s'",
-			vmmodel.Kind.Describe(d.State), had, slot))
+			vmmodel.Kind.Describe(c.State), had, slot))
 }
 
 // checkHeldSlot rejects settings that belong to the volume, and a slot that contains one of the
 // VM's own disks. It reports whether the checks passed.
-func (d *vmDraft) checkHeldSlot(ctx context.Context, slot string, disk map[string]attr.Value) bool {
-	had, ok := codec.VolumeIn(d.Device(slot)), true
-	imported := settings.Fields(settings.Entries(d.State.Values[vmsettings.DisksGroup.Name])[slot])
+func checkHeldSlot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, disk map[string]attr.Value) bool {
+	had, ok := codec.VolumeIn(c.Device(slot)), true
+	imported := settings.Fields(settings.Entries(c.State.Values[vmsettings.DisksGroup.Name])[slot])
 	for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device"} {
 		// A generated configuration repeats the volume's attributes.
 		isRepeated := had == settings.TextOf(disk[vmsettings.HeldName]) && settings.IsSame(disk[name], imported[name])
 		if !settings.IsNull(disk[name]) && !isRepeated {
-			d.Diags.AddAttributeError(vmmodel.HeldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
+			f.AddAttributeError(vmmodel.HeldAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is a proxmox_volume", name, slot),
 				"Remove this attribute from the disk. Size, storage and format are set on the proxmox_volume.")
 			ok = false
 		}
 	}
-	own := d.Device(slot) != "" && !codec.IsForeign(had, d.State.VMID()) && !d.Unfinished()
-	switch inherited := d.template != nil && d.template.Get(slot) != ""; {
-	case inherited && guests.IsRestored(d.Plan): // The volume takes the place of the backup's copy.
-	case own && had != "" && slices.Contains(vmmodel.HeldSlots(d.State, !d.Defaults.ReportInherited), slot):
-		d.rejectReplacedHeld(ctx, slot, had)
+	own := c.Device(slot) != "" && !codec.IsForeign(had, c.State.VMID()) && !c.Unfinished()
+	switch inherited := c.Inherited != nil && c.Inherited.Get(slot) != ""; {
+	case inherited && guests.IsRestored(c.Plan): // The volume takes the place of the backup's copy.
+	case own && had != "" && slices.Contains(vmmodel.HeldSlots(c.State, !c.Defaults.ReportInherited), slot):
+		rejectReplacedHeld(ctx, c, f, slot, had)
 		return false
 	case inherited, own:
-		d.Diags.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")
+		f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("Cannot attach a volume as %s: the slot contains one of the VM's own drives", slot), "Choose a free slot.")
 		return false
 	}
 	return ok
 }
 
 // checkNewHeld checks a volume that the VM does not have yet.
-func (d *vmDraft) checkNewHeld(ctx context.Context, c *guestplan.Checker, data *tfbase.ProviderData, slot, volid string) {
+func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
 		lacksHolder := errors.Is(err, volumes.ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone)
-		if !lacksHolder || !data.IsManaged(volid) { // Otherwise this run gives it a holder first.
-			explain.AddAttributeError(d.Diags, vmmodel.HeldAt(slot), "attach "+volid, err)
+		if !lacksHolder || !c.Data.IsManaged(volid) { // Otherwise this run gives it a holder first.
+			explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)
 		}
 		return
 	}
-	if !tfbase.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, d.Diags) {
+	if !tfbase.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, &f.Diagnostics) {
 		return
 	}
-	d.checkVolumeReachable(ctx, c, slot, volid, v.Holder.Node)
-	d.warnMovedWhileAttached(slot, v)
-	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", d.Diags)
+	checkVolumeReachable(ctx, c, f, slot, volid, v.Holder.Node)
+	warnMovedWhileAttached(c, f, slot, v)
+	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
 	var inUse *volumes.VolumeInUseError
-	if err := volumes.CheckVolumeFree(ctx, c.Client, v, d.State.VMID()); !errors.As(err, &inUse) {
-		explain.AddAttributeError(d.Diags, vmmodel.HeldAt(slot), "attach "+volid, err)
+	if err := volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID()); !errors.As(err, &inUse) {
+		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)
 		return
 	}
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
-	switch replaced := d.Creates() && first.Name == d.Plan.Name(); {
-	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !data.Volumes().Destroys(first.Guest.VMID):
-		d.Diags.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+vmmodel.FreeingAdvice(inUse)+".")
+	switch replaced := c.Creates() && first.Name == c.Plan.Name(); {
+	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !c.Data.Volumes().Destroys(first.Guest.VMID):
+		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+vmmodel.FreeingAdvice(inUse)+".")
 	case !replaced:
-		d.Diags.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume to be attached is still in use",
+		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume to be attached is still in use",
 			inUse.Error()+". The apply fails unless that VM is destroyed or detaches the volume first; use depends_on, or two applies.")
 	}
 }
 
 // checkVolumeReachable rejects a volume on a node's local storage unless the VM stays on that node.
-func (d *vmDraft) checkVolumeReachable(ctx context.Context, c *guestplan.Checker, slot, volid, node string) {
+func checkVolumeReachable(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid, node string) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.Client.View.IsShared(ctx, node, storage)
 	if err == nil && !shared {
-		d.rejectLocal(c, slot, node)
+		rejectLocal(c, f, slot, node)
 	}
 }
 
 // rejectLocal rejects settings that conflict with a volume on a node's local storage.
-func (d *vmDraft) rejectLocal(c *guestplan.Checker, slot, node string) {
-	if conflict := d.localConflict(c, node); conflict != "" {
-		d.Diags.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
+func rejectLocal(c *guestplan.Change, f *guestplan.Findings, slot, node string) {
+	if conflict := localConflict(c, node); conflict != "" {
+		f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("Cannot use a volume on a local storage with %s", conflict),
 			fmt.Sprintf("Only node %s has the volume of %s, and Proxmox VE neither migrates nor replicates it with the VM. Keep the VM on %[1]s, without the ha and replication attributes, or put the volume on a shared storage.", node, slot))
 	}
 }
 
-func (d *vmDraft) localConflict(c *guestplan.Checker, node string) string {
+func localConflict(c *guestplan.Change, node string) string {
 	switch {
-	case settings.IsKnown(d.Config.Values["ha"]):
+	case settings.IsKnown(c.Config.Values["ha"]):
 		return "ha"
-	case len(settings.Entries(d.Config.Values["replication"])) > 0:
+	case len(settings.Entries(c.Config.Values["replication"])) > 0:
 		return "replication"
 	case c.Node != "" && c.Node != node:
 		return "node " + c.Node
@@ -191,16 +191,16 @@ func (d *vmDraft) localConflict(c *guestplan.Checker, node string) string {
 
 // checkFutureVolume checks a volume that this run creates. Its ID is unknown, so it fails only if
 // none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
-func (d *vmDraft) checkFutureVolume(c *guestplan.Checker, data *tfbase.ProviderData, slot string) {
-	volumes, disks := data.Volumes().Await(d.diskName(slot))
-	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || d.localConflict(c, v.Node) == "" }
+func checkFutureVolume(c *guestplan.Change, f *guestplan.Findings, slot string) {
+	volumes, disks := c.Data.Volumes().Await(diskName(c, slot))
+	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || localConflict(c, v.Node) == "" }
 	switch {
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
-		d.Diags.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice",
+		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice",
 			fmt.Sprintf("This plan creates fewer proxmox_volume resources than there are disks that refer to a new one: %s. Attaching a volume twice corrupts "+
 				"its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
 	case !slices.ContainsFunc(volumes, fits):
-		d.rejectLocal(c, slot, volumes[0].Node)
+		rejectLocal(c, f, slot, volumes[0].Node)
 	}
 }

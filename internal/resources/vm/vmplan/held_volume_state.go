@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -20,36 +21,36 @@ import (
 
 // lacksVolume reports whether the VM's node is proven not to have a volume. The refresh of the
 // volume has usually read the storage's list already, and reports any error.
-func (d *vmDraft) lacksVolume(ctx context.Context, volid string) bool {
-	listed, _ := d.Client.View.Disk(ctx, d.State.Text("node"), volid)
-	return listed.Missing && !d.Client.View.IsRemoved(ctx, d.State.Text("node")) // The VM's refresh reports a removed node.
+func lacksVolume(ctx context.Context, c *guestplan.Change, volid string) bool {
+	listed, _ := c.Client.View.Disk(ctx, c.State.Text("node"), volid)
+	return listed.Missing && !c.Client.View.IsRemoved(ctx, c.State.Text("node")) // The VM's refresh reports a removed node.
 }
 
 // checkAttachedHeld rejects keeping a volume that the VM's node no longer has.
-func (d *vmDraft) checkAttachedHeld(ctx context.Context, slot, volid string) {
-	node := d.State.Text("node")
-	if !d.lacksVolume(ctx, volid) {
+func checkAttachedHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
+	node := c.State.Text("node")
+	if !lacksVolume(ctx, c, volid) {
 		return
 	}
 	const open = " If the VM is running, it may still have the deleted volume open: copy the data that it wrote since before you stop it."
-	v, err := volumes.LookUpVolume(ctx, d.Client, volid)
-	if err != nil || v.Holder.Node == node || volumes.CheckVolumeExists(ctx, d.Client, v) != nil {
-		d.Diags.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The volume in %s no longer exists", slot),
-			fmt.Sprintf("%s has %s in %s, but the storage does not have it. Restore the volume, or remove %[3]s from the VM's disks attribute.", vmmodel.Kind.Describe(d.State), volid, slot)+open)
+	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
+	if err != nil || v.Holder.Node == node || volumes.CheckVolumeExists(ctx, c.Client, v) != nil {
+		f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The volume in %s no longer exists", slot),
+			fmt.Sprintf("%s has %s in %s, but the storage does not have it. Restore the volume, or remove %[3]s from the VM's disks attribute.", vmmodel.Kind.Describe(c.State), volid, slot)+open)
 		return
 	}
-	d.Diags.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The volume in %s is on another node than its VM", slot),
+	f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The volume in %s is on another node than its VM", slot),
 		fmt.Sprintf("%s is on node %s, but %s is on a local storage of node %s, with its holder VM %d. In Proxmox VE, migrate the holder VM to %[2]s "+
-			"(remove its USB device first, if it has one), and then stop and start the VM.", vmmodel.Kind.Describe(d.State), node, volid, v.Holder.Node, v.Holder.VMID)+open)
+			"(remove its USB device first, if it has one), and then stop and start the VM.", vmmodel.Kind.Describe(c.State), node, volid, v.Holder.Node, v.Holder.VMID)+open)
 }
 
 // warnMovedWhileAttached warns if the VM switches to a copy of the volume that it has, which was
 // made by moving the holder's disk.
-func (d *vmDraft) warnMovedWhileAttached(slot string, v volumes.HeldVolume) {
-	if had := codec.VolumeIn(d.Device(slot)); codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had) {
-		d.Diags.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume was moved while it was attached",
+func warnMovedWhileAttached(c *guestplan.Change, f *guestplan.Findings, slot string, v volumes.HeldVolume) {
+	if had := codec.VolumeIn(c.Device(slot)); codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had) {
+		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume was moved while it was attached",
 			fmt.Sprintf("%s still has %s in %s, and gets the copy %s. The copy lacks what the VM wrote after the move: save that data before you apply.",
-				vmmodel.Kind.Describe(d.State), had, slot, v.ID()))
+				vmmodel.Kind.Describe(c.State), had, slot, v.ID()))
 	}
 }
 
@@ -65,15 +66,15 @@ func (d *vmDraft) dropReportedVolumes() {
 }
 
 // rejectReplacedHeld rejects a slot that is configured with a proxmox_volume, and contains own, a disk of the VM.
-func (d *vmDraft) rejectReplacedHeld(ctx context.Context, slot, own string) {
-	volid := vmmodel.HeldVolumes(d.Config)[slot]
-	if !codec.IsForeign(volid, d.State.VMID()) || d.lacksVolume(ctx, volid) {
-		explain.AddAttributeError(d.Diags, vmmodel.HeldAt(slot), "keep the proxmox_volume in "+slot, vmmodel.MovedError(slot, d.Device(slot)))
+func rejectReplacedHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, own string) {
+	volid := vmmodel.HeldVolumes(c.Config)[slot]
+	if !codec.IsForeign(volid, c.State.VMID()) || lacksVolume(ctx, c, volid) {
+		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "keep the proxmox_volume in "+slot, vmmodel.MovedError(slot, c.Device(slot)))
 		return
 	}
-	d.Diags.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The VM has a copy in place of the proxmox_volume in %s", slot),
+	f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("The VM has a copy in place of the proxmox_volume in %s", slot),
 		fmt.Sprintf("%s has its own disk %s in %s, as after a restore from a backup or a move that kept its source. The volume %s still exists, with the data that it had until then.\n\n"+
-			"To go back to %[4]s, detach %[3]s in Proxmox VE, and apply. The copy stays as an unused disk until you remove it.\n\n", vmmodel.Kind.Describe(d.State), own, slot, volid)+vmmodel.KeepingAdvice(slot, d.Device(slot)))
+			"To go back to %[4]s, detach %[3]s in Proxmox VE, and apply. The copy stays as an unused disk until you remove it.\n\n", vmmodel.Kind.Describe(c.State), own, slot, volid)+vmmodel.KeepingAdvice(slot, c.Device(slot)))
 }
 
 // planMovedHeld makes a moved proxmox_volume an ordinary disk once its volume attribute is removed.

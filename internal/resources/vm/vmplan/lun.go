@@ -28,88 +28,88 @@ func lunAt(slot string) path.Path {
 }
 
 // checkLUNSlots rejects the attributes of a volume on a LUN, and a LUN in the slot of another disk.
-func (d *vmDraft) checkLUNSlots() {
-	for slot, disk := range d.Elements(vmsettings.DisksGroup.Name) {
+func checkLUNSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, disk := range c.Elements(vmsettings.DisksGroup.Name) {
 		if !isLUN(disk) {
 			continue
 		}
-		actual, exists := d.diskInState(slot)
-		prior := settings.Fields(d.State.Disks()[slot])
+		actual, exists := diskInState(c, slot)
+		prior := settings.Fields(c.State.Disks()[slot])
 		for _, name := range []string{"size_gib", "storage", "format", "import_from", "attach", "host_device", vmsettings.HeldName} {
 			// A generated configuration repeats what an import has read.
-			isRepeated := actual.Volume == vmmodel.LUNIn(d.Config, slot) && settings.IsSame(disk[name], prior[name])
+			isRepeated := actual.Volume == vmmodel.LUNIn(c.Config, slot) && settings.IsSame(disk[name], prior[name])
 			if !settings.IsNull(disk[name]) && !isRepeated {
-				d.Diags.AddAttributeError(lunAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is an iSCSI LUN", name, slot),
+				f.AddAttributeError(lunAt(slot).ParentPath().AtName(name), fmt.Sprintf("Cannot set %s of %s: the disk is an iSCSI LUN", name, slot),
 					"The provider never resizes, moves or overwrites a LUN. Remove this attribute from the disk.")
 			}
 		}
 		switch {
-		case !exists, codec.IsLUN(actual.Volume), d.Unfinished() && guests.IsRestored(d.Plan):
-		case d.Applied.Has(lunAt(slot)):
-			d.Diags.AddAttributeError(lunAt(slot), "The VM has another disk in place of the LUN in "+slot,
+		case !exists, codec.IsLUN(actual.Volume), c.Unfinished() && guests.IsRestored(c.Plan):
+		case c.Applied.Has(lunAt(slot)):
+			f.AddAttributeError(lunAt(slot), "The VM has another disk in place of the LUN in "+slot,
 				fmt.Sprintf("The slot contains %s, as after a move or a restore in Proxmox VE, so the LUN may have other data. "+
 					"To keep that disk, remove the lun attribute. To go back to the LUN, detach %s in Proxmox VE, and apply.", actual.Volume, slot))
-		case len(d.Replaces) == 0:
-			d.rejectTakenSlot(slot, actual.Volume)
+		case len(c.Replaces) == 0:
+			rejectTakenSlot(f, slot, actual.Volume)
 		}
 	}
 }
 
-func (d *vmDraft) rejectTakenSlot(slot, volume string) {
-	d.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN: "+slot+" already has another disk", "The slot contains "+volume+". Choose a free slot.")
+func rejectTakenSlot(f *guestplan.Findings, slot, volume string) {
+	f.AddAttributeError(lunAt(slot), "Cannot attach a LUN: "+slot+" already has another disk", "The slot contains "+volume+". Choose a free slot.")
 }
 
 // checkLUNs checks the LUNs that the plan attaches, and the privilege for each that it writes.
-func (p vmPlanner) checkLUNs(ctx context.Context, c *guestplan.Checker) {
+func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	changed := map[string]bool{}
-	p.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
+	c.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
 		if steps := at.Steps(); s.Source == settings.Configured && steps[0].Equal(path.PathStepAttributeName(vmsettings.DisksGroup.Name)) {
 			changed[string(steps[1].(path.PathStepElementKeyString))] = true
 		}
 	})
-	for slot, disk := range p.Elements(vmsettings.DisksGroup.Name) {
-		if isLUN(disk) && p.template != nil && p.template.Get(slot) != "" && !guests.IsRestored(p.Plan) {
-			p.rejectTakenSlot(slot, "a copy of the template's "+codec.VolumeIn(p.template.Get(slot)))
+	for slot, disk := range c.Elements(vmsettings.DisksGroup.Name) {
+		if isLUN(disk) && c.Inherited != nil && c.Inherited.Get(slot) != "" && !guests.IsRestored(c.Plan) {
+			rejectTakenSlot(f, slot, "a copy of the template's "+codec.VolumeIn(c.Inherited.Get(slot)))
 		}
-		volid := vmmodel.LUNIn(p.Config, slot)
-		isNew := volid != codec.VolumeIn(p.Device(slot))
+		volid := vmmodel.LUNIn(c.Config, slot)
+		isNew := volid != codec.VolumeIn(c.Device(slot))
 		use := tfbase.Use{
 			Capability: "vm.lun", Action: "use the LUN " + volid, Scope: privileges.Scope{vmmodel.Kind.Content: {codec.Disk{Volume: volid}.Storage()}},
 			Skip: func(need privileges.Need) bool { return need.Object() != vmmodel.Kind.Content },
 		}
-		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, p.Diags) && isNew {
-			tfbase.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), p.Diags)
-			p.checkNoStorageOn(ctx, slot, volid)
-			p.checkLUNUsers(ctx, slot, volid, disk["shared"])
+		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
+			tfbase.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
+			checkNoStorageOn(ctx, c, f, slot, volid)
+			checkLUNUsers(ctx, c, f, slot, volid, disk["shared"])
 		}
 	}
 }
 
 // checkNoStorageOn rejects a LUN that is the base of an LVM storage.
-func (d *vmDraft) checkNoStorageOn(ctx context.Context, slot, volid string) {
-	storages, err := d.Client.View.StorageConfigs(ctx)
-	explain.AddAttributeError(d.Diags, lunAt(slot), "check whether a storage is built on "+volid, err)
+func checkNoStorageOn(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
+	storages, err := c.Client.View.StorageConfigs(ctx)
+	explain.AddAttributeError(&f.Diagnostics, lunAt(slot), "check whether a storage is built on "+volid, err)
 	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return s.Base == volid }); i >= 0 {
-		d.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN that a storage is built on",
+		f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that a storage is built on",
 			fmt.Sprintf("%s has the volume group of storage %s, whose disks the VM would overwrite. Choose another LUN, or create a disk on %[2]s.", volid, storages[i].Storage))
 	}
 }
 
 // checkLUNUsers rejects a LUN that another disk has or gets, unless the disk is shared.
-func (p vmPlanner) checkLUNUsers(ctx context.Context, slot, volid string, shared attr.Value) {
+func checkLUNUsers(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string, shared attr.Value) {
 	switch {
-	case vmmodel.IsUnknown(shared), vmmodel.IsUnknown(p.Plan.Values["name"]):
+	case vmmodel.IsUnknown(shared), vmmodel.IsUnknown(c.Plan.Values["name"]):
 		return
 	case settings.IsTrue(shared):
-		tfbase.ClaimLUN(p.Client, volid, "a disk with shared = true", lunAt(slot), p.Diags)
+		tfbase.ClaimLUN(c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)
 		return
 	}
-	tfbase.ClaimLUN(p.Client, volid, fmt.Sprintf("%s of VM %q", slot, p.Plan.Name()), lunAt(slot), p.Diags)
-	for _, use := range tfbase.LUNUses(ctx, p.Client, volid, "attaching it again corrupts its data", lunAt(slot), p.Diags) {
+	tfbase.ClaimLUN(c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
+	for _, use := range tfbase.LUNUses(ctx, c.Client, volid, "attaching it again corrupts its data", lunAt(slot), &f.Diagnostics) {
 		// The apply checks that the replaced VM is gone.
-		isReplaced := p.Creates() && (use.User.Name == p.Plan.Name() || p.resource.IsReplaced(use.User.VMID))
-		if isThisDisk := use.User.VMID == p.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
-			p.Diags.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+".")
+		isReplaced := c.Creates() && (use.User.Name == c.Plan.Name() || c.Data.IsReplaced(use.User.VMID))
+		if isThisDisk := use.User.VMID == c.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
+			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+".")
 		}
 	}
 }

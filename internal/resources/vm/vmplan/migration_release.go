@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -17,67 +18,67 @@ import (
 
 // planReleases decides what the VM releases. A running VM may keep a removed device until its next start.
 func (d *vmDraft) planReleases() {
-	media := d.media()
+	media := mediaOf(d.Change)
 	for _, slot := range slices.Sorted(maps.Keys(media)) {
 		image := media[slot]
-		if !slices.Contains(d.migration.Images(), image) || d.isOwnSeed(image) {
+		if !slices.Contains(d.migration.Images(), image) || isOwnSeed(d.Change, image) {
 			continue
 		}
 		drive, isConfigured := d.Config.CDROMs()[slot]
 		mayChange := vmmodel.IsUnknown(d.Config.Values["cdrom"]) || isConfigured && settings.TextOf(settings.Fields(drive)["volume_id"]) != image
-		if mayChange || d.mayRemove(slot) {
+		if mayChange || mayRemove(d.Change, slot) {
 			d.Decided.Ejects = append(d.Decided.Ejects, slot)
 		}
 	}
 	if !d.migration.Running {
-		d.Decided.Unplugs = d.removedAmong(slices.Concat(d.migration.LocalResources, d.migration.MappedResources))
+		d.Decided.Unplugs = removedAmong(d.Change, slices.Concat(d.migration.LocalResources, d.migration.MappedResources))
 	}
 }
 
-// media returns the volumes and images in the prior state, by slot. The state of a template has only
+// mediaOf returns the volumes and images in the prior state, by slot. The state of a template has only
 // the configured images.
-func (d *vmDraft) media() map[string]string {
+func mediaOf(c *guestplan.Change) map[string]string {
 	media := map[string]string{}
-	for slot, drive := range d.State.CDROMs() {
+	for slot, drive := range c.State.CDROMs() {
 		media[slot] = settings.TextOf(settings.Fields(drive)["volume_id"])
 	}
-	for slot := range d.State.Devices() {
+	for slot := range c.State.Devices() {
 		if guestconfig.IsDrive(slot) {
-			media[slot] = vmmodel.MediumIn(d.Device(slot))
+			media[slot] = vmmodel.MediumIn(c.Device(slot))
 		}
 	}
 	return media
 }
 
 // mayRemove reports whether the plan removes the device in a slot, or may once all values are known.
-func (d *vmDraft) mayRemove(slot string) bool {
+func mayRemove(c *guestplan.Change, slot string) bool {
 	return slices.ContainsFunc(vmmodel.Kind.Table.Groups, func(g *settings.Group) bool {
-		return d.Applied.Has(settings.At(g.Name).AtMapKey(slot)) && !settings.IsKnown(settings.Entries(d.Config.Values[g.Name])[slot])
+		return c.Applied.Has(settings.At(g.Name).AtMapKey(slot)) && !settings.IsKnown(settings.Entries(c.Config.Values[g.Name])[slot])
 	})
 }
 
 // removedAmong returns those of some slots that the plan may remove, sorted.
-func (d *vmDraft) removedAmong(slots []string) []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(slot string) bool { return !d.mayRemove(slot) })
+func removedAmong(c *guestplan.Change, slots []string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(slot string) bool { return !mayRemove(c, slot) })
 }
 
 // ejectsAll reports whether some of the VM's media match, and all of those are in drives that it ejects.
-func (d *vmDraft) ejectsAll(matches func(medium string) bool) bool {
-	media := d.media()
+func ejectsAll(c *guestplan.Change, matches func(medium string) bool) bool {
+	media := mediaOf(c)
 	slots := slices.DeleteFunc(slices.Collect(maps.Keys(media)), func(slot string) bool { return !matches(media[slot]) })
-	return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(d.Decided.Ejects, slot) })
+	return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(c.Decided.Ejects, slot) })
 }
 
-// ejects reports whether an image leaves all drives before the migration.
-func (d *vmDraft) ejects(volid string) bool {
-	return d.ejectsAll(func(medium string) bool { return medium == volid })
+// ejectsImage reports whether an image leaves all drives before the migration.
+func ejectsImage(c *guestplan.Change, volid string) bool {
+	return ejectsAll(c, func(medium string) bool { return medium == volid })
 }
 
 // howToEject returns the remedy for images that prevent a migration. The state lacks an image whose removal is pending.
-func (d *vmDraft) howToEject(images []string) string {
-	media := slices.Collect(maps.Values(d.media()))
+func howToEject(c *guestplan.Change, images []string) string {
+	media := slices.Collect(maps.Values(mediaOf(c)))
 	for _, image := range images {
-		if !slices.Contains(media, image) && len(d.State.RebootRequired()) > 0 {
+		if !slices.Contains(media, image) && len(c.State.RebootRequired()) > 0 {
 			return fmt.Sprintf("The running VM keeps %s until its pending changes take effect: reboot it from Proxmox VE, and apply again", image)
 		}
 	}
@@ -85,9 +86,9 @@ func (d *vmDraft) howToEject(images []string) string {
 }
 
 // afterReleases returns PVE's response without the devices and storages that the VM releases.
-func (d *vmDraft) afterReleases() proxmox.Migration {
-	migration, target := d.migration.Migration, d.migration.target
-	isUnplugged := func(slot string) bool { return slices.Contains(d.Decided.Unplugs, slot) }
+func afterReleases(c *guestplan.Change, query migrationQuery) proxmox.Migration {
+	migration, target := query.Migration, query.target
+	isUnplugged := func(slot string) bool { return slices.Contains(c.Decided.Unplugs, slot) }
 	migration.LocalResources = slices.DeleteFunc(slices.Clone(migration.LocalResources), isUnplugged)
 	lacks := migration.Refused[target]
 	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
@@ -95,7 +96,7 @@ func (d *vmDraft) afterReleases() proxmox.Migration {
 	}
 	lacks.UnavailableResources = slices.DeleteFunc(slices.Clone(lacks.UnavailableResources), isUnplugged)
 	lacks.UnavailableStorages = slices.DeleteFunc(slices.Clone(lacks.UnavailableStorages), func(storage string) bool {
-		return d.ejectsAll(func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
+		return ejectsAll(c, func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
 	})
 	migration.Refused = maps.Clone(migration.Refused)
 	migration.Refused[target] = lacks

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -34,27 +35,26 @@ func (d *vmDraft) planNew() {
 }
 
 // checkNew checks the configuration of a VM without a template.
-func (d *vmDraft) checkNew(ctx context.Context, c *guestplan.Checker) {
-	if vmmodel.IsLinked(d.Config) {
-		d.Diags.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
+func (v *vmFacts) checkNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if vmmodel.IsLinked(c.Config) {
+		f.AddAttributeError(settings.At("linked_clone"), "linked_clone needs a template", "Set template, or remove linked_clone.")
 	}
-	c.CheckNodeOfNew(ctx)
-	d.checkPrerequisites(d.Actual)
-	for slot, disk := range d.Elements("disks") {
-		d.checkNewDisk(settings.At("disks").AtMapKey(slot), slot, disk)
+	guestcheck.NodeOfNew(ctx, c, f)
+	for slot, disk := range c.Elements("disks") {
+		checkNewDisk(c, f, settings.At("disks").AtMapKey(slot), slot, disk)
 	}
 	volumes := 0
-	d.eachVolume(func(_ string, at path.Path, volume map[string]attr.Value) {
+	eachVolume(c, func(_ string, at path.Path, volume map[string]attr.Value) {
 		volumes++
-		if settings.IsNull(volume["storage"]) && d.storage() == "" && !vmmodel.IsUnknown(d.Config.Values["storage"]) {
-			d.Diags.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
+		if settings.IsNull(volume["storage"]) && targetStorage(c) == "" && !vmmodel.IsUnknown(c.Config.Values["storage"]) {
+			f.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
 		}
 	})
-	if !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name]) && d.storage() == "" && volumes == 0 && settings.IsNull(settings.Fields(d.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
-		!vmmodel.IsUnknown(d.Config.Values["storage"]) && !d.HasUnknown("disks") {
-		d.Diags.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
+	if !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]) && targetStorage(c) == "" && volumes == 0 && settings.IsNull(settings.Fields(c.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
+		!vmmodel.IsUnknown(c.Config.Values["storage"]) && !c.HasUnknown("disks") {
+		f.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
 	}
-	d.checkSystem()
+	v.checkSystem(c, f)
 }
 
 // privateHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
@@ -74,33 +74,33 @@ func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanReques
 // checkSystem warns about a VM that has nothing to boot, usually because template was forgotten. It
 // rejects such a VM if it would replace one whose template was removed from the configuration.
 // Setting boot_order declares that a blank VM is intended.
-func (d *vmDraft) checkSystem() {
-	named := d.Config.List("boot_order")
-	isMeantBlank := len(named) > 0 && !d.replacesSystem
+func (v *vmFacts) checkSystem(c *guestplan.Change, f *guestplan.Findings) {
+	named := c.Config.List("boot_order")
+	isMeantBlank := len(named) > 0 && !v.replacesSystem
 	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || isMeantBlank {
 		return
 	}
 	for _, name := range []string{"disks", "cdrom", "boot_order"} {
-		if d.HasUnknown(name) {
+		if c.HasUnknown(name) {
 			return
 		}
 	}
-	for _, disk := range d.Elements("disks") {
+	for _, disk := range c.Elements("disks") {
 		if !settings.IsNull(disk["import_from"]) || isExternal(disk) {
 			return
 		}
 	}
-	for _, drive := range d.Elements("cdrom") {
+	for _, drive := range c.Elements("cdrom") {
 		if settings.TextOf(drive["volume_id"]) != vmsettings.NoMedium {
 			return
 		}
 	}
 	const blank = "The new VM has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
-	if d.replacesSystem {
-		d.Diags.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
+	if v.replacesSystem {
+		f.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
 			blank+"The previous VM, whether or not it still exists, was cloned, restored or imported. To replace it with a blank VM, list a network "+
 				"device in boot_order, or destroy the resource first.")
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")
+	f.AddAttributeWarning(settings.At("template"), "The VM has no system to boot", blank+"If a blank VM is intended, set boot_order.")
 }

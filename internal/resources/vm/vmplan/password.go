@@ -35,36 +35,32 @@ func (d *vmDraft) planImportedPassword() {
 }
 
 // plansWindows reports whether the VM's configured or inherited OS type is known to be Windows.
-func (d *vmDraft) plansWindows() bool {
-	planned := d.Plan.Values
-	if d.Actual != nil {
-		planned = d.PlannedSettings()
-	}
-	return startcheck.IsWindows(settings.TextOf(planned["os_type"]))
+func plansWindows(c *guestplan.Change) bool {
+	return startcheck.IsWindows(settings.TextOf(c.Predicted("os_type")))
 }
 
 // checkWindowsPassword reports a password that Windows would get as a hash.
-func (d *vmDraft) checkWindowsPassword(ctx context.Context, c *guestplan.Checker) {
-	buildsSeed := settings.IsUnknown(d.Plan.Seed()["volume_id"])
-	if buildsSeed && !settings.IsNull(d.Config.Seed()["password_wo"]) && d.plansWindows() {
-		d.Diags.AddAttributeWarning(settings.At("seed").AtName("password_wo"), "Windows cannot use the password of a seed",
+func (v *vmFacts) checkWindowsPassword(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	buildsSeed := settings.IsUnknown(c.Plan.Seed()["volume_id"])
+	if buildsSeed && !settings.IsNull(c.Config.Seed()["password_wo"]) && plansWindows(c) {
+		f.AddAttributeWarning(settings.At("seed").AtName("password_wo"), "Windows cannot use the password of a seed",
 			"The seed has it as a hash, in vendor data for cloud-init on Linux. Use cloud_init.password_wo in place of the seed, or set the password in seed.user_data_wo.")
 	}
 
 	name := vmsettings.CloudInitGroup.Name
-	hasPassword := !settings.IsNull(settings.Fields(d.Config.Values[name])["password_wo"])
-	if d.Creates() || len(d.Replaces) > 0 || !hasPassword || !d.plansWindows() {
+	hasPassword := !settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"])
+	if c.Creates() || len(c.Replaces) > 0 || !hasPassword || !plansWindows(c) {
 		return
 	}
-	config, err := c.Client.View.GuestConfig(ctx, vmmodel.Kind.Kind, d.State.Node(), d.State.VMID())
+	config, err := c.Client.View.GuestConfig(ctx, vmmodel.Kind.Kind, c.State.Node(), c.State.VMID())
 	if err != nil || startcheck.IsWindows(config.Get(vmmodel.OsTypeKey)) {
 		return // The apply checks again.
 	}
 	switch at := settings.At(name).AtName("password_wo"); {
-	case d.changesPassword() && d.changesRunning():
-		d.Diags.AddAttributeError(at, "Cannot set the password until the VM is restarted as Windows", "As it is, "+vmmodel.ErrPasswordHashed.Error()+".")
-	case !d.changesPassword() && !d.Unfinished() && d.Differs("os_type"):
-		d.Diags.AddAttributeWarning(at, "Windows cannot use the stored cloud-init password",
+	case v.changesPassword(c) && changesRunning(c):
+		f.AddAttributeError(at, "Cannot set the password until the VM is restarted as Windows", "As it is, "+vmmodel.ErrPasswordHashed.Error()+".")
+	case !v.changesPassword(c) && !c.Unfinished() && c.Differs("os_type"):
+		f.AddAttributeWarning(at, "Windows cannot use the stored cloud-init password",
 			"Proxmox VE has stored it as a hash. Change password_wo_version while the VM is stopped, or once it runs with the new os_type.")
 	}
 }

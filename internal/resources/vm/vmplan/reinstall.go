@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -26,13 +27,13 @@ import (
 )
 
 // inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
-func (d *vmDraft) inPlace() bool {
-	return !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && d.State.Provisioned()
+func inPlace(c *guestplan.Change) bool {
+	return !settings.IsNull(c.Config.Values[vmsettings.ReinstallGroup.Name]) && c.State.Provisioned()
 }
 
 // addsReinstall reports whether reinstall must be recorded in the state of an imported VM, so that
 // a later trigger has a value to differ from.
-func (d *vmDraft) addsReinstall() bool { return d.inPlace() && vmmodel.TriggerOf(d.State) == nil }
+func addsReinstall(c *guestplan.Change) bool { return inPlace(c) && vmmodel.TriggerOf(c.State) == nil }
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
@@ -49,7 +50,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	if !d.RunsReinstall {
 		return
 	}
-	d.Decided.OldDisks = d.decideOldDisks()
+	d.Decided.OldDisks = d.decideOldDisks(d.Change)
 	if r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.Wanted && !r.Possible {
 		d.RunsReinstall = false // This is an update like any other.
 		return
@@ -80,19 +81,19 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		return
 	}
 	effects, lines := map[string]attr.Value{}, []string{}
-	for _, slot := range slices.Sorted(maps.Keys(d.vm.Disks())) {
-		if vmreinstall.IsStaged(d.vm.Get(slot)) || slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
+	for _, slot := range slices.Sorted(maps.Keys(d.reinstalled.Disks())) {
+		if vmreinstall.IsStaged(d.reinstalled.Get(slot)) || slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
 			continue
 		}
-		effect, detail := d.effectOn(slot)
+		effect, detail := d.effectOn(d.Change, slot)
 		if effect == vmmodel.DiskReplaced {
 			d.planReplacedDisk(slot)
-		} else if d.vm.Wanted(slot) == "" {
+		} else if d.reinstalled.Wanted(slot) == "" {
 			continue // Its removal is pending.
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx)
+	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
 		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
@@ -101,31 +102,31 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	if r.Wanted {
 		verb = "is"
 	}
-	if !r.Possible && d.sourcesKnown && !d.mayMoveLinkedEFIDisk() {
+	if !r.Possible && d.sourcesKnown && !mayMoveLinkedEFIDisk(d.Change) {
 		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
 	if !r.HasSwapped(d.Plan) {
 		d.Diags.AddAttributeWarning(here, "The VM "+verb+" reinstalled",
 			fmt.Sprintf("VM %d %s reinstalled. ", vmid, verb)+
-				"The new disks are created first; a running VM is then shut down, and started with them. "+d.wayBack()+
+				"The new disks are created first; a running VM is then shut down, and started with them. "+wayBack(d.Change)+
 				" The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
 	}
 }
 
 // effectOn returns whether a disk is kept or replaced, and what replaces it.
-func (d *vmDraft) effectOn(slot string) (effect, detail string) {
-	source, replaced := d.sources[slot]
-	getsNewDisk := replaced || slot == d.systemDisk()
+func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail string) {
+	source, replaced := c.NewDisks[slot]
+	getsNewDisk := replaced || slot == v.systemDisk(c)
 	switch {
-	case source != "" && d.Decided.RestoresOldDisks:
+	case source != "" && c.Decided.RestoresOldDisks:
 		return vmmodel.DiskReplaced, " by its old disk, " + source
 	case source != "":
 		return vmmodel.DiskReplaced, " by a copy of " + source
-	case !d.sourcesKnown && getsNewDisk:
+	case !v.sourcesKnown && getsNewDisk:
 		return vmmodel.DiskReplaced, ""
 	case replaced:
 		return vmmodel.DiskReplaced, " by an empty disk"
-	case !d.sourcesKnown && slices.Contains(d.Known, slot) && !slices.Contains(vmmodel.KeptDisks(d.Plan), slot) && codec.MayBelongTo(d.vm.Volumes()[slot], d.vm.VMID):
+	case !v.sourcesKnown && slices.Contains(c.Known, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID):
 		return vmmodel.DiskReplaced, " if the new template has a disk in that slot"
 	}
 	return vmmodel.DiskKept, ""
@@ -139,21 +140,21 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	vmid := d.State.VMID()
 	var seen bool
 	var err error
-	d.vm, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid)
+	d.reinstalled, seen = d.Client.View.CachedConfig(guestconfig.KindVM, d.State.Node(), vmid)
 	if !seen {
-		if d.vm, err = d.Client.VMs.Pending(ctx, d.State.Node(), vmid); err != nil {
+		if d.reinstalled, err = d.Client.VMs.Pending(ctx, d.State.Node(), vmid); err != nil {
 			explain.AddError(d.Diags, fmt.Sprintf("read VM %d for its reinstall", vmid), err)
 			return false
 		}
 	}
-	d.vm = d.WithPriorDrives(d.vm)
-	if swap, _ := vmreinstall.SwapOf(d.vm); d.Decided.RestoresOldDisks {
-		d.sources, d.sourcesKnown = maps.Clone(swap.Originals), true
-		maps.DeleteFunc(d.sources, func(slot, volid string) bool { return d.vm.Volumes()[slot] == volid })
-		if len(d.sources) == 0 {
+	d.reinstalled = d.WithPriorDrives(d.reinstalled)
+	if swap, _ := vmreinstall.SwapOf(d.reinstalled); d.Decided.RestoresOldDisks {
+		d.NewDisks, d.sourcesKnown = maps.Clone(swap.Originals), true
+		maps.DeleteFunc(d.NewDisks, func(slot, volid string) bool { return d.reinstalled.Volumes()[slot] == volid })
+		if len(d.NewDisks) == 0 {
 			d.Diags.AddError(fmt.Sprintf("Cannot give VM %d its old disks back", vmid), "They were deleted or attached after the last refresh. Nothing was changed. Plan again.")
 		}
-		return len(d.sources) > 0
+		return len(d.NewDisks) > 0
 	}
 	d.sourcesKnown = !vmmodel.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !vmmodel.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && !slices.Contains(vmmodel.KeptDisks(d.Plan), "") &&
@@ -167,9 +168,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		d.warnMissingTemplate(ctx)
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
-	d.sources = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.vm, d.reinstallFrom)
+	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.reinstalled, d.reinstallFrom)
 	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
-		delete(d.sources, slot)
+		delete(d.NewDisks, slot)
 	}
 	return err == nil
 }
@@ -187,52 +188,52 @@ func (d *vmDraft) warnMissingTemplate(ctx context.Context) {
 }
 
 // replacesDisk reports whether the plan gives a slot a new disk.
-func (d *vmDraft) replacesDisk(slot string) bool {
-	_, replaced := d.sources[slot]
+func replacesDisk(c *guestplan.Change, slot string) bool {
+	_, replaced := c.NewDisks[slot]
 	return replaced
 }
 
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
-func (d *vmDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
-	d.checkOldDisksDeletable()
-	d.checkRevertedRemovals()
-	if d.vm == nil || d.Decided.RestoresOldDisks {
+func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	v.checkOldDisksDeletable(c, f)
+	checkRevertedRemovals(c, f)
+	if v.reinstalled == nil || c.Decided.RestoresOldDisks {
 		return
 	}
-	d.warnBlindRollback()
+	warnBlindRollback(c, f)
 	reject := func(cause, remedy string) {
-		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", d.vm.VMID, cause), remedy)
+		f.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", v.reinstalled.VMID, cause), remedy)
 	}
-	d.warnBootDisk()
-	boot := d.systemDisk()
+	v.warnBootDisk(c, f)
+	boot := v.systemDisk(c)
 	switch {
-	case slices.Contains(vmmodel.KeptDisks(d.Plan), boot):
+	case slices.Contains(vmmodel.KeptDisks(c.Plan), boot):
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
 			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
-	case d.sourcesKnown && !d.replacesDisk(boot):
+	case v.sourcesKnown && !replacesDisk(c, boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
-	case d.vm.Get("protection") == "1" && !d.MayTurnProtectionOff():
+	case v.reinstalled.Get("protection") == "1" && !c.MayTurnProtectionOff():
 		reject("it is protected", guestplan.UnprotectRemedy)
-	case d.vm.Lock() == "suspended":
+	case v.reinstalled.Lock() == "suspended":
 		reject("it is hibernated", "Start the VM first.")
-	case len(vmreinstall.SpareSlots(d.vm)) < len(d.sources) && !vmreinstall.HasStaged(d.vm):
+	case len(vmreinstall.SpareSlots(v.reinstalled)) < len(c.NewDisks) && !vmreinstall.HasStaged(v.reinstalled):
 		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
 	}
-	for _, slot := range vmmodel.KeptDisks(d.Plan) {
-		if _, configured := d.Config.Disks()[slot]; slot != "" && !configured && d.Device(slot) == "" {
+	for _, slot := range vmmodel.KeptDisks(c.Plan) {
+		if _, configured := c.Config.Disks()[slot]; slot != "" && !configured && c.Device(slot) == "" {
 			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
 		}
 	}
-	d.checkNewDisks(ctx, c, reject)
-	d.checkTemplateElsewhere(ctx, c, reject)
-	d.checkStillLinked(c)
+	v.checkNewDisks(ctx, c, f, reject)
+	v.checkTemplateElsewhere(ctx, c, reject)
+	v.checkStillLinked(c, f)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
-	if _, refreshed := d.Client.View.CachedConfig(guestconfig.KindVM, d.vm.Node, d.vm.VMID); !refreshed && d.vm.Get("parent") == "" {
+	if _, refreshed := c.Client.View.CachedConfig(guestconfig.KindVM, v.reinstalled.Node, v.reinstalled.VMID); !refreshed && v.reinstalled.Get("parent") == "" {
 		return
 	}
-	snapshots, err := c.Client.VMs.Snapshots(ctx, d.vm.Node, d.vm.VMID)
-	explain.AddError(d.Diags, fmt.Sprintf("list the snapshots of VM %d", d.vm.VMID), err)
+	snapshots, err := c.Client.VMs.Snapshots(ctx, v.reinstalled.Node, v.reinstalled.VMID)
+	explain.AddError(&f.Diagnostics, fmt.Sprintf("list the snapshots of VM %d", v.reinstalled.VMID), err)
 	if len(snapshots) > 0 {
 		reject("it has snapshots", "They refer to the old disks, and would prevent their deletion. Delete these snapshots first, in a separate apply: "+
 			strings.Join(proxmox.SnapshotNames(snapshots), ", ")+".")
@@ -240,26 +241,26 @@ func (d *vmDraft) checkReinstall(ctx context.Context, c *guestplan.Checker) {
 }
 
 // checkNewDisks checks the replacement disks.
-func (d *vmDraft) checkNewDisks(ctx context.Context, c *guestplan.Checker, reject func(cause, remedy string)) {
-	swap := vmreinstall.Swap{Swap: records.Swap{Source: vmmodel.SourceDigest(d.Plan), From: vmmodel.SourceDigest(d.State), Copies: true, Phase: records.SwapStaging, Originals: d.vm.Volumes()}}
-	for _, slot := range slices.Sorted(maps.Keys(d.sources)) {
-		at, source, old := settings.At("disks").AtMapKey(slot), d.sources[slot], d.vm.Disks()[slot]
-		given := settings.Fields(d.Config.Disks()[slot])
+func (v *vmFacts) checkNewDisks(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
+	swap := vmreinstall.Swap{Swap: records.Swap{Source: vmmodel.SourceDigest(c.Plan), From: vmmodel.SourceDigest(c.State), Copies: true, Phase: records.SwapStaging, Originals: v.reinstalled.Volumes()}}
+	for _, slot := range slices.Sorted(maps.Keys(c.NewDisks)) {
+		at, source, old := settings.At("disks").AtMapKey(slot), c.NewDisks[slot], v.reinstalled.Disks()[slot]
+		given := settings.Fields(c.Config.Disks()[slot])
 		swap.Old = append(swap.Old, old.Volume)
-		if codec.VolumeIn(d.vm.Wanted(slot)) != old.Volume {
+		if codec.VolumeIn(v.reinstalled.Wanted(slot)) != old.Volume {
 			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
 		}
-		d.checkFormat(ctx, c, at, given, old.Storage())
-		if from := d.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
+		checkFormat(ctx, c, f, at, given, old.Storage())
+		if from := v.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
 			if disk := from.Disks()[from.SlotOf(source)]; disk.Size != nil {
-				d.checkGrowth(at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
+				checkGrowth(c, f, at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
 			}
 		} else if source != "" {
-			d.checkImport(ctx, c, at, slot, source, given["size_gib"])
+			checkImport(ctx, c, f, at, slot, source, given["size_gib"])
 		}
 	}
-	if d.Decided.CopiesEFIDisk {
-		swap.Old = append(swap.Old, d.vm.Volumes()[vmreinstall.EFISlot])
+	if c.Decided.CopiesEFIDisk {
+		swap.Old = append(swap.Old, v.reinstalled.Volumes()[vmreinstall.EFISlot])
 	}
-	d.CheckDescription(swap.Encode())
+	guestcheck.Description(c, f, swap.Encode())
 }

@@ -10,21 +10,21 @@ import (
 )
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.
-func (d *vmDraft) warnBlindRollback() {
-	if vmmodel.RollsBack(d.Plan) && !guestplan.ChecksReadiness(d.Plan) {
-		d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
-			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", vmmodel.Kind.Describe(d.State)))
+func warnBlindRollback(c *guestplan.Change, f *guestplan.Findings) {
+	if vmmodel.RollsBack(c.Plan) && !guestplan.ChecksReadiness(c.Plan) {
+		f.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
+			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", vmmodel.Kind.Describe(c.State)))
 	}
 }
 
 // wayBack tells what happens to a VM that does not become ready with its new disks.
-func (d *vmDraft) wayBack() string {
+func wayBack(c *guestplan.Change) string {
 	switch {
-	case d.Decided.RestoresOldDisks:
+	case c.Decided.RestoresOldDisks:
 		return "They are the disks that it had before its last reinstall."
-	case !d.WillRun(false) || !guestplan.ChecksReadiness(d.Plan):
+	case !c.WillRun(false) || !guestplan.ChecksReadiness(c.Plan):
 		return "Nothing checks that the new system works, so there is no way back."
-	case vmmodel.RollsBack(d.Plan):
+	case vmmodel.RollsBack(c.Plan):
 		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."
 	}
 	return "If it does not become ready, its old disks are kept; reinstall.rollback would also start it with them. Once it is ready, there is no way back."

@@ -22,10 +22,10 @@ import (
 
 // staysLinked reports whether a slot has a linked clone's volume that the reinstall does not
 // replace, and that the same apply does not move.
-func (d *vmDraft) staysLinked(slot string) bool {
-	disk := codec.Disk{Volume: d.vm.Volumes()[slot]}
-	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, d.vm.VMID) && !d.replacesDisk(slot)
-	d.eachVolume(func(configured string, _ path.Path, volume map[string]attr.Value) {
+func (v *vmFacts) staysLinked(c *guestplan.Change, slot string) bool {
+	disk := codec.Disk{Volume: v.reinstalled.Volumes()[slot]}
+	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, v.reinstalled.VMID) && !replacesDisk(c, slot)
+	eachVolume(c, func(configured string, _ path.Path, volume map[string]attr.Value) {
 		differs := func(name, actual string) bool {
 			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != actual
 		}
@@ -38,36 +38,40 @@ func (d *vmDraft) staysLinked(slot string) bool {
 }
 
 // canCopyEFIDisk reports whether the reinstall can turn a linked EFI disk into a full copy.
-func (d *vmDraft) canCopyEFIDisk(ctx context.Context) bool {
-	mayStayLinked := d.staysLinked(vmreinstall.EFISlot) || d.mayMoveLinkedEFIDisk()
-	return !d.reinstalls.HasSwapped(d.Plan) && mayStayLinked && vmreinstall.CanUnlinkEFIDisk(ctx, d.Client, d.vm)
+func (v *vmFacts) canCopyEFIDisk(ctx context.Context, c *guestplan.Change) bool {
+	mayStayLinked := v.staysLinked(c, vmreinstall.EFISlot) || mayMoveLinkedEFIDisk(c)
+	return !v.reinstalls.HasSwapped(c.Plan) && mayStayLinked && vmreinstall.CanUnlinkEFIDisk(ctx, c.Client, v.reinstalled)
 }
 
 // mayMoveLinkedEFIDisk reports whether an unknown value may move a linked EFI disk, which then needs no copy.
-func (d *vmDraft) mayMoveLinkedEFIDisk() bool {
-	return d.hasLinkedEFIDisk() && !settings.IsFullyKnown(d.Config.Values["efi_disk"])
+func mayMoveLinkedEFIDisk(c *guestplan.Change) bool {
+	return hasLinkedEFIDisk(c) && !settings.IsFullyKnown(c.Config.Values["efi_disk"])
 }
 
 // checkStillLinked warns of the volumes that stay linked to a template, and rejects them if this run
 // destroys that template.
-func (d *vmDraft) checkStillLinked(c *guestplan.Checker) {
-	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), d.vm.Volumes()
-	swap, _ := vmreinstall.SwapOf(d.vm)
-	removed := guestplan.Removed("disks", d.Applied, d.Config)
+func (v *vmFacts) checkStillLinked(c *guestplan.Change, f *guestplan.Findings) {
+	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), v.reinstalled.Volumes()
+	swap, _ := vmreinstall.SwapOf(v.reinstalled)
+	removed := guestplan.Removed("disks", c.Applied, c.Config)
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
-		mayBeReplaced := !d.sourcesKnown && d.vm.Disks()[slot].Volume != "" && !slices.Contains(vmmodel.KeptDisks(d.Plan), slot)
+		mayBeReplaced := !v.sourcesKnown && v.reinstalled.Disks()[slot].Volume != "" && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)
-		isCopied := slot == vmreinstall.EFISlot && d.Decided.CopiesEFIDisk
-		if goes || !d.staysLinked(slot) || isCopied {
+		isCopied := slot == vmreinstall.EFISlot && c.Decided.CopiesEFIDisk
+		if goes || !v.staysLinked(c, slot) || isCopied {
 			continue
 		}
 		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()
-		cause := fmt.Sprintf("The reinstall of VM %d keeps %s, which is a linked clone of template %d.", d.vm.VMID, slot, template)
+		cause := fmt.Sprintf("The reinstall of VM %d keeps %s, which is a linked clone of template %d.", v.reinstalled.VMID, slot, template)
 		const remedy = " To make it a full copy, set its storage attribute to another storage. A later apply can move it back."
 		if c.DestroysTemplate(template) {
-			d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot reinstall VM %d: %s depends on a template that this run destroys", d.vm.VMID, slot), cause+remedy)
+			f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall VM %d: %s depends on a template that this run destroys", v.reinstalled.VMID, slot), cause+remedy)
 		} else {
-			d.Diags.AddAttributeWarning(here, "A kept disk stays linked to its template", cause+" Proxmox VE does not destroy a template that has linked clones."+remedy)
+			f.AddAttributeWarning(here, "A kept disk stays linked to its template", cause+" Proxmox VE does not destroy a template that has linked clones."+remedy)
 		}
 	}
+}
+
+func hasLinkedEFIDisk(c *guestplan.Change) bool {
+	return codec.Disk{Volume: codec.VolumeIn(c.Device(vmreinstall.EFISlot))}.IsLinked()
 }

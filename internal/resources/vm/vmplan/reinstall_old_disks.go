@@ -11,6 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -20,33 +22,33 @@ import (
 
 // oldDisks returns the volumes that an unfinished reinstall has detached, except those that the
 // configuration attaches.
-func (d *vmDraft) oldDisks() []string {
-	old := slices.Clone(d.reinstalls.Saved.Detached)
-	for _, disk := range d.Elements("disks") {
+func (v *vmFacts) oldDisks(c *guestplan.Change) []string {
+	old := slices.Clone(v.reinstalls.Saved.Detached)
+	for _, disk := range c.Elements("disks") {
 		old = slices.DeleteFunc(old, func(volid string) bool { return volid == settings.TextOf(disk["attach"]) })
 	}
 	return old
 }
 
 // keepableDisks returns the old disks that no earlier apply has begun to delete.
-func (d *vmDraft) keepableDisks() []string {
-	return slices.DeleteFunc(d.oldDisks(), func(volid string) bool { return slices.Contains(guests.LeftoversOf(d.State), volid) })
+func (v *vmFacts) keepableDisks(c *guestplan.Change) []string {
+	return slices.DeleteFunc(v.oldDisks(c), func(volid string) bool { return slices.Contains(guests.LeftoversOf(c.State), volid) })
 }
 
 // decideOldDisks decides when the apply may delete the old disks.
-func (d *vmDraft) decideOldDisks() guests.OldDisks {
-	r := d.reinstalls
+func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
+	r := v.reinstalls
 	wasSwapped := r.Saved.Swapped || r.Saved.Again
-	if len(d.keepableDisks()) == 0 || !wasSwapped || d.Decided.RestoresOldDisks {
+	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
-	runs := d.WillRun(!r.Saved.Stopped && !r.Saved.Kept)
+	runs := c.WillRun(!r.Saved.Stopped && !r.Saved.Kept)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
-	neverTried := r.Saved.Stopped && !r.Saved.Again && !r.Saved.Kept && d.State.Status() == guests.PowerStopped
-	hadChecks := r.Saved.Kept || guestplan.ChecksReadiness(d.State)
-	dropsChecks := hadChecks && !r.ReplacesDisks(d.Plan)
+	neverTried := r.Saved.Stopped && !r.Saved.Again && !r.Saved.Kept && c.State.Status() == guests.PowerStopped
+	hadChecks := r.Saved.Kept || guestplan.ChecksReadiness(c.State)
+	dropsChecks := hadChecks && !r.ReplacesDisks(c.Plan)
 	switch {
-	case runs && guestplan.ChecksReadiness(d.Plan):
+	case runs && guestplan.ChecksReadiness(c.Plan):
 		return guests.DeleteOldDisksOnceReady
 	case runs && dropsChecks, !runs && !neverTried:
 		return guests.KeepOldDisks
@@ -55,24 +57,24 @@ func (d *vmDraft) decideOldDisks() guests.OldDisks {
 }
 
 // mayDecideOldDisksAgain reports whether an unknown value decides if the old disks are kept.
-func (d *vmDraft) mayDecideOldDisksAgain(hasUnknownSource bool) bool {
-	hasUnknownChecks := d.HasUnknown("wait_for") || !settings.IsFullyKnown(d.Config.Values[guestschema.RollingName])
-	dependsOnSource := d.Decided.OldDisks != guests.DeleteOldDisksOnceReady
-	return len(d.keepableDisks()) > 0 && (d.HasUnknownPower() || hasUnknownChecks || hasUnknownSource && dependsOnSource)
+func (v *vmFacts) mayDecideOldDisksAgain(c *guestplan.Change, hasUnknownSource bool) bool {
+	hasUnknownChecks := c.HasUnknown("wait_for") || !settings.IsFullyKnown(c.Config.Values[guestschema.RollingName])
+	dependsOnSource := c.Decided.OldDisks != guests.DeleteOldDisksOnceReady
+	return len(v.keepableDisks(c)) > 0 && (c.HasUnknownPower() || hasUnknownChecks || hasUnknownSource && dependsOnSource)
 }
 
 // usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
-func (d *vmDraft) usesStagedDisk(spare string) bool {
-	resumes := d.Decided.ReplacesVolumes && d.Decided.SourceDigest == d.reinstalls.Saved.Source
-	return resumes && d.replacesDisk(vmreinstall.StagedFor(d.Device(spare)))
+func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
+	resumes := c.Decided.ReplacesVolumes && c.Decided.SourceDigest == v.reinstalls.Saved.Source
+	return resumes && replacesDisk(c, vmreinstall.StagedFor(c.Device(spare)))
 }
 
 // checkRevertedRemovals rejects the removal of a disk whose slot gets its old disk back. The plan shows the new
 // disk there, but the apply would remove the old one.
-func (d *vmDraft) checkRevertedRemovals() {
-	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
-		if d.Decided.RestoresOldDisks && d.replacesDisk(slot) {
-			d.Diags.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, vmmodel.Kind.Describe(d.State)),
+func checkRevertedRemovals(c *guestplan.Change, f *guestplan.Findings) {
+	for _, slot := range guestplan.Removed("disks", c.Applied, c.Config) {
+		if c.Decided.RestoresOldDisks && replacesDisk(c, slot) {
+			f.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, vmmodel.Kind.Describe(c.State)),
 				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")
 		}
 	}
@@ -97,15 +99,15 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
-		if vmreinstall.IsStaged(d.Device(slot)) && !d.usesStagedDisk(slot) {
+		if vmreinstall.IsStaged(d.Device(slot)) && !d.usesStagedDisk(d.Change, slot) {
 			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
 		}
 	}
 	if d.Decided.OldDisks == guests.KeepOldDisks {
 		return
 	}
-	returning := slices.Collect(maps.Values(d.sources))
-	old := slices.DeleteFunc(d.oldDisks(), func(volid string) bool { return slices.Contains(returning, volid) })
+	returning := slices.Collect(maps.Values(d.NewDisks))
+	old := slices.DeleteFunc(d.oldDisks(d.Change), func(volid string) bool { return slices.Contains(returning, volid) })
 	when := "which a reinstall has replaced"
 	if d.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
 		when += ", once the VM is ready"
@@ -115,10 +117,10 @@ func (d *vmDraft) planUnfinishedDeletions() {
 
 // checkOldDisksDeletable rejects a reinstall that ends on a protected VM. Its last call deletes the old
 // disks, which PVE does not allow then.
-func (d *vmDraft) checkOldDisksDeletable() {
-	isRejected := d.vm != nil && !d.Decided.RestoresOldDisks && d.vm.Get("protection") == "1" // By checkReinstall.
-	if d.RunsReinstall && len(d.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(d.PlannedSettings()["protection"]) {
-		d.Diags.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", d.State.VMID()),
+func (v *vmFacts) checkOldDisksDeletable(c *guestplan.Change, f *guestplan.Findings) {
+	isRejected := v.reinstalled != nil && !c.Decided.RestoresOldDisks && v.reinstalled.Get("protection") == "1" // By checkReinstall.
+	if c.RunsReinstall && len(c.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(c.Predicted("protection")) {
+		f.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", c.State.VMID()),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
 	}
 }
@@ -128,7 +130,7 @@ func (d *vmDraft) announceUnfinished() {
 	if !d.reinstalls.Unfinished || d.Decided.RestoresOldDisks {
 		return
 	}
-	old, keepable := strings.Join(d.oldDisks(), ", "), strings.Join(d.keepableDisks(), ", ")
+	old, keepable := strings.Join(d.oldDisks(d.Change), ", "), strings.Join(d.keepableDisks(d.Change), ", ")
 	summary, effect := "An unfinished reinstall will be cleaned up", "deletes no disk that the VM has used"
 	switch {
 	case d.Decided.OldDisks == guests.KeepOldDisks:
@@ -148,4 +150,32 @@ func (d *vmDraft) announceUnfinished() {
 	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), summary,
 		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.VMID(), effect)+
 			"If the reinstall has stopped the VM, the apply starts it, unless power says otherwise. With reboot = \"auto\", it restarts a running VM that has pending changes.")
+}
+
+// planSwap records what a reinstall does with the VM's old and new disks.
+func (d *vmDraft) planSwap() {
+	if !d.RunsReinstall {
+		return
+	}
+	r, effects := d.reinstalls, d.Plan.Values[vmmodel.ReinstallationName]
+	isOpen := effects.IsUnknown() // The plan that the apply repeats may decide otherwise which disks the VM gets.
+	swap := predict.Swap{Old: d.oldDisks(d.Change), Originals: r.Saved.Originals, Unused: r.Saved.Unused}
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
+		switch {
+		case vmreinstall.IsStaged(d.Device(slot)):
+			swap.Staged = append(swap.Staged, slot)
+			swap.Reuses = max(swap.Reuses, predict.Known(d.usesStagedDisk(d.Change, slot)).Unless(isOpen))
+		case isOpen && guestconfig.DiskSlots.Has(slot):
+			swap.Most++
+		case r.ReplacesDisks(d.Plan) && settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
+			swap.Least, swap.Most = swap.Least+1, swap.Most+1
+		}
+	}
+	if isOpen && r.Wanted && !r.Saved.Swapped {
+		swap.Least = min(1, swap.Most)
+	}
+	swap.Restores = predict.Known(d.Decided.RestoresOldDisks).Unless(isOpen && len(swap.Originals) > 0)
+	swap.CopiesEFIDisk = predict.Known(d.Decided.CopiesEFIDisk).Unless(isOpen && hasLinkedEFIDisk(d.Change))
+	swap.KeepsOld = predict.Known(d.Decided.OldDisks == guests.KeepOldDisks).Unless(d.mayDecideOldDisksAgain(d.Change, isOpen))
+	d.Swap = swap
 }

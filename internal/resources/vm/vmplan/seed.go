@@ -2,7 +2,6 @@ package vmplan
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -10,35 +9,10 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
 )
-
-// seedNeedsDrive reports whether the planned seed may go into a drive that the VM does not have yet.
-func (d *vmDraft) seedNeedsDrive() bool {
-	slot := d.Plan.Seed()["slot"]
-	switch {
-	case !vmmodel.HasSeedImage(d.Plan):
-		return false
-	case settings.IsKnown(slot):
-		return d.Device(settings.TextOf(slot)) == ""
-	case !settings.IsNull(d.Config.Seed()["slot"]) || d.Plan.Values["seed"].IsUnknown():
-		return true
-	}
-	free := func(slot string) bool {
-		_, configured := d.Config.CDROMs()[slot]
-		return !configured && vmmodel.HasNoMedium(d.Device(slot))
-	}
-	if drive := guests.CloudInitDrive(d.State.Devices()); drive != "" && d.Config.CDROMs()[drive] == nil {
-		return false
-	}
-	i := slices.IndexFunc(vmmodel.CloudInitSlots, free)
-	return i >= 0 && d.Device(vmmodel.CloudInitSlots[i]) == ""
-}
 
 // planSeed plans the guest's seed.
 func (d *vmDraft) planSeed(ctx context.Context) {
@@ -52,58 +26,20 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 	if guestplan.SwapsSharedSeed(d.Config, d.State) {
 		d.Plan.SetUnknown("reboot_required")
 	}
-	if d.Creates() || !d.Differs("seed") {
-		return
+	if !d.Creates() && d.Differs("seed") {
+		d.Plan.SetUnknown("reboot_required")
 	}
-	d.Plan.SetUnknown("reboot_required")
-	d.planSeedDevices()
-	if d.seedNeedsDrive() {
-		d.AddsDrive = "a drive for the seed"
-	}
-}
-
-// planSeedDevices marks the devices that a changed seed affects as unknown: if its drive is known, only
-// the drives that may contain a seed.
-func (d *vmDraft) planSeedDevices() {
-	switch slot := d.predictSeedSlot(); {
-	case slot != "":
-		d.SetDevicesUnknown(slot)
-	case vmmodel.HasSeedImage(d.State) || vmmodel.HasSeedImage(d.Plan):
-		d.SetSlotsUncertain()
-		return
-	}
-	for other := range d.State.Devices() {
-		device := d.Device(other)
-		hasImage := guestconfig.DiskSlots.Has(other) && vmsettings.IsDrive(device) && !vmmodel.HasNoMedium(device)
-		if hasImage && d.Config.CDROMs()[other] == nil {
-			d.SetDevicesUnknown(other)
-		}
-	}
-}
-
-// predictSeedSlot returns the drive that a seed keeps, or that a first seed gets, and "" if that is not known.
-func (d *vmDraft) predictSeedSlot() string {
-	planned, drive := d.Plan.Seed()["slot"], vmmodel.DriveInState(d.State).Slot
-	slot := settings.TextOf(planned)
-	switch {
-	case vmmodel.HasSeedImage(d.State):
-		if drive != "" || d.Device(slot) == "" || slot != settings.TextOf(d.State.Seed()["slot"]) {
-			return ""
-		}
-	case settings.IsUnknown(planned) && settings.IsNull(d.Config.Seed()["slot"]) && d.Config.CDROMs()[drive] == nil:
-		return drive // As in [vm.vmApply.seedSlot].
-	}
-	return slot
+	d.getsOtherSeed = !d.Creates() && d.changesSeed(ctx)
 }
 
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := vmmodel.SeedOf(ctx, d.Config.Values["seed"], d.Diags)
 	prior, _ := vmmodel.SeedOf(ctx, d.State.Values["seed"], d.Diags)
-	if d.keepsOwnDrive(d.withPriorData(ctx), prior) {
+	if keepsOwnDrive(d.Change, d.withPriorData(ctx), prior) {
 		d.Plan.Values["seed"] = vmmodel.SeedValue(ctx, d.Plan, given.Recorded(), d.Diags)
 		return
 	}
-	c := d.seedContext(given)
+	c := seedContext(d.Change, given)
 	// ignore_changes sends the prior seed, without its write-only values. It is recognized by a
 	// computed value: the volume or, with ignore_changes = all, the instance ID.
 	ignored, pinned := settings.IsKnown(given.VolumeID), !given.InstanceID.IsNull()
@@ -136,52 +72,42 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 
 // seedContext returns what the seed depends on besides its own attributes, or nil while that is
 // unknown.
-func (d *vmDraft) seedContext(given vmmodel.SeedModel) *seedconfig.Context {
-	name := d.Plan.Values["name"]
-	if d.Creates() || !settings.IsKnown(name) || d.mayKeepOwnDrive(given) {
+func seedContext(c *guestplan.Change, given vmmodel.SeedModel) *seedconfig.Context {
+	name := c.Plan.Values["name"]
+	if c.Creates() || !settings.IsKnown(name) || mayKeepOwnDrive(c, given) {
 		return nil
 	}
-	knowsMACs := !d.changesSeededDevices(given) && !settings.IsNull(d.State.Values["addresses"])
+	knowsMACs := !changesSeededDevices(c, given) && !settings.IsNull(c.State.Values["addresses"])
 	if !given.Interfaces.IsNull() && !knowsMACs {
 		return nil
 	}
-	uid := d.Plan.UID() // The state has none until an adopted VM is marked.
-	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guestnet.MACs(d.State)}
+	uid := c.Plan.UID() // The state has none until an adopted VM is marked.
+	return &seedconfig.Context{Owner: uid, Scope: uid, HostName: settings.TextOf(name), MACs: guestnet.MACs(c.State)}
 }
 
 // changesSeededDevices reports whether a network device in the seed's interfaces may be added or removed,
 // or get another MAC address.
-func (d *vmDraft) changesSeededDevices(given vmmodel.SeedModel) bool {
-	if !d.MACsChange() {
+func changesSeededDevices(c *guestplan.Change, given vmmodel.SeedModel) bool {
+	if !c.MACsChange() {
 		return false
 	}
-	slots, removed := maps.Keys(given.Interfaces.Elements()), guestplan.Removed("network", d.Applied, d.Config)
-	return d.HasUnknown("network") || d.changesMAC(slots) || slices.ContainsFunc(slices.Collect(slots), func(slot string) bool {
-		return guestnet.MACs(d.State)[slot] == "" || slices.Contains(removed, slot) || settings.IsUnknown(d.Plan.Network()[slot])
+	slots, removed := maps.Keys(given.Interfaces.Elements()), guestplan.Removed("network", c.Applied, c.Config)
+	return c.HasUnknown("network") || changesMAC(c, slots) || slices.ContainsFunc(slices.Collect(slots), func(slot string) bool {
+		return guestnet.MACs(c.State)[slot] == "" || slices.Contains(removed, slot) || settings.IsUnknown(c.Plan.Network()[slot])
 	})
 }
 
-// checkSeed checks the storage for the seed's image, and the interfaces that the seed configures.
-func (d *vmDraft) checkSeed(ctx context.Context, c *guestplan.Checker) {
-	given, ok := vmmodel.SeedOf(ctx, d.Config.Values["seed"], d.Diags)
-	planned := d.Plan.Seed()
+// checkSeed checks the storage for the seed's image, and warns of settings without an effect.
+func checkSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	given, ok := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
+	planned := c.Plan.Seed()
 	if !ok || planned["volume_id"] == nil || !planned["volume_id"].IsUnknown() {
 		return
 	}
-	given.WarnIneffective(settings.At("seed"), d.plansWindows(), d.Diags)
-	given.CheckResolver(ctx, c.Client, c.Node, settings.At("seed"), d.Diags)
+	given.WarnIneffective(settings.At("seed"), plansWindows(c), &f.Diagnostics)
+	given.CheckResolver(ctx, c.Client, c.Node, settings.At("seed"), &f.Diagnostics)
 	if storage := given.Storage; !storage.IsUnknown() {
-		seedconfig.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), d.Diags)
-	}
-	if d.Creates() || !settings.IsKnown(d.Plan.Values["network"]) {
-		return
-	}
-	devices, macs := d.Plan.Network(), guestnet.MACs(d.State)
-	for slot := range given.Interfaces.Elements() {
-		if _, configured := devices[slot]; !configured && macs[slot] == "" {
-			d.Diags.AddAttributeError(settings.At("seed").AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
-				fmt.Sprintf("Configure network.%s, or remove %[1]s from seed.interfaces.", slot))
-		}
+		seedconfig.CheckStorage(ctx, c.Client, c.Node, storage.ValueString(), settings.At("seed").AtName("storage"), &f.Diagnostics)
 	}
 }
 
@@ -191,7 +117,7 @@ func (d *vmDraft) touchSeedDrive() {
 	drive, slot := vmmodel.DriveInState(d.State).Slot, settings.TextOf(d.Plan.Seed()["slot"])
 	addsSeed := !vmmodel.HasSeedImage(d.State) && settings.IsKnown(d.Plan.Values["seed"]) && vmmodel.HasSeedImage(d.Plan)
 	mayTakeDrive := slot == "" || slot == drive
-	if addsSeed && drive != "" && mayTakeDrive && d.keepsRunning() {
+	if addsSeed && drive != "" && mayTakeDrive && keepsRunning(d.Change) {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
 	}
 	for _, document := range []settings.Document{d.State, d.Plan} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
@@ -53,14 +54,14 @@ func (d *vmDraft) withPriorData(ctx context.Context) vmmodel.SeedModel {
 
 // keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which
 // it has already got its data.
-func (d *vmDraft) keepsOwnDrive(given, prior vmmodel.SeedModel) bool {
-	isFirstOrSame := settings.IsNull(d.State.Values["seed"]) || !vmmodel.HasSeedImage(d.State) && given.SameInputs(prior.Model)
+func keepsOwnDrive(c *guestplan.Change, given, prior vmmodel.SeedModel) bool {
+	isFirstOrSame := settings.IsNull(c.State.Values["seed"]) || !vmmodel.HasSeedImage(c.State) && given.SameInputs(prior.Model)
 	asksForDrive := !given.Slot.IsNull() || !given.InstanceID.IsNull()
-	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && d.State.Provisioned() && vmmodel.DriveInState(d.State).Slot != ""
+	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && c.State.Provisioned() && vmmodel.DriveInState(c.State).Slot != ""
 }
 
-// mayKeepOwnDrive reports whether [vmDraft.keepsOwnDrive] depends on values that are unknown.
-func (d *vmDraft) mayKeepOwnDrive(given vmmodel.SeedModel) bool {
-	isUndecided := given.ReplaceOnChange.IsUnknown() || given.ReplaceOnChange.ValueBool() && !d.Config.IsFullyKnown()
-	return isUndecided && !vmmodel.HasSeedImage(d.State) && vmmodel.DriveInState(d.State).Slot != ""
+// mayKeepOwnDrive reports whether [keepsOwnDrive] depends on values that are unknown.
+func mayKeepOwnDrive(c *guestplan.Change, given vmmodel.SeedModel) bool {
+	isUndecided := given.ReplaceOnChange.IsUnknown() || given.ReplaceOnChange.ValueBool() && !c.Config.IsFullyKnown()
+	return isUndecided && !vmmodel.HasSeedImage(c.State) && vmmodel.DriveInState(c.State).Slot != ""
 }

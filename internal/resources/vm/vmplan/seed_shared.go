@@ -14,66 +14,66 @@ import (
 )
 
 // plannedDrives returns the slots of the planned CD-ROM drives, or the state's while those are unknown.
-func (d *vmDraft) plannedDrives() []string {
-	if settings.IsUnknown(d.Plan.Values["cdrom"]) {
-		return slices.Sorted(maps.Keys(d.State.CDROMs()))
+func plannedDrives(c *guestplan.Change) []string {
+	if settings.IsUnknown(c.Plan.Values["cdrom"]) {
+		return slices.Sorted(maps.Keys(c.State.CDROMs()))
 	}
-	return slices.Sorted(maps.Keys(d.Plan.CDROMs()))
+	return slices.Sorted(maps.Keys(c.Plan.CDROMs()))
 }
 
 // sharedSeedPlan returns this run's plan of the shared seed that a drive gets or, while that is unknown, has.
-func (d *vmDraft) sharedSeedPlan(slot string) (seedconfig.Change, bool) {
-	from := d.Plan
-	if guestplan.HasUnknownMedium(d.Plan, slot) {
-		from = d.State
+func sharedSeedPlan(c *guestplan.Change, slot string) (seedconfig.Change, bool) {
+	from := c.Plan
+	if guestplan.HasUnknownMedium(c.Plan, slot) {
+		from = c.State
 	}
 	name, isSeed := records.ParseSeed(guests.Medium(from, slot))
-	if !isSeed || d.Client == nil {
+	if !isSeed || c.Client == nil {
 		return seedconfig.Change{}, false
 	}
-	return seedconfig.SharedSeeds.Get(d.Client.Facts, name.UID)
+	return seedconfig.SharedSeeds.Get(c.Client.Facts, name.UID)
 }
 
 // expectsSeed reports whether a drive's medium is unknown, and there is reason to take it for a seed.
-func (d *vmDraft) expectsSeed(slot string) bool {
-	isUploaded := d.Client != nil && seedconfig.UploadsSharedSeed.IsSet(d.Client.Facts)
-	return guestplan.HasUnknownMedium(d.Plan, slot) && (isUploaded || slices.Contains(vmmodel.SharedSeedSlots(d.State), slot))
+func expectsSeed(c *guestplan.Change, slot string) bool {
+	isUploaded := c.Client != nil && seedconfig.UploadsSharedSeed.IsSet(c.Client.Facts)
+	return guestplan.HasUnknownMedium(c.Plan, slot) && (isUploaded || slices.Contains(vmmodel.SharedSeedSlots(c.State), slot))
 }
 
 // changesSharedSeed is [guestplan.SwapsSharedSeed] for a warning, which not every unknown image deserves.
-func (d *vmDraft) changesSharedSeed() bool {
-	return slices.ContainsFunc(d.plannedDrives(), func(slot string) bool { return d.expectsSeed(slot) || guestplan.GetsKnownSeed(d.Plan, d.State, slot) })
+func changesSharedSeed(c *guestplan.Change) bool {
+	return slices.ContainsFunc(plannedDrives(c), func(slot string) bool { return expectsSeed(c, slot) || guestplan.GetsKnownSeed(c.Plan, c.State, slot) })
 }
 
 // insertsOtherSeed reports whether a drive may get a shared seed that the VM did not have. One that is
 // updated in place announces its own changes.
-func (d *vmDraft) insertsOtherSeed() bool {
-	return slices.ContainsFunc(d.plannedDrives(), func(slot string) bool {
-		if d.expectsSeed(slot) {
-			change, _ := d.sharedSeedPlan(slot)
+func insertsOtherSeed(c *guestplan.Change) bool {
+	return slices.ContainsFunc(plannedDrives(c), func(slot string) bool {
+		if expectsSeed(c, slot) {
+			change, _ := sharedSeedPlan(c, slot)
 			return !change.Plan.VolumeID.IsUnknown()
 		}
-		name, isSeed := records.ParseSeed(guests.Medium(d.Plan, slot))
-		return isSeed && !name.OtherLabel && !slices.ContainsFunc(slices.Collect(maps.Keys(d.State.Devices())), func(other string) bool {
-			prior, _ := records.ParseSeed(vmmodel.MediumIn(d.Device(other)))
+		name, isSeed := records.ParseSeed(guests.Medium(c.Plan, slot))
+		return isSeed && !name.OtherLabel && !slices.ContainsFunc(slices.Collect(maps.Keys(c.State.Devices())), func(other string) bool {
+			prior, _ := records.ParseSeed(vmmodel.MediumIn(c.Device(other)))
 			return prior.UID == name.UID || prior.Digest == name.Digest
 		})
 	})
 }
 
 // warnSharedSeedMACs warns if the guest's shared seed would not follow a new MAC address.
-func (d *vmDraft) warnSharedSeedMACs(ctx context.Context) {
-	for _, slot := range d.plannedDrives() {
-		change, isPlanned := d.sharedSeedPlan(slot)
+func warnSharedSeedMACs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for _, slot := range plannedDrives(c) {
+		change, isPlanned := sharedSeedPlan(c, slot)
 		isUpdated := change.Plan.VolumeID.IsUnknown()
-		if !isPlanned || !isUpdated && guestplan.HasUnknownMedium(d.Plan, slot) {
+		if !isPlanned || !isUpdated && guestplan.HasUnknownMedium(c.Plan, slot) {
 			continue
 		}
-		change.Guest = vmmodel.Kind.Describe(d.State)
-		change.WarnFormerMACs(d.formerMACs(), d.Diags)
-		if !isUpdated && d.changesFallbackMAC() {
-			change.OtherMAC, change.OtherContents, change.Windows = true, false, d.plansWindows()
-			change.Warn(ctx, d.Diags)
+		change.Guest = vmmodel.Kind.Describe(c.State)
+		change.WarnFormerMACs(formerMACs(c), &f.Diagnostics)
+		if !isUpdated && changesFallbackMAC(c) {
+			change.OtherMAC, change.OtherContents, change.Windows = true, false, plansWindows(c)
+			change.Warn(ctx, &f.Diagnostics)
 		}
 	}
 }

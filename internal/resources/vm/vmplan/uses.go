@@ -1,12 +1,14 @@
 package vmplan
 
 import (
+	"context"
 	"maps"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
@@ -15,40 +17,35 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// uses returns the capabilities that the plan needs beyond the table's settings: for the seed's
-// drive, the cloud-init drive and a migration.
-func (d *vmDraft) uses() []tfbase.Use {
+// usesOf returns the capabilities that the plan needs beyond the table's settings: for the seed's
+// drive, the cloud-init drive, and new disks.
+func (v *vmFacts) usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
-	drive, seen := d.cloudInitDrive()
-	addsDrive := seen && drive == "" && !settings.IsNull(d.Config.Values[vmsettings.CloudInitGroup.Name])
-	if addsDrive || vmmodel.MovesCloudInitDrive(d.Config, d.State) {
+	drive, seen := cloudInitDrive(c)
+	addsDrive := seen && drive == "" && !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name])
+	if addsDrive || vmmodel.MovesCloudInitDrive(c.Config, c.State) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
-	if image := d.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {
-		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Skip: d.spareSeed})
+	if image := c.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {
+		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed into the VM's drive", Skip: func(need privileges.Need) bool { return spareSeed(c, need) }})
 	}
-	if d.Creates() && !settings.IsNull(d.Plan.Values[vmmodel.CustomizeName]) {
+	if c.Creates() && !settings.IsNull(c.Plan.Values[vmmodel.CustomizeName]) {
 		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed of customize into a drive", Skip: func(need privileges.Need) bool { return need.Object() == "iso" }})
 	}
-	if d.relocates {
-		uses = append(uses, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
-			return need.Privilege == "VM.Config.Disk" && d.storage() == ""
-		}})
-	}
-	return slices.Concat(uses, d.usesOfNew(), d.usesOfInherited(), d.usesOfAddedVolumes())
+	return slices.Concat(uses, usesOfNew(c), usesOfInherited(c), usesOfAddedVolumes(c), v.usesOfCopy(ctx, c))
 }
 
 // usesOfAddedVolumes returns the capability to add volumes without a storage attribute to an existing
 // VM. They go to the VM's storage, or else next to its boot disk.
-func (d *vmDraft) usesOfAddedVolumes() []tfbase.Use {
-	if !d.State.Provisioned() {
+func usesOfAddedVolumes(c *guestplan.Change) []tfbase.Use {
+	if !c.State.Provisioned() {
 		return nil
 	}
 	storage := ""
-	d.eachVolume(func(slot string, _ path.Path, volume map[string]attr.Value) {
-		isAdded := d.Device(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
+	eachVolume(c, func(slot string, _ path.Path, volume map[string]attr.Value) {
+		isAdded := c.Device(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
 		if isAdded && settings.IsNull(volume["storage"]) {
-			storage = d.storageOfNew(slot)
+			storage = storageOfNew(c, slot)
 		}
 	})
 	if storage == "" {
@@ -62,13 +59,13 @@ func (d *vmDraft) usesOfAddedVolumes() []tfbase.Use {
 
 // usesOfInherited returns the capabilities for the resource mappings of a template's devices, which
 // Proxmox VE checks when it clones them.
-func (d *vmDraft) usesOfInherited() []tfbase.Use {
-	if d.template == nil {
+func usesOfInherited(c *guestplan.Change) []tfbase.Use {
+	if c.Inherited == nil {
 		return nil
 	}
-	uses, cloned := d.usesOfDropped(), d.Actual
-	if d.source != d.template {
-		cloned = vmmodel.Kind.AllSettings(d.source.Current)
+	uses, cloned := usesOfDropped(c), c.Actual
+	if c.Source != c.Inherited {
+		cloned = vmmodel.Kind.AllSettings(c.Source.Current)
 	}
 	for _, g := range []*settings.Group{vmsettings.USBGroup, vmsettings.PCIGroup, vmsettings.VirtiofsGroup} {
 		use := g.Uses[len(g.Uses)-1]
@@ -85,12 +82,12 @@ func (d *vmDraft) usesOfInherited() []tfbase.Use {
 }
 
 // usesOfDropped returns the capabilities to remove inherited devices, beyond those of any clone.
-func (d *vmDraft) usesOfDropped() []tfbase.Use {
+func usesOfDropped(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
-	for _, key := range slices.Sorted(maps.Keys(d.source.Current)) {
-		drive, isDrive := d.source.CDROMs()[key]
+	for _, key := range slices.Sorted(maps.Keys(c.Source.Current)) {
+		drive, isDrive := c.Source.CDROMs()[key]
 		switch action := "remove the inherited " + key; {
-		case d.template.Get(key) != "" || d.source.Get(key) == "":
+		case c.Inherited.Get(key) != "" || c.Source.Get(key) == "":
 		case isDrive && drive.IsCloudInit():
 			uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: action})
 		case isDrive:
@@ -104,9 +101,9 @@ func (d *vmDraft) usesOfDropped() []tfbase.Use {
 
 // spareSeed exempts the privileges on the seed's storage, which are checked with the storage, and
 // the privilege for a cloud-init drive that the seed does not replace.
-func (d *vmDraft) spareSeed(need privileges.Need) bool {
-	drive, _ := d.cloudInitDrive()
-	slot := d.Config.Seed()["slot"]
+func spareSeed(c *guestplan.Change, need privileges.Need) bool {
+	drive, _ := cloudInitDrive(c)
+	slot := c.Config.Seed()["slot"]
 	inOtherSlot := settings.IsKnown(slot) && settings.TextOf(slot) != drive
 	keepsDrive := drive == "" || inOtherSlot
 	isForKeptDrive := need.Privilege == "VM.Config.Cloudinit" && keepsDrive
@@ -115,18 +112,18 @@ func (d *vmDraft) spareSeed(need privileges.Need) bool {
 
 // cloudInitDrive returns the slot of the cloud-init drive in the guest, or in a new guest's
 // template, or "" if there is none. seen is false if that configuration has not been read.
-func (d *vmDraft) cloudInitDrive() (slot string, seen bool) {
-	if d.Creates() {
-		if d.template == nil {
-			return "", !inherits(d.Plan)
+func cloudInitDrive(c *guestplan.Change) (slot string, seen bool) {
+	if c.Creates() {
+		if c.Inherited == nil {
+			return "", !inherits(c.Plan)
 		}
-		for slot, drive := range d.template.CDROMs() {
+		for slot, drive := range c.Inherited.CDROMs() {
 			if drive.IsCloudInit() {
 				return slot, true
 			}
 		}
 		return "", true
 	}
-	devices := d.State.Devices()
+	devices := c.State.Devices()
 	return guests.CloudInitDrive(devices), devices != nil
 }

@@ -1,0 +1,167 @@
+package guestcheck
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// The checks in this file cover objects that the configuration does not name, because the guest has
+// them from its source or from an earlier apply.
+
+// SourceAccess rejects a new guest if the token may not use what its template or backup refers
+// to. PVE checks that even if the configuration replaces it afterwards. storage is the target of all
+// volumes, or "" if they keep their storages.
+func SourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config, storage string) {
+	action, cloned := "clone "+c.Kind.String()+" "+strconv.Itoa(source.VMID), !guests.IsRestored(c.Plan)
+	if !cloned {
+		action = "restore the backup"
+	}
+	var needs []privileges.Need
+	if cloned && storage == "" && !storageIsUnknown(c) {
+		for slot, volid := range source.Volumes() {
+			if !guests.IsDetached(slot) {
+				needs = append(needs, needSpace(codec.Disk{Volume: volid}.Storage(), "create the clone's volumes"))
+			}
+		}
+	}
+	if name := source.Get("vmstatestorage"); cloned && name != "" {
+		needs = append(needs, needSpace(name, "inherit vm_state_storage"))
+	}
+	for _, drive := range source.CDROMs() {
+		if cloned && drive.Volume == "cdrom" {
+			needs = append(needs, privileges.Need{Path: "/", Privilege: "Sys.Console", Why: "inherit the node's CD-ROM drive"})
+		}
+	}
+	if slices.ContainsFunc(strings.Split(source.Get("rng0"), ","), func(property string) bool { return strings.TrimPrefix(property, "source=") == "/dev/hwrng" }) {
+		needs = append(needs, privileges.Need{Path: "/mapping/hwrng", Privilege: "Mapping.Use", Why: "inherit the node's source of random numbers"})
+	}
+	var ports []guestnet.Port
+	for key, value := range source.Current {
+		if guestconfig.NetworkSlots.Has(key) {
+			ports = append(ports, guestnet.PortOf(value))
+		}
+	}
+	require(ctx, c, f, action, append(needs, needsOfMappings(source)...), ports)
+}
+
+// needsOfMappings returns the privileges on the resource mappings that a VM's devices use.
+func needsOfMappings(source *guestconfig.Config) (needs []privileges.Need) {
+	kinds := map[string]string{"usb": "usb", "hostpci": "pci", "virtiofs": "dir"}
+	for slot, value := range source.Current {
+		kind, property := kinds[strings.TrimRight(slot, "0123456789")], settings.Prop{Name: "mapping"}
+		if kind == "dir" {
+			property = settings.Prop{Name: "dirid", Bare: true}
+		}
+		if name, _ := property.Get(value); kind != "" && name != "" {
+			needs = append(needs, privileges.Need{Path: "/mapping/" + kind + "/" + name, Privilege: "Mapping.Use", Why: "inherit " + slot})
+		}
+	}
+	return needs
+}
+
+// storageIsUnknown reports whether the storage of a VM or of a container's root volume is unknown.
+func storageIsUnknown(c *guestplan.Change) bool {
+	root := c.Config.Values["root_volume"]
+	return slices.ContainsFunc([]attr.Value{c.Config.Values["storage"], root, settings.Fields(root)["storage"]}, settings.IsUnknown)
+}
+
+// InheritedAccess checks the storages of existing volumes that grow or are recreated, and the
+// inherited bridges of network devices that change.
+func InheritedAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	require(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), inheritedPorts(c))
+}
+
+// spaceForExistingVolumes returns the privileges on the storages of volumes that grow or are recreated.
+func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
+	var needs []privileges.Need
+	for slot, given := range configuredVolumes(c) {
+		disk, want := codec.ParseMount(c.Device(slot)), given["size_gib"]
+		grows := settings.IsKnown(want) && disk.Size != nil && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
+		if grows && !c.RunsReinstall {
+			needs = append(needs, needSpace(disk.Storage(), "grow "+slot))
+		}
+	}
+	for slot, effect := range settings.Entries(c.Plan.Values["reinstallation"]) {
+		recreated := slices.Contains([]string{"replaced", "rebuilt"}, settings.TextOf(effect))
+		if c.RunsReinstall && recreated && settings.IsNull(configuredVolumes(c)[slot]["storage"]) {
+			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}.Storage(), "recreate "+slot))
+		}
+	}
+	return needs
+}
+
+// inheritedPorts returns the ports of the changed network devices that do not configure their bridge.
+func inheritedPorts(c *guestplan.Change) []guestnet.Port {
+	var ports []guestnet.Port
+	configured := c.Config.Network()
+	c.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
+		steps := at.Steps()
+		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {
+			return
+		}
+		key, _ := steps[1].(path.PathStepElementKeyString)
+		slot := string(key)
+		p, known := portOf(c.After().Guest, slot)
+		isDefault := p.Bridge == c.Defaults.Bridge && c.Device(slot) == "" // It is checked like a configured one.
+		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
+			ports = append(ports, p)
+		}
+	})
+	return ports
+}
+
+// configuredVolumes returns the attributes of the configured volumes, by slot.
+func configuredVolumes(c *guestplan.Change) map[string]map[string]attr.Value {
+	volumes := map[string]map[string]attr.Value{}
+	for _, g := range c.Kind.Table.Groups {
+		switch {
+		case g.Volume == nil:
+		case g.Slots == nil:
+			volumes[g.Device] = settings.Fields(c.Config.Values[g.Name])
+		default:
+			maps.Insert(volumes, c.Elements(g.Name))
+		}
+	}
+	return volumes
+}
+
+func needSpace(storage, why string) privileges.Need {
+	return privileges.Need{Path: guests.StoragesPath + storage, Privilege: "Datastore.AllocateSpace", Why: why}
+}
+
+// require rejects the plan if the token lacks one of needs, or may not use one of ports.
+func require(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, action string, needs []privileges.Need, ports []guestnet.Port) {
+	needs = slices.DeleteFunc(needs, func(need privileges.Need) bool { return need.Path == guests.StoragesPath }) // Not a volume.
+	if len(needs) == 0 && len(ports) == 0 {
+		return
+	}
+	granted, err := c.Client.View.Permissions(ctx)
+	if err != nil {
+		explain.AddError(&f.Diagnostics, "read the API token's privileges", err)
+		return
+	}
+	for _, each := range ports {
+		if lacking := each.ForbiddenPath(granted); lacking != "" {
+			needs = append(needs, privileges.Need{Path: lacking, Privilege: guestnet.UsePrivilege, Why: "attach a guest to the bridge"})
+		}
+	}
+	slices.SortFunc(needs, func(a, b privileges.Need) int { return strings.Compare(a.Path+" "+a.Why, b.Path+" "+b.Why) })
+	_, lacks := privileges.CheckNeeds(granted, slices.Compact(needs), nil, proxmox.Version{})
+	explain.AddMissingPrivileges(&f.Diagnostics, action, granted, lacks)
+}

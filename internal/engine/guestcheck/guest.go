@@ -1,0 +1,214 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// MayBePlannedTemplate reports whether a guest that does not exist yet could be a template that this run
+// creates.
+func MayBePlannedTemplate(c *guestplan.Change, vmid int) bool {
+	return c.Data.Templates != nil && c.Data.Templates.VMIDRange.Contains(vmid)
+}
+
+// NewGuest checks a new guest's VMID and pool, and that the token can create it.
+func NewGuest(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Creates() {
+		return
+	}
+	if !c.Data.RequireVMIDRange(&f.Diagnostics) || !CanCreate(ctx, c, f) {
+		f.Halt()
+		return
+	}
+	if settings.IsNull(c.Config.Values["vmid"]) {
+		c.Data.WarnReuse(ctx, !settings.IsNull(c.Config.Values["pool"]), &f.Diagnostics)
+	}
+	checkVMID(ctx, c, f)
+	checkPool(ctx, c, f)
+}
+
+// checkPool rejects a pool that does not exist. PVE would reject it only after the guest being
+// replaced was destroyed. The provider's default pool is exempt, because proxmox_connection may
+// create it in the same run.
+func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At("pool")
+	pool := c.Plan.Pool()
+	if pool == "" || pool == c.Defaults.Pool {
+		return
+	}
+	exists, err := c.Client.View.PoolExists(ctx, pool)
+	switch {
+	case err != nil:
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up the pool %q", pool), err)
+	case !exists:
+		f.AddAttributeError(here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool. If the same apply "+
+			"creates it, refer to its resource, such as pool = proxmox_pool.web.name.")
+	}
+}
+
+// Pool checks that the guest can join the planned pool, and that the token can still see
+// it there.
+func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At("pool")
+	pool := c.Plan.Pool()
+	if c.Creates() || pool == "" || !c.Differs("pool") {
+		return
+	}
+	listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID())
+	if err != nil || !ok || listed.Pool == pool {
+		return
+	}
+	checkPool(ctx, c, f)
+	pools := []string{pool}
+	if listed.Pool != "" {
+		pools = append(pools, listed.Pool)
+	}
+	if !Can(ctx, c, f, tfbase.Use{Capability: "pool.join", Action: "move the " + c.Kind.String() + " to another pool", Scope: privileges.Scope{"pool": pools}}) {
+		return
+	}
+	granted, err := c.Client.View.Permissions(ctx)
+	if err == nil && !granted.Holds("/pool/"+pool, "VM.Audit") && !granted.Below("/vms", "VM.Audit") {
+		f.AddAttributeError(here, fmt.Sprintf("Cannot move the %s to that pool: the token would lose access to it", c.Kind),
+			fmt.Sprintf("The token lacks VM.Audit on /pool/%s, so it could not manage the %s there. Grant it, or choose another pool.", pool, c.Kind))
+	}
+}
+
+// checkVMID checks the configured VMID or, without one, that a VMID is available.
+func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	vmid := c.Config.Values["vmid"]
+	if settings.IsNull(vmid) {
+		explain.AddError(&f.Diagnostics, fmt.Sprintf("allocate a VMID for the %s", c.Kind), c.Client.IDs.CheckAvailable(ctx))
+		return
+	}
+	if vmid.IsUnknown() {
+		return
+	}
+	id := c.Config.VMID()
+	if !c.Data.VMIDRange.Contains(id) {
+		f.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's VMID range", id),
+			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range. The range for this resource is %s. "+
+				"Choose a VMID within it, or omit vmid to get the next free one.", c.Data.VMIDRange))
+		return
+	}
+	free, err := c.Client.Cluster.VMIDFree(ctx, id)
+	if err != nil {
+		explain.AddAttributeError(&f.Diagnostics, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
+		return
+	}
+	warnOfStrandedVMID(c, f, id)
+	if !free && id != c.Predecessor {
+		rejectTakenVMID(ctx, c, f, id)
+	}
+}
+
+// rejectTakenVMID rejects a VMID that another guest has. A guest with a marker is tolerated: it may be
+// the one being replaced, which is destroyed before the VMID is needed. If not, PVE rejects the
+// VMID during the apply.
+func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
+	who := "The token lacks the privilege to see which guest it is."
+	guest, listed, err := c.Client.View.Guest(ctx, vmid)
+	if err == nil && listed {
+		if holdsLeftovers(ctx, c.Client, guest) {
+			return // The apply deletes that VM first.
+		}
+		var marked bool
+		guest.Name, marked = guestplan.Identify(ctx, c.Client, guest)
+		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, guest.Name, guest.Node)
+		if guest.Type == string(c.Kind.Kind) && marked {
+			warnTaken(c, f, guest, who)
+			return
+		}
+	}
+	var afterFailure string
+	if volid := c.Config.Text(guestschema.RestoreFromName); volid != "" && c.Kind.Kind == guestconfig.KindVM {
+		afterFailure = "\n\n" + guests.FailedRestoreRemedy(vmid, volid)
+	}
+	f.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is taken", vmid),
+		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid."+afterFailure+
+			fmt.Sprintf("\n\nTo manage that guest instead, for example because it was restored from a backup, import it with the id adopt:%d. "+
+				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
+}
+
+// warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the
+// one being replaced.
+func warnTaken(c *guestplan.Change, f *guestplan.Findings, guest proxmox.Resource, who string) {
+	name := c.Plan.Values[c.Kind.NameAttribute]
+	if !settings.IsKnown(name) || settings.TextOf(name) == guest.Name {
+		return
+	}
+	f.AddAttributeWarning(settings.At("vmid"), "The configured vmid is still in use",
+		fmt.Sprintf("Another guest has VMID %d. %s Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.", guest.VMID, who))
+}
+
+// RootOnlySettings rejects settings that PVE accepts only from root@pam logged in with a password.
+func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Client.IsRoot() {
+		return
+	}
+	refuse := func(verb string, s *settings.Setting, at path.Path, value attr.Value) {
+		if s.Root == nil || !settings.IsKnown(value) || s.Form.Print(value) == "" || !s.Root(s.Form.Print(value)) {
+			return
+		}
+		detail := "PVE accepts this only from root@pam logged in with its password, not even from a token of root. " +
+			"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged."
+		if isHostDevice := s.Name == "host"; isHostDevice && verb == "set" {
+			detail += " To keep the token, set mapping in place of host, to a proxmox_pci_mapping or proxmox_usb_mapping."
+		}
+		f.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at), detail)
+	}
+	c.EachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
+	c.EachRemoval(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		if !s.Form.Same(s.None(), prior) { // A value equal to PVE's default is most likely not stored.
+			refuse("remove", s, at, prior)
+		}
+	})
+}
+
+// Version rejects settings that the cluster's version does not support. A difference in the
+// minor version is only a warning: during a rolling upgrade, the guest's node may be newer than the
+// node that responds.
+func Version(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	var version proxmox.Version
+	c.EachWritten(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
+		if s.Since == "" || f.HasError() {
+			return
+		}
+		if version.Major == 0 {
+			var err error
+			if version, err = c.Client.Cluster.Version(ctx); err != nil {
+				explain.AddError(&f.Diagnostics, "read the cluster's version", err)
+				return
+			}
+		}
+		if s.SupportedIn(version) {
+			return
+		}
+		report, latest := f.AddAttributeError, version
+		latest.Minor = math.MaxInt
+		if s.SupportedIn(latest) {
+			report = f.AddAttributeWarning
+		}
+		report(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since))
+	})
+}
+
+// holdsLeftovers reports whether a listed guest is the temporary owner of another's leftovers.
+func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
+	return err == nil && lifecycle.HoldsLeftovers(config)
+}

@@ -1,0 +1,55 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// ReplacedImages warns about images that the guest refers to and that this run replaces under
+// the same volume ID. The guest's configuration does not change, so its plan shows no diff.
+func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Client == nil || !c.UpdatesInPlace() || c.RunsReinstall {
+		return
+	}
+	warnReplacedSource(c, f, settings.At("template"), c.Config.Values["template"], c.State.Values["template"])
+	for slot, disk := range c.Elements("disks") {
+		prior := settings.Fields(c.State.Disks()[slot])
+		warnReplacedSource(c, f, settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"], prior["import_from"])
+	}
+	for slot, drive := range c.Elements("cdrom") {
+		prior := settings.Fields(c.State.CDROMs()[slot])
+		if volid, replaced := replacedImage(c, drive["volume_id"], prior["volume_id"]); replaced {
+			f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "An ISO image cannot be replaced while it is in a drive",
+				fmt.Sprintf("This plan replaces %s under the same volume id, and %s has it in %s, so deleting the old file will fail. "+
+					"Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it.", volid, c.Kind.Describe(c.State), slot))
+		}
+	}
+}
+
+func warnReplacedSource(c *guestplan.Change, f *guestplan.Findings, at path.Path, configured, prior attr.Value) {
+	volid, replaced := replacedImage(c, configured, prior)
+	if !replaced {
+		return
+	}
+	f.AddAttributeWarning(at, "The image is replaced, but guests that were created from it are not",
+		fmt.Sprintf("This plan replaces %s under the same volume id, so %s keeps the operating system from the old image. "+
+			"To roll out a new image, put its version into the image's file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, c.Kind.Describe(c.State)))
+}
+
+// replacedImage returns the volume that an unchanged attribute names, and whether this run replaces
+// it.
+func replacedImage(c *guestplan.Change, configured, prior attr.Value) (volid string, replaced bool) {
+	if !settings.IsKnown(configured) || !configured.Equal(prior) {
+		return "", false
+	}
+	volid, _ = codec.OVAOf(settings.TextOf(configured))
+	file, _ := c.Client.View.PlannedFile(c.State.Node(), volid)
+	return file.VolID, file.Replaces
+}

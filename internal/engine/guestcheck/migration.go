@@ -1,0 +1,128 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// Describer returns how a kind of guest will migrate, or in refusal why it cannot.
+type Describer func(ctx context.Context, c *guestplan.Change) (how, refusal string, err error)
+
+// Migration returns the check that rejects an impossible migration.
+func Migration(describe Describer) guestplan.Check {
+	return func(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+		checkMigration(ctx, c, f, describe)
+	}
+}
+
+// checkHAMove returns what the HA rules add to the description of a migration, or why they forbid
+// it.
+func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (along guestplan.Migration, refusal string, _ error) {
+	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
+	status, err := c.Client.Status(ctx, guest.Kind, guest.Node, guest.VMID)
+	if err != nil || !status.HA.Managed {
+		return along, "", err
+	}
+	move, err := lifecycle.CheckHAMove(ctx, c.Client, guest, target)
+	if err != nil || move.Refusal != "" {
+		return along, move.Refusal, err
+	}
+	along.IsTied = move.IsTied()
+	if len(move.Along) > 0 {
+		if refusal, err := checkMovedAlong(ctx, c, move.Along); err != nil || refusal != "" {
+			return along, refusal, err
+		}
+		along.How = fmt.Sprintf(" A positive HA affinity rule makes HA migrate these guests too: %s. Their node or allowed_nodes must allow %s, or the next "+
+			"apply migrates them all back.", move.AlongNames(), target)
+	}
+	power := []string{c.Plan.Power(), guests.HAPower(c.Plan)}
+	keepsRunning := status.Running() && !slices.Contains(power, guests.PowerStopped)
+	started := slices.Contains(power, guests.PowerRunning) || keepsRunning
+	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
+	return along, refusal, err
+}
+
+// checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one
+// takes a turn. PVE does not record the max_unavailable of another group, so it counts as 1.
+func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.Guest) (refusal string, _ error) {
+	migrated := []int{c.State.VMID()}
+	for _, guest := range along {
+		migrated = append(migrated, guest.VMID)
+	}
+	outages, err := rolling.OutagesOf(ctx, c.Client, migrated)
+	for _, outage := range outages {
+		limit, fields := 1, guests.RollingFields(c.Config)
+		if outage.Group == settings.TextOf(fields["group"]) {
+			if fields["max_unavailable"].IsUnknown() {
+				continue // The apply plans again.
+			}
+			configured, _ := fields["max_unavailable"].(types.Int64)
+			limit = max(1, int(configured.ValueInt64()))
+		}
+		if len(outage.Restarted)+len(outage.Unavailable) > limit {
+			return fmt.Sprintf("a positive HA affinity rule would restart members of the rolling update group %q, out of turn, and leave more than %d unavailable: %s. "+
+				"First apply enabled = false to the rule", outage.Group, limit, strings.Join(slices.Concat(outage.Restarted, outage.Unavailable), ", ")), nil
+		}
+	}
+	return "", err
+}
+
+// AnnounceToHARules tells the plans of HA rules and groups what this one makes of the guest.
+func AnnounceToHARules(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
+	switch {
+	case c.Client == nil || !c.Changes() || len(c.Replaces) > 0:
+	case c.Creates() && settings.IsKnown(c.Plan.Values["vmid"]):
+		runfacts.NewGuests.Add(c.Client.Facts, c.Plan.VMID())
+	case !c.Creates():
+		ha := settings.Fields(c.Plan.Values[guestschema.HA.Name])
+		leavesHA := settings.TextOf(ha["state"]) == proxmox.HAIgnored || ha == nil && c.ServiceChanged(guestschema.HA)
+		update := runfacts.GuestUpdate{Node: c.Plan.Node(), Runs: c.WillRun(guests.HAPower(c.Plan) == guests.PowerRunning) && !leavesHA, Group: settings.TextOf(ha["group"])}
+		if failback, _ := ha["failback"].(types.Bool); settings.IsKnown(failback) {
+			update.Failback = failback.ValueBoolPointer()
+		}
+		runfacts.GuestUpdates.Put(c.Client.Facts, c.State.VMID(), update)
+	}
+}
+
+// tiedByLinkedClones returns why a template cannot leave its node, or "". PVE finds the linked clones of
+// a VM's local volumes only in the migration's task, and those of a container's only when it fails to
+// delete what it has copied.
+func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+	if !c.Kind.IsTemplate(c.State) {
+		return "", nil
+	}
+	clones, err := guestplan.LinkedClonesOf(ctx, c.Kind, c.Client, c.State.VMID(), func(storage string) bool {
+		isShared, err := c.Client.View.SharesStorage(ctx, c.State.Node(), storage)
+		return err == nil && !isShared
+	})
+	if len(clones) == 0 {
+		return "", err
+	}
+	var names []string
+	for _, clone := range clones {
+		names = append(names, proxmox.NameGuest(c.Kind.Kind, clone.VMID, clone.Name, ""))
+	}
+	return "linked clones depend on its local volumes (" + strings.Join(names, ", ") + "), so move their volumes to another storage first", nil
+}
+
+// withoutMigration returns the remedies for a migration that is not possible.
+func withoutMigration(c *guestplan.Change) string {
+	remedy := "To leave the guest where it is, " + c.HowToStay() + "."
+	if c.Kind.IsTemplate(c.State) {
+		remedy += " To build the template again on another node, which replaces or reinstalls its clones, set that node and another vmid."
+	}
+	return remedy
+}

@@ -1,0 +1,219 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// NodeOfNew requires a node for a new guest that has no source to take one from. It reports
+// whether the node can be queried.
+func NodeOfNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
+	switch {
+	case c.NeedsNode():
+		f.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", c.Kind))
+	case c.Node != "" && !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
+		f.Halt()
+		return false
+	}
+	return c.Node != ""
+}
+
+// canMigrate rejects a migration if the target node does not exist or the token lacks the
+// privileges.
+func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
+	target := c.Plan.Node()
+	use := tfbase.Use{Capability: c.Kind.Capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", c.Kind, target)}
+	var obstacles diag.Diagnostics
+	can := tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && scoped(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
+	for _, obstacle := range obstacles {
+		f.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+withoutMigration(c))
+	}
+	return can
+}
+
+// checkMigration rejects an impossible migration, and otherwise describes it. describe
+// returns how the guest will migrate, or in refusal why it cannot.
+func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, describe Describer) {
+	if !c.Moves() || c.Plan.Node() == "" {
+		return
+	}
+	if !canMigrate(ctx, c, f) {
+		f.Halt()
+		return
+	}
+	how, refusal, err := describe(ctx, c)
+	from, target := c.State.Node(), c.Plan.Node()
+	here := settings.At("node")
+	var along guestplan.Migration
+	if err == nil && refusal == "" {
+		refusal, err = tiedByLinkedClones(ctx, c)
+	}
+	if err == nil {
+		var byHA string
+		along, byHA, err = checkHAMove(ctx, c, target)
+		refusal = cmp.Or(byHA, refusal)
+	}
+	switch {
+	case apierrors.IsLocked(err):
+		f.AddAttributeWarning(here, "The guest is locked, so its migration is only checked during the apply",
+			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", c.Kind.Title(), c.State.VMID(), target)+
+				"A task is running on it, perhaps a migration to that node: "+err.Error())
+		return
+	case apierrors.IsNotFound(err) && c.HasLeft(ctx):
+		changed := &guests.ChangedError{Changes: []string{"it is no longer on " + from}}
+		changed.Report("migrate "+c.Kind.Describe(c.State), &f.Diagnostics)
+	case apierrors.IsUnavailable(err) && isOnOfflineNode(ctx, c):
+		f.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s to %s: its node %s is offline", c.Kind, target, from),
+			fmt.Sprintf("Only the node that has a guest can migrate it, even if its volumes are on a shared storage. Start %s, and plan again. "+
+				"To leave the guest where it is until then, %s.\n\nIf the node is off for good, run `pvecm delnode %[1]s` on another node. "+
+				"The next plan then tells how to recover its guests, or to create them again.", from, c.HowToStay()))
+	case err != nil:
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", c.Kind, from, target), err)
+	case refusal != "":
+		f.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target),
+			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", refusal, withoutMigration(c)))
+	default:
+		f.Migration = &guestplan.Migration{How: how + along.How, IsTied: along.IsTied}
+		return
+	}
+	f.Halt()
+}
+
+// isOnOfflineNode reports whether the cluster is known to have lost the node in the state.
+func isOnOfflineNode(ctx context.Context, c *guestplan.Change) bool {
+	inventory, err := c.Client.View.Inventory(ctx)
+	return err == nil && slices.Contains(inventory.OfflineNodes, c.State.Node())
+}
+
+// ExplainNode reports a failed query of the node, with the node's own problem as the cause if it
+// has one.
+func ExplainNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, err error) {
+	if tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
+		explain.AddAttributeError(&f.Diagnostics, settings.At("node"), "query node "+c.Node, err)
+	}
+}
+
+// Storages checks the storages that volumes will be created on. For a new guest, the cluster
+// list already fetched to find its template suffices if it shows no problem. The node's own list
+// costs another call, in which the node probes every storage.
+func Storages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	wanted := maps.Clone(c.Storages)
+	if c.Creates() {
+		maps.DeleteFunc(wanted, func(name string, _ path.Path) bool {
+			return c.Client.View.Offers(ctx, c.Node, name, c.Kind.Content)
+		})
+	}
+	if len(wanted) == 0 {
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		ExplainNode(ctx, c, f, err)
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, wanted[name], &f.Diagnostics)
+	}
+}
+
+// canUseBridge rejects a bridge that the token is not allowed to use. PVE omits such bridges from its list.
+func canUseBridge(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, bridge string) bool {
+	use := tfbase.Use{
+		Capability: c.Kind.Capability("create"), Action: "attach the " + c.Kind.String() + " to " + bridge, Scope: privileges.Scope{"bridge": {bridge}},
+		Skip: func(need privileges.Need) bool { return need.Object() != "bridge" },
+	}
+	return use.Check(ctx, c.Client, &f.Diagnostics)
+}
+
+// newBridges maps each bridge that a device is newly attached to to the attribute that names it. It
+// rejects a new device without a bridge.
+func newBridges(c *guestplan.Change, f *guestplan.Findings) map[string]path.Path {
+	wanted := map[string]path.Path{}
+	prior := c.State.Network()
+	inherited, seen := settings.Entries(settings.Fields(c.Actual)["network"]), !c.Creates() || c.Actual != nil || !c.Kind.Clones(c.Config)
+	if !c.Creates() && c.Actual != nil {
+		prior = inherited
+	}
+	for slot, device := range c.Elements("network") {
+		bridge, here := device["bridge"], settings.At("network").AtMapKey(slot).AtName("bridge")
+		_, given := inherited[slot]
+		exists := c.Device(slot) != "" || c.Kind.OnlyTemplates && !settings.IsNull(prior[slot]) // A template has no devices attribute.
+		isNew := seen && !given && !exists && !c.Unfinished()
+		switch {
+		case settings.IsKnown(bridge) && !bridge.Equal(settings.Fields(prior[slot])["bridge"]):
+			wanted[settings.TextOf(bridge)] = here
+		case !isNew || !settings.IsNull(bridge):
+		case c.Defaults.Bridge != "":
+			wanted[c.Defaults.Bridge] = here
+		default:
+			f.AddAttributeError(here, "Cannot add the network device "+slot+": it needs a bridge", "Set bridge, or the provider's defaults.bridge.")
+		}
+	}
+	return wanted
+}
+
+// movedBridges returns the bridges that a migrating guest needs on the target node. Only a stopped
+// guest can switch to other bridges as it migrates.
+func movedBridges(c *guestplan.Change) map[string]path.Path {
+	wanted := map[string]path.Path{}
+	if !c.Moves() {
+		return wanted
+	}
+	configured := c.Config.Network()
+	for key, device := range c.State.Devices() {
+		slot, isNIC := c.Kind.Network.Slots.SlotOf(key, settings.TextOf(device))
+		bridge, _ := settings.Prop{Name: "bridge"}.Get(settings.TextOf(device))
+		given := settings.Fields(configured[slot])["bridge"]
+		stays := settings.IsNull(given) || settings.TextOf(given) == bridge || c.State.Status() == guests.PowerRunning
+		if isNIC && bridge != "" && stays {
+			wanted[bridge] = settings.At("node")
+		}
+	}
+	return wanted
+}
+
+// checkBridges checks that the bridges exist on the guest's node.
+func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, wanted map[string]path.Path) {
+	if len(wanted) == 0 {
+		return
+	}
+	bridges, err := c.Client.View.Bridges(ctx, c.Node)
+	if err != nil {
+		ExplainNode(ctx, c, f, err)
+		return
+	}
+	var all []string
+	for _, each := range bridges {
+		all = append(all, each.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		if !slices.Contains(all, name) && !runfacts.Bridges.Expects(c.Client.Facts, name, c.Node) && canUseBridge(ctx, c, f, name) {
+			f.AddAttributeError(wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
+				"The token can use these bridges on that node: "+strings.Join(all, ", ")+".")
+		}
+	}
+}
+
+// Bridges checks that each new network device has a bridge, and that the node has the bridges that the guest needs.
+func Bridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if bridges := newBridges(c, f); c.Node != "" {
+		maps.Copy(bridges, movedBridges(c))
+		checkBridges(ctx, c, f, bridges)
+	}
+}

@@ -1,0 +1,142 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// RefilledSlots warns of a new device in a slot whose removal is pending. PVE then forgets the removal,
+// also if that was to delete the volume, unless the guest is stopped first.
+func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.UpdatesInPlace() {
+		return
+	}
+	const kept = "%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, "
+	detail := kept + "reboot the guest before you apply."
+	const revert = "To get that volume back instead of a new one, revert the pending change in Proxmox VE."
+	switch {
+	case c.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
+		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " + revert
+	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0: // A deletion that failed stays pending.
+		detail = kept + "start the guest once before you apply."
+	case c.State.Status() == guests.PowerStopped: // Another write comes first.
+		detail = `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
+	case !c.KeepsRunning() || c.RunsReinstall:
+		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
+	}
+	outgoing := c.Outgoing()
+	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
+		isRefilled := c.Device(slot) == "" && !settings.IsNull(c.Kind.DeviceIn(c.Plan, slot))
+		if isRefilled && !c.Decided.Deletes.Has(outgoing[slot]) {
+			f.AddWarning("A new device takes a slot whose removal is still pending: "+slot+" of "+c.Kind.Describe(c.State), fmt.Sprintf(detail, c.Kind.Describe(c.State), slot, outgoing[slot]))
+		}
+	}
+}
+
+// rejectMissingIncoming rejects an update that may put a volume which does not exist in place of a VM's
+// disk, and reports whether it did. Any other update gets a warning. A move in PVE leaves such a pending
+// value if the disk has pending options.
+func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) (rejected bool) {
+	if c.Kind.Kind != guestconfig.KindVM || !c.UpdatesInPlace() || !slices.ContainsFunc(c.State.RebootRequired(), guestconfig.VolumeSlots.Has) {
+		return false
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+	if err != nil {
+		return false // The apply reports a guest that cannot be read.
+	}
+	for _, slot := range config.PendingKeys() {
+		if !guests.IsIncoming(config, slot) || config.Get(slot) == "" || !c.Kind.IsOwnVolume(config.VMID, slot, config.Wanted(slot)) {
+			continue
+		}
+		volid := codec.VolumeIn(config.Wanted(slot))
+		if listed, _ := c.Client.View.Disk(ctx, config.Node, volid); !listed.Missing {
+			continue
+		}
+		cause := "the pending value of " + slot + " names a volume that does not exist"
+		detail := fmt.Sprintf("At its next start, VM %d would get %s in place of %s, and fail. That happens when a disk is moved while it has pending options. "+
+			"Do not reboot the VM. Revert the pending change under Hardware, or with `qm set %[1]d --revert %[4]s`, remove the unused disk %[2]s, and apply again.",
+			config.VMID, volid, codec.VolumeIn(config.Get(slot)), slot)
+		if c.KeepsRunning() && !c.Decided.Restarts && !c.RunsReinstall && !slices.Contains(c.TouchedSlots(), slot) {
+			f.AddWarning("A VM cannot start again: a pending disk does not exist", detail)
+			continue
+		}
+		f.AddError("Cannot update "+c.Kind.Describe(c.State)+": "+cause, detail)
+		rejected = true
+	}
+	return rejected
+}
+
+// rejectChangeOfIncoming rejects the conversion of an incoming volume, and its growth unless the update may
+// restart the guest. Each kind of guest checks its moves to another storage.
+func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.KeepsRunning() || !c.UpdatesInPlace() || c.Decided.ReplacesVolumes || c.Decided.StopsToMove {
+		return
+	}
+	for _, slot := range c.TouchedSlots() {
+		planned, volume := settings.Fields(c.Kind.DeviceIn(c.Plan, slot)), codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}
+		size, format := guestconfig.SizeIn(c.Device(slot)), settings.TextOf(planned["format"])
+		if image := settings.TextOf(planned["import_from"]); image != "" && c.Device(slot) == "" {
+			found, _, _ := c.Client.View.Importable(ctx, cmp.Or(c.Node, c.State.Node()), image) // The apply reports what is not known here.
+			size = codec.Size(found.Size)
+		}
+		which := fmt.Sprintf("%s of %s: its volume is pending until a reboot", slot, c.Kind.Describe(c.State))
+		switch converts := format != "" && volume.Storage() != "" && format != volume.VolumeFormat(); {
+		case converts && willBeIncoming(c, slot):
+			f.AddError("Cannot convert "+which, `Reboot the guest first, or set power = "stopped" for this apply.`)
+		case size == 0 && codec.VolumeOwner(volume.Volume) != 0 && settings.IsKnown(planned["size_gib"]) && c.Outgoing()[slot] != "":
+			f.AddError("Cannot resize "+which, "Its size is not known until then. Reboot the guest first, or omit size_gib.")
+		case !c.Decided.Restarts && guests.MustGrow(size, planned["size_gib"]) && willBeIncoming(c, slot):
+			f.AddError("Cannot resize "+which,
+				fmt.Sprintf("Proxmox VE cannot grow a volume that is not hotplugged, so it would stay at %v GiB. %s.", settings.InGiB(size), guests.IncomingRemedy))
+		}
+	}
+}
+
+// willBeIncoming reports whether the volume in a slot is incoming, or is a new disk that PVE does not hotplug.
+func willBeIncoming(c *guestplan.Change, slot string) bool {
+	if c.Device(slot) == "" {
+		return c.After().Pending[slot] == predict.Yes
+	}
+	before := c.Before()
+	return before.Pending[slot] == predict.Yes && before.Current.Get(slot).Volume() != before.Volume(slot)
+}
+
+// SnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
+// start the VM with the deletion still pending, so every apply would reboot it again.
+func SnapshottedOutgoing(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	outgoing := c.Outgoing()
+	if !c.Decided.Restarts || len(outgoing) == 0 {
+		return
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+	if err != nil || len(config.PendingDestroy) == 0 {
+		return // The apply reports a guest that cannot be read.
+	}
+	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
+	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
+	for _, slot := range config.PendingDestroy {
+		if names := snapshots[outgoing[slot]]; len(names) > 0 {
+			f.AddError(fmt.Sprintf("Cannot finish the pending deletion of %s of %s: a snapshot refers to the volume", slot, c.Kind.Describe(c.State)),
+				fmt.Sprintf("A reboot would leave it pending. Delete these snapshots first, in an apply of their own: %s. Or revert the pending change in Proxmox VE.", strings.Join(names, ", ")))
+		}
+	}
+}
+
+// IncomingVolumes checks the changes of volumes that enter their slots only at the next start.
+func IncomingVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !rejectMissingIncoming(ctx, c, f) {
+		rejectChangeOfIncoming(ctx, c, f)
+	}
+}

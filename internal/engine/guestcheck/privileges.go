@@ -1,0 +1,147 @@
+package guestcheck
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Privileges returns the check that rejects a plan for which the token lacks a privilege. uses lists what a kind of
+// guest does beyond changing the settings of its table.
+func Privileges(uses func(context.Context, *guestplan.Change) []tfbase.Use) guestplan.Check {
+	return func(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+		checkPrivileges(ctx, c, f, uses(ctx, c))
+	}
+}
+
+// settingUses returns the capabilities that the changed settings require. Provider-side settings count
+// only until the guest is provisioned.
+func settingUses(c *guestplan.Change) []tfbase.Use {
+	var uses []tfbase.Use
+	visit := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		counts := !c.State.Provisioned()
+		if s.Source != settings.Local {
+			counts = guestplan.IsChanged(s, planned, prior)
+		}
+		if !counts {
+			return
+		}
+		wanted, device := c.Kind.Table.UsesOf(s, at, c.Plan.Values)
+		for _, use := range wanted {
+			if use.If == nil || use.If(device) {
+				uses = addUse(uses, use, device)
+			}
+		}
+	}
+	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), visit)
+	return uses
+}
+
+// addUse adds a device's requirement to uses, merging entries with the same capability.
+func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) []tfbase.Use {
+	i := slices.IndexFunc(uses, func(known tfbase.Use) bool { return known.Capability == use.Capability })
+	if i < 0 {
+		i = len(uses)
+		scope := privileges.Scope{}
+		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Skip: func(need privileges.Need) bool {
+			// An empty drive needs no image, and an unknown value could be anything.
+			return use.Object != "" && need.Object() == use.Object && len(scope[use.Object]) == 0
+		}})
+	}
+	if use.Name == nil {
+		return uses
+	}
+	if name := use.Name(device); name != "" && !slices.Contains(uses[i].Scope[use.Object], name) {
+		uses[i].Scope[use.Object] = append(uses[i].Scope[use.Object], name)
+	}
+	return uses
+}
+
+// CanCreate rejects the plan if the token cannot create the guest.
+func CanCreate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
+	kind := c.Kind
+	return Can(ctx, c, f, tfbase.Use{Capability: kind.Capability("create"), Action: "create the " + kind.String()})
+}
+
+// Can rejects the plan if the token definitely lacks a privilege for use. The scope of use is added
+// to the plan's scope.
+func Can(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) bool {
+	return scoped(ctx, c, f, use).Check(ctx, c.Client, &f.Diagnostics)
+}
+
+// scoped returns a use with the guest's objects, which skips the privileges that were already checked.
+func scoped(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) tfbase.Use {
+	scope, spare := scopeOf(ctx, c), use.Skip
+	maps.Copy(scope, use.Scope)
+	use.Scope = scope
+	use.Skip = func(need privileges.Need) bool {
+		isSpared := spare != nil && spare(need)
+		return skipsNeed(c, need) || isSpared || !firstCheck(f, need, scope)
+	}
+	return use
+}
+
+// skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists
+// only those that the token may use.
+func skipsNeed(c *guestplan.Change, need privileges.Need) bool {
+	isForUnsetAttribute := need.OnlyFor != "" && settings.IsNull(c.Config.Values[need.OnlyFor])
+	return isForUnsetAttribute || need.Privilege == "SDN.Use"
+}
+
+// firstCheck reports whether need is checked for the first time for any of the objects in scope, so that a
+// privilege which several uses share is reported once.
+func firstCheck(f *guestplan.Findings, need privileges.Need, scope privileges.Scope) bool {
+	objects := scope[need.Object()]
+	if len(objects) == 0 {
+		objects = []string{""} // Any object of its kind.
+	}
+	isFirst := false
+	for _, object := range objects {
+		isFirst = f.IsFirst(strings.Join([]string{need.Path, object, need.Privilege}, " ")) || isFirst
+	}
+	return isFirst
+}
+
+// scopeOf returns the objects that the plan touches, as far as they are known.
+func scopeOf(ctx context.Context, c *guestplan.Change) privileges.Scope {
+	scope := maps.Clone(c.Scope)
+	scope[c.Kind.Content] = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Storages)), func(name string) bool { return !seesStorage(ctx, c, name) })
+	// A new guest in an unknown pool may get the privileges on any pool.
+	inUnknownPool := c.Creates() && c.Config.Values["pool"].IsUnknown()
+	if settings.IsKnown(c.Plan.Values["vmid"]) && !inUnknownPool {
+		scope["vmid"] = []string{strconv.Itoa(c.Plan.VMID())}
+	}
+	if pool := guests.PoolOf(c.Plan, c.Defaults); pool != "" {
+		scope["pool"] = []string{pool}
+	}
+	return scope
+}
+
+// seesStorage reports whether the token can see a storage on the guest's node, or true if that is
+// unknown. The token has no privileges on a misspelled storage, but reporting that would mislead.
+func seesStorage(ctx context.Context, c *guestplan.Change, name string) bool {
+	if c.Node == "" || c.Client.View.Offers(ctx, c.Node, name, c.Kind.Content) {
+		return true
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	_, listed := storages.Lookup(name)
+	return err != nil || listed
+}
+
+// checkPrivileges checks the privileges that the plan requires. uses lists operations other than setting changes.
+func checkPrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, uses []tfbase.Use) {
+	for _, use := range slices.Concat(uses, settingUses(c), serviceUses(c), rollingUses(c)) {
+		Can(ctx, c, f, use)
+	}
+}

@@ -1,0 +1,241 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// ReplicatedVolumes rejects what would fail a replication job: one volume that cannot be replicated does, and so
+// does having none. For an existing job it checks the volumes that enter replication, move or are unused.
+func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
+	addsJob := slices.ContainsFunc(guests.ReplicaTargets(c.Config), func(target string) bool { return prior[target] == nil })
+	if !guests.HasServices(c.Plan) || c.Creates() && (!addsJob || f.HasError()) {
+		return
+	}
+	before, after := c.Before(), c.After()
+	entering := map[string]predict.Value{}
+	for slot, device := range drivesOf(c) {
+		had := before.Wanted.Get(slot)
+		// PVE would refuse the swap of a reinstall.
+		enters := addsJob || c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage() || isExcluded(had) != predict.No
+		if enters && isExcluded(device) != predict.Yes && !device.IsCDROM() {
+			entering[slot] = device
+		}
+	}
+	unused := unusedVolumes(c, addsJob)
+	if !addsJob && (len(entering)+len(unused) == 0 || !staysReplicated(ctx, c, f)) {
+		return
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if f.CouldNotCheck("whether the volumes can be replicated", err) {
+		return
+	}
+	hasVolumes := false
+	for _, slot := range slices.Sorted(maps.Keys(entering)) {
+		hasVolumes = checkReplicatedDevice(c, f, storages, slot, entering[slot]) || hasVolumes
+	}
+	for _, v := range unused {
+		hasVolumes = checkReplicatedUnused(c, f, storages, v) || hasVolumes
+	}
+	knowsAll := after.Wanted.KnowsSlots(slices.Concat(guestconfig.VolumeSlots, guestconfig.MountSlots)) || c.Creates() && c.Source == nil && c.Config.IsFullyKnown()
+	if addsJob && !hasVolumes && knowsAll && (len(entering) > 0 || !c.Creates() || hasExcluded(c)) {
+		f.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate",
+			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
+	}
+}
+
+// drivesOf returns the drives and mount points of the resulting guest, by slot. The disks of a source that cannot be
+// read yet are under [failover.SourceKey].
+func drivesOf(c *guestplan.Change) map[string]predict.Value {
+	drives := map[string]predict.Value{}
+	for slot, device := range c.After().Wanted.All() {
+		if guestconfig.IsDrive(slot) {
+			drives[slot] = device
+		}
+	}
+	if volume, isUnread := c.UnreadVolume(); isUnread {
+		drives[failover.SourceKey] = volume
+	}
+	return drives
+}
+
+func hasExcluded(c *guestplan.Change) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(drivesOf(c))), func(device predict.Value) bool { return isExcluded(device) == predict.Yes })
+}
+
+// isExcluded tells whether a device has replicate=0. One whose source cannot be read yet counts as included.
+func isExcluded(device predict.Value) predict.Fact {
+	flag, _ := settings.Prop{Name: "replicate"}.Get(device.Text)
+	return predict.Known(flag == "0").Unless(!device.Open && !device.Knows("replicate"))
+}
+
+// checkReplicatedDevice rejects a device that would fail the replication job. It reports whether the job may have
+// its volume to replicate.
+func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) bool {
+	name, at := device.Storage(), replicatedAt(c, slot)
+	storage, isListed := storages.Lookup(name)
+	switch isOwn := c.After().Owns(slot, device) || slot == failover.SourceKey; {
+	case isExcluded(device) == predict.Maybe, device.Volume() == "":
+	case strings.HasPrefix(device.Volume(), "/"):
+		report := f.AddAttributeError
+		if c.Kind.DeviceIn(c.Config, slot) == nil {
+			report = f.AddAttributeWarning
+		} else {
+			at = at.AtName("replicate")
+		}
+		report(at, "Cannot replicate "+slot+": it is a bind mount or a device",
+			fmt.Sprintf("Proxmox VE would fail the %s's whole replication job. Set replicate = false for it.", c.Kind))
+	case !isOwn:
+		return false
+	case !isListed, storage.Features().Replicates: // Or that is not known.
+	case !bool(storage.Shared):
+		f.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", name),
+			fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
+				"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type))
+		f.Halt()
+	default:
+		if !c.Creates() && name != c.Before().Wanted.Get(slot).Storage() {
+			f.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
+				fmt.Sprintf("Replication of %s skips %s on %s, which all nodes can reach.", c.Kind.Describe(c.State), slot, name))
+		}
+		return false
+	}
+	return true
+}
+
+// unusedVolume is a volume that a job finds unused. It has no options then, so it cannot be excluded.
+type unusedVolume struct {
+	slot, volid, remedy string
+	// predatesPlan is set if the plan brings about neither the unused volume nor the job.
+	predatesPlan bool
+}
+
+// unusedVolumes returns the guest's own volumes that end up unused, or are when the update creates a job.
+func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
+	if c.Creates() || c.Recreates() || c.ResumesReinstall { // They are destroyed with the container.
+		return nil
+	}
+	devices := guests.DevicesIn(c.State)
+	for _, key := range slices.Sorted(maps.Keys(devices)) {
+		slot, isOutgoing := strings.CutSuffix(key, guests.UntilReboot)
+		v := unusedVolume{slot: slot, volid: codec.VolumeIn(devices[key])}
+		removes := func(r guestplan.Removal) bool { return r.Slot == slot && r.Destroys }
+		switch {
+		case !c.Kind.IsOwnVolume(c.State.VMID(), slot, devices[key]):
+		case addsJob && !isOutgoing && isOldDisk(c, slot):
+			v.remedy = "Finish the reinstall, which deletes it last, and add the replication in a later apply."
+		case c.After().Unused[v.volid] != predict.Yes, c.Decided.Deletes.Has(v.volid):
+		case isOutgoing:
+			v.remedy = "Revert its pending removal in Proxmox VE, or reboot the guest and delete the volume if it is left."
+			v.predatesPlan = !addsJob && c.After().Wanted.Get(slot).Exists() == c.Before().Wanted.Get(slot).Exists()
+		case guests.IsDetached(slot):
+			v.remedy, v.predatesPlan = "Delete it in Proxmox VE, or attach it with replicate = false.", !addsJob
+		case slices.ContainsFunc(c.Removals(), removes):
+			v.remedy = `A running container only detaches a mount point. To delete it, set power = "stopped" in the same apply.`
+		default:
+			v.remedy = `Before you remove it, apply on_removal = "destroy" for it, or move it to a ZFS or shared storage to keep its data.`
+		}
+		if v.remedy != "" {
+			unused = append(unused, v)
+		}
+	}
+	return unused
+}
+
+// isOldDisk reports whether a VM's reinstall is certain to have the volume in a slot as unused until its end.
+func isOldDisk(c *guestplan.Change, slot string) bool {
+	volid := c.OwnVolume(slot)
+	return c.RunsReinstall && !slices.Contains(c.Known, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
+		return each.Volume == volid && (guests.IsDetached(slot) || each.When == "") && !slices.Contains(c.Decided.DeletedSlots, slot)
+	})
+}
+
+// checkReplicatedUnused is like [checkReplicatedDevice] for an unused volume. It only warns of a job
+// that fails without the plan too, so that the guest can still be repaired.
+func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, v unusedVolume) bool {
+	name := codec.Disk{Volume: v.volid}.Storage()
+	storage, isListed := storages.Lookup(name)
+	if isListed && !bool(storage.Shared) && !storage.Features().Replicates {
+		report := f.AddAttributeError
+		if v.predatesPlan {
+			report = f.AddAttributeWarning
+		}
+		report(replicatedAt(c, v.slot), fmt.Sprintf("An unused volume on %s cannot be replicated", name),
+			fmt.Sprintf("%s would have %s (%s) as an unused volume, which fails its whole replication job: Proxmox VE replicates only volumes on ZFS, "+
+				"and replicate = false applies only to attached ones. %s", c.Kind.Describe(c.State), v.slot, v.volid, v.remedy))
+	}
+	return !bool(storage.Shared)
+}
+
+// replicatedAt returns the attribute that configures a slot, or else replication.
+func replicatedAt(c *guestplan.Change, slot string) path.Path {
+	for _, g := range c.Kind.Table.Groups {
+		if g.Has(slot) && g.Devices(c.Config.Values[g.Name])[slot] != nil {
+			return g.PathOf(slot)
+		}
+	}
+	return settings.At(guestschema.Replication.Name)
+}
+
+// ReplicaNames rejects deleting and adding replicated volumes on one storage while a job cannot run in between.
+// PVE gives a deleted volume's name out again, and only a run of the job deletes that volume's replica. If a
+// new volume has the name by then, the job fails for good, and a failover attaches the deleted data.
+func ReplicaNames(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if len(guests.ReplicaTargets(c.Plan)) == 0 || len(c.Decided.DeletedSlots) == 0 || c.Recreates() {
+		return
+	}
+	reusesName := false
+	for added, device := range drivesOf(c) {
+		isNew := c.Device(added) == "" && predict.IsUnnamed(device.Volume()) && !device.IsCDROM() && isExcluded(device) == predict.No
+		reusesName = reusesName || isNew && slices.ContainsFunc(c.Decided.DeletedSlots, func(slot string) bool {
+			deleted := c.Before().Wanted.Get(slot)
+			if isExcluded(deleted) == predict.Yes || deleted.Storage() != device.Storage() {
+				return false
+			}
+			isShared, err := c.Client.View.SharesStorage(ctx, c.Node, device.Storage())
+			return err != nil || !isShared
+		})
+	}
+	if !reusesName {
+		return
+	}
+	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
+	nodes, nodesErr := c.Client.View.Nodes(ctx)
+	if f.CouldNotCheck("whether the replication jobs can run", cmp.Or(jobsErr, nodesErr)) {
+		return
+	}
+	for target, job := range managedJobs(c, jobs) {
+		if slices.Contains(guests.ReplicaTargets(c.Plan), target) && (bool(job.Disabled) || proxmox.AbsenceOf(nodes, job.Target) != "") {
+			f.AddAttributeError(settings.At(guestschema.Replication.Name).AtMapKey(target), "Cannot delete and add a volume while a replication job cannot run",
+				fmt.Sprintf("The job %s is disabled, or %s is not online. The new volume could get the name of the deleted one's replica, which breaks the job for good. "+
+					"Add the new volume in one apply and delete the old one in the next, or remove %s from replication.", job.ID, job.Target, target))
+		}
+	}
+}
+
+// staysReplicated reports whether an existing guest is replicated after the apply: by its own
+// replication, or by a job that is configured elsewhere.
+func staysReplicated(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
+	if len(guests.ReplicaTargets(c.Plan)) > 0 {
+		return true
+	}
+	targets, err := ReplicationTargets(ctx, c)
+	return !f.CouldNotCheck("whether the guest is replicated", err) && len(targets) > len(guests.ReplicaTargets(c.State))
+}

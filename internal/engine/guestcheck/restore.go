@@ -1,0 +1,202 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// WarnOfUnusedSource warns of a change of the attributes that name a restored guest's other source. It would
+// replace any other guest.
+func WarnOfUnusedSource(c *guestplan.Change, f *guestplan.Findings, names ...string) {
+	if !c.UpdatesInPlace() || !guests.IsRestored(c.State) || c.RunsReinstall {
+		return
+	}
+	for _, name := range names {
+		if settings.IsKnown(c.Plan.Values[name]) && c.Differs(name) {
+			f.AddAttributeWarning(settings.At(name), "A new source does not change a restored guest",
+				c.Kind.Describe(c.State)+" keeps the system from its backup, although "+name+" changes. To create the guest again from the new source, remove restore_from and use -replace.")
+		}
+	}
+}
+
+// checkAccessAfterDestroy rejects a restore to the same VMID that relies on privileges which end with the replaced
+// guest. A restore to another VMID works with create_before_destroy, which a plan cannot see, so the destroy checks that one.
+func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) {
+	old := cmp.Or(c.Predecessor, c.Tainted)
+	granted, err := c.Client.View.Permissions(ctx)
+	if _, exists, _ := c.Client.View.Guest(ctx, old); !exists || err != nil || c.Config.VMID() != old { // Other checks report the errors.
+		return
+	}
+	newPool := guests.PoolOf(c.Plan, c.Defaults)
+	allocatesInPool := c.Config.Values["pool"].IsUnknown() || newPool != "" && granted.Holds("/pool/"+newPool, "VM.Allocate")
+	var remedy string
+	privilege := "VM.Backup"
+	switch {
+	case !allocatesInPool && !granted.Below("/vms", "VM.Allocate"):
+		privilege, remedy = "VM.Allocate", "Set pool to a pool on which the token has its privileges"
+	case c.Tainted == 0, proxmox.BackupVMID(volid) != strconv.Itoa(old), granted.Below("/vms", privilege):
+		return
+	default:
+		remedy = fmt.Sprintf("Run `terraform untaint` with the guest's address, set vmid = %d, and apply with -replace", old)
+	}
+	f.AddAttributeError(settings.At(guestschema.RestoreFromName), fmt.Sprintf("The backup could not be restored once %s %d is destroyed", c.Kind, old),
+		guests.ExplainLostPrivilege(privilege, old, remedy))
+}
+
+// warnOfDropped names what a guest does not get back from its backup. old is the configuration of the guest
+// that it replaces, or nil.
+func warnOfDropped(c *guestplan.Change, backup, old *guestconfig.Config, diags *diag.Diagnostics) {
+	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
+	if lines := backup.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
+		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
+			"Proxmox VE restores these lines of "+who+" only for root@pam, logged in with a password:\n"+losses.Bullets(strings.Split(lines, "\n"))+
+				"\n\nWithout them, ID maps are the default ones, and an OCI image's program runs as the container's root. Log in that way, "+
+				`or restore with power = "stopped" and add the lines to the container's file in /etc/pve/lxc. An ID map needs the login, because it decides who owns the restored files.`)
+	}
+	for slot, disk := range c.Elements("disks") {
+		for attribute, noun := range map[string]string{"lun": "LUN", "volume": "proxmox_volume"} {
+			if !settings.IsNull(disk[attribute]) && backup.Get(slot) != "" {
+				diags.AddAttributeWarning(here, "A "+noun+" is not restored from the backup",
+					fmt.Sprintf("%s of %s gets the %s with its current data. The copy from the backup stays as an unused disk. "+
+						"To use that copy instead, remove the disk's %s attribute before you apply.", slot, who, noun, attribute))
+			}
+		}
+	}
+	if old == nil {
+		return
+	}
+	var lost []string
+	for slot, volid := range losses.OwnDisks(old) {
+		_, hasDisk := backup.Disks()[slot]
+		if included := backup.Mounts()[slot].Backup; slot != guests.RootSlot && !hasDisk && (included == nil || !*included) {
+			lost = append(lost, slot+": "+volid)
+		}
+	}
+	if slices.Sort(lost); len(lost) > 0 {
+		diags.AddAttributeWarning(here, "The restore does not bring back some volumes",
+			"These volumes of "+who+" are destroyed, and the backup has no data for them:\n"+losses.Bullets(lost)+"\n\nCopy the data that you need before you apply.")
+	}
+}
+
+// warnOfRecovery calls [warnOfDropped] for a replaced guest, and warns if only create_before_destroy
+// lets the restore work. The checks of the new guest report any error.
+func warnOfRecovery(ctx context.Context, c *guestplan.Change, replaced proxmox.Resource, diags *diag.Diagnostics) {
+	if !guests.IsRestored(c.Config) {
+		return
+	}
+	if c.HasUnknown(guestschema.RestoreFromName) || c.HasUnknown("node") || guests.Spreads(c.Config) && c.HasUnknownAllowedNodes() {
+		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore cannot be checked before the guest is destroyed",
+			fmt.Sprintf("restore_from, node or allowed_nodes is unknown until apply. If %s %d was restored from another guest's backup, the apply destroys it, even if the restore then fails. "+
+				"Otherwise the apply fails, and keeps it. %s.", c.Kind, replaced.VMID, guests.UncheckedRestoreRemedy))
+		return
+	}
+	volid := c.Config.Text(guestschema.RestoreFromName)
+	place := guests.BackupPlace{VolID: volid, VMID: c.Config.VMID()}
+	if granted, err := c.Client.View.Permissions(ctx); err == nil && place.NeedsGuest(granted, replaced.VMID) {
+		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore works only with create_before_destroy",
+			fmt.Sprintf("If the resource has create_before_destroy, there is nothing to do. Otherwise the apply fails, and keeps %s %d. ", c.Kind, replaced.VMID)+guests.ExplainNeededGuest(replaced.VMID))
+	}
+	if backup, err := guests.ReadBackup(ctx, c.Client, cmp.Or(c.Config.Node(), replaced.Node), volid); err == nil {
+		old, _ := c.Client.View.GuestConfig(ctx, c.Kind.Kind, replaced.Node, replaced.VMID)
+		warnOfDropped(c, backup, old, diags)
+	}
+}
+
+// Backup checks the backup that a new guest is restored from, and returns the guest
+// configuration in it. storage is the target for the volumes; "" means their original storages. It
+// returns nil on error, and while the backup is unknown.
+func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage string) *guestconfig.Config {
+	here := settings.At(guestschema.RestoreFromName)
+	if !NodeOfNew(ctx, c, f) || !settings.IsKnown(c.Config.Values[guestschema.RestoreFromName]) {
+		return nil
+	}
+	volid := c.Config.Text(guestschema.RestoreFromName)
+	if kind := proxmox.BackupKind(volid); kind != c.Kind.Kind {
+		found := fmt.Sprintf("%q is not a backup", volid)
+		if kind != "" {
+			found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
+		}
+		f.AddAttributeError(here, found, fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", c.Kind))
+		return nil
+	}
+	if !Can(ctx, c, f, useOfBackup(c, volid)) {
+		return nil
+	}
+	backup := c.Source
+	if err := c.SourceError; backup == nil {
+		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("read the backup %s on node %s", volid, c.Node), err)
+		return nil
+	}
+	if backup.Template() {
+		f.AddAttributeError(here, volid+" is the backup of a template", "Restoring it would create a template. Restore it in Proxmox VE, and clone the result.")
+		return nil
+	}
+	if storage == "" {
+		checkOriginalStorages(ctx, c, f, backup)
+	}
+	checkAccessAfterDestroy(ctx, c, f, volid)
+	warnOfDropped(c, backup, nil, &f.Diagnostics)
+	f.Backup = guests.BackupPlace{Node: c.Node, VolID: volid, VMID: c.Config.VMID()}
+	return backup
+}
+
+// checkOriginalStorages checks that the original storages of the backed-up guest can still be used.
+func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, backup *guestconfig.Config) {
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	if err != nil {
+		ExplainNode(ctx, c, f, err)
+		return
+	}
+	names := map[string]bool{codec.ParseMount(backup.Get("rootfs")).Storage(): true}
+	for slot, volid := range backup.Volumes() {
+		if backup.Kind == guestconfig.KindVM && !guests.IsDetached(slot) {
+			names[codec.Disk{Volume: volid}.Storage()] = true
+		}
+	}
+	delete(names, "")
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		_, found := tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, settings.At(guestschema.RestoreFromName), &f.Diagnostics)
+		if found && !storageIsUnknown(c) {
+			require(ctx, c, f, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)
+		}
+	}
+}
+
+// WarnMissingFromBackup warns about configured volumes that are missing from the backup.
+func WarnMissingFromBackup(f *guestplan.Findings, slots []string) {
+	if len(slots) > 0 {
+		f.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The backup has no data for some volumes",
+			"The backup has no data for "+strings.Join(slots, ", ")+". Each of these volumes was excluded from the backup or added later, and is created empty.")
+	}
+}
+
+// useOfBackup returns the capability that restoring the backup requires.
+func useOfBackup(c *guestplan.Change, volid string) tfbase.Use {
+	kind := c.Kind
+	storage, _, _ := codec.SplitVolID(volid)
+	_, isRead := guests.BackupsRead.Get(c.Client.Facts, volid)
+	return tfbase.Use{
+		Capability: kind.Capability("restore"), Action: fmt.Sprintf("restore the %s from its backup", kind),
+		Scope: privileges.Scope{"backup": {storage}, "source": {proxmox.BackupVMID(volid)}},
+		Skip:  func(need privileges.Need) bool { return isRead && need.Privilege == "VM.Backup" },
+	}
+}

@@ -1,0 +1,206 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// plannedGroups contains what the plans of one run have shown of each rolling update group.
+type plannedGroups struct {
+	mu     sync.Mutex
+	groups map[string]*plannedGroup
+}
+
+type plannedGroup struct {
+	// shared contains the first known value of each setting that all members must agree on.
+	shared map[string]sharedSetting
+	// replaced is the set of running members that the run replaces.
+	replaced map[int]bool
+	// restarted names the running members that updates may take down, by VMID.
+	restarted map[int]string
+	// roster is read once, before an apply gives the first turn. It is nil until then.
+	roster *rolling.Roster
+	// tried counts the members whose ready_url was requested.
+	tried int
+}
+
+type sharedSetting struct{ value, member string }
+
+// Groups checks a guest against the other members of its groups, and announces its turn. It
+// runs for plans without changes too.
+func Groups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	checkReservedTags(c, f)
+	if c.Client == nil {
+		return
+	}
+	checkAntiAffinity(ctx, c, f)
+	group := settings.TextOf(guests.RollingFields(c.Config)["group"])
+	if group == "" {
+		return
+	}
+	checkCommands(c, f)
+	checkClientKey(c, f)
+	warnOfExpiry(c, f)
+	checkHookVM(ctx, c, f)
+	run := runfacts.Of[plannedGroups](c.Data.Facts)
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if run.groups == nil {
+		run.groups = map[string]*plannedGroup{}
+	}
+	if run.groups[group] == nil {
+		run.groups[group] = &plannedGroup{shared: map[string]sharedSetting{}, replaced: map[int]bool{}, restarted: map[int]string{}}
+	}
+	planned := run.groups[group]
+	checkAgreement(c, f, group, planned)
+	switch {
+	case c.Creates() && c.Predecessor != 0:
+		checkReplaced(ctx, c, f, group, planned)
+	case mayGoDown(c):
+		planned.restarted[c.State.VMID()] = c.Kind.Describe(c.State)
+		announceTurn(c, f)
+		warnOfOthers(ctx, c, f, group, planned)
+		warnOfUncheckable(ctx, c, f, planned)
+		checkMixed(f, group, planned)
+	default:
+		delete(planned.restarted, c.State.VMID())
+	}
+}
+
+// checkReservedTags rejects a tag that the provider would mistake for one of its own.
+func checkReservedTags(c *guestplan.Change, f *guestplan.Findings) {
+	for _, tag := range c.Config.List(guests.TagsName) {
+		if records.IsGroupTag(tag) {
+			f.AddAttributeError(settings.At(guests.TagsName), "The tag "+tag+" is reserved", "The provider writes tags of this form for rolling_update and anti_affinity. Set those attributes, or choose another tag.")
+		}
+	}
+}
+
+// checkAgreement rejects a member whose settings for the group differ from another's.
+func checkAgreement(c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
+	running := c.Config.Clone()
+	running.SetNullAt("power")
+	running.SetNullAt(guestschema.HA.Name)
+	fields, policy := guests.RollingFields(c.Config), guests.PolicyOf(running)
+	member := fmt.Sprintf("%s %q", c.Kind, c.Plan.Text(c.Kind.NameAttribute))
+	for _, setting := range [][2]string{
+		{"max_unavailable", fmt.Sprint(policy.MaxUnavailable)}, {"pause", policy.Pause.String()}, {"allow_replace", fmt.Sprint(settings.IsTrue(fields["allow_replace"]))},
+	} {
+		name, value := setting[0], setting[1]
+		switch first, exists := planned.shared[name]; {
+		case fields[name].IsUnknown():
+		case !exists:
+			planned.shared[name] = sharedSetting{value, member}
+		case first.value != value:
+			f.AddAttributeError(settings.At(guestschema.RollingName).AtName(name), fmt.Sprintf("The members of the group %q disagree on %s", group, name),
+				fmt.Sprintf("It is %s for %s, and %s for %s. Set the same value for all members, for example from a local value.", value, member, first.value, first.member))
+		}
+	}
+}
+
+// mayGoDown reports whether the update may take a running member down.
+func mayGoDown(c *guestplan.Change) bool {
+	runs := c.State.Provisioned() && c.State.Status() == guests.PowerRunning && guests.ShouldRun(c.Plan) && len(c.Replaces) == 0
+	moves := c.Moves() || c.Plan.Values["provisioned"].IsUnknown()
+	stopsToMove := c.Kind.Kind == guestconfig.KindContainer && moves
+	goesDown := c.RunsReinstall || c.Decided.Restarts || stopsToMove || c.Decided.Disconnects
+	return runs && goesDown
+}
+
+// announceTurn warns that the member is taken down in its turn. The CLI folds the warnings of a group.
+func announceTurn(c *guestplan.Change, f *guestplan.Findings) {
+	policy := guests.PolicyOf(c.Plan)
+	ready := "it runs: set wait_for, ready_command or ready_url to check more"
+	if policy.Checks.Digest(c.Kind.Kind) != "" {
+		ready = "its wait_for and its ready checks hold"
+	}
+	limit := fmt.Sprint(policy.MaxUnavailable)
+	if guests.RollingFields(c.Plan)["max_unavailable"].IsUnknown() {
+		limit = "max_unavailable"
+	}
+	f.AddAttributeWarning(settings.At(guestschema.RollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
+		fmt.Sprintf("If its update needs downtime, %s waits for its turn. A member is ready again when %s. The first one that does not become ready halts the group.", c.Kind.Describe(c.State), ready))
+}
+
+// warnOfOthers warns of members that keep this one from going down already, and of those whose
+// checks it cannot run.
+func warnOfOthers(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
+	if planned.roster == nil {
+		roster, err := rolling.RosterOf(ctx, c.Client, group)
+		if err != nil {
+			return // The apply reads the group again, and reports it.
+		}
+		planned.roster = &roster
+	}
+	here, fields, policy := settings.At(guestschema.RollingName), guests.RollingFields(c.Plan), guests.PolicyOf(c.Plan)
+	if blockers := planned.roster.Blockers(c.State.VMID(), policy.MaxUnavailable); len(blockers) > 0 && !fields["max_unavailable"].IsUnknown() {
+		f.AddAttributeWarning(here, "A rolling update group is blocked already",
+			fmt.Sprintf("%s cannot go down while these members of the group %q are unavailable:\n\n%s\n\n"+
+				"Its update fails unless they are ready by then, or this apply makes them ready. A member that fails its own checks is updated beside them if max_unavailable leaves room.", c.Kind.Describe(c.State), group, rolling.Lines(blockers)))
+	}
+	const named = 5
+	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID()}
+	if names := planned.roster.Uncheckable(ctx, c.Client, guest, named, policy.Checks, guests.PolicyOf(c.State).Checks); len(names) > 0 {
+		f.AddAttributeWarning(here, "Members of a rolling update group cannot check each other",
+			fmt.Sprintf("%s cannot run the checks of other members of the group %q, such as %s. It may go down while they fail them.\n\n"+
+				"Give all members the same checks. In ready_url, %s and %s stand for the member that is checked.",
+				c.Kind.Describe(c.State), group, strings.Join(names, ", "), rolling.NamePlaceholder, rolling.AddressPlaceholder))
+	}
+}
+
+const replaceRemedy = "Terraform destroys all guests that it replaces before it creates one, so replacements cannot take turns. " +
+
+	"Set reinstall, which rolls a new template or image out in place, or replace fewer members in one apply, with -target. " +
+	"With create_before_destroy, or to accept the downtime, set rolling_update.allow_replace = true."
+
+// checkReplaced rejects a replacement that takes more members down than the group allows. It runs
+// in the plan of the successor, which -replace has too.
+func checkReplaced(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
+	delete(planned.restarted, c.Predecessor)
+	if allowed := guests.RollingFields(c.Config)["allow_replace"]; settings.IsTrue(allowed) || allowed.IsUnknown() {
+		return
+	}
+	running, unavailable, err := rolling.Members(ctx, c.Client, group)
+	explain.AddError(&f.Diagnostics, fmt.Sprintf("list the members of the group %q", group), err)
+	if !running[c.Predecessor] {
+		return
+	}
+	planned.replaced[c.Predecessor] = true
+	limit, _ := guests.RollingFields(c.Config)["max_unavailable"].(types.Int64)
+	if allowed := max(1, int(limit.ValueInt64())); len(planned.replaced)+len(unavailable) > allowed {
+		detail := fmt.Sprintf("max_unavailable is %d, and this plan replaces at least %d running members, among them %s %d.", allowed, len(planned.replaced), c.Kind, c.Predecessor)
+		if len(unavailable) > 0 {
+			detail += " These are already unavailable: " + strings.Join(unavailable, ", ") + "."
+		}
+		f.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces too many members of the group %q", group), detail+"\n\n"+replaceRemedy)
+		return
+	}
+	checkMixed(f, group, planned)
+}
+
+// checkMixed rejects a plan that replaces one running member and takes another down in an update,
+// which would not know that the first is missing.
+func checkMixed(f *guestplan.Findings, group string, planned *plannedGroup) {
+	for replaced := range planned.replaced {
+		for _, restarted := range planned.restarted {
+			f.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces a member of the group %q while it takes others down", group),
+				fmt.Sprintf("It replaces guest %d, and may take %s down at the same time.\n\n%s", replaced, restarted, replaceRemedy))
+			return
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// keptJobs returns the managed jobs that the apply keeps, by their planned keys.
+func keptJobs(c *guestplan.Change, jobs []proxmox.ReplicationJob) map[string]proxmox.ReplicationJob {
+	kept, wanted := managedJobs(c, jobs), guests.ReplicaTargets(c.Plan)
+	for key, old := range guests.RenamedJobs(jobs, kept, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node, Jobs: c.Jobs}, wanted) {
+		kept[key] = kept[old]
+	}
+	maps.DeleteFunc(kept, func(key string, _ proxmox.ReplicationJob) bool { return !slices.Contains(wanted, key) })
+	return kept
+}
+
+// checkExistingJobs rejects removing a job whose replicas may be the last copy. It warns of a reversed job
+// whose target the configuration no longer names.
+func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At(guestschema.Replication.Name)
+	if !c.UpdatesInPlace() || len(guests.ReplicaTargets(c.State)) == 0 || c.HasUnknown(guestschema.Replication.Name) {
+		return
+	}
+	jobs, _ := c.Client.View.ReplicationJobs(ctx) // The refresh reports an error.
+	kept := keptJobs(c, jobs)
+	if len(kept) < len(managedJobs(c, jobs)) || c.Recreates() && !c.ResumesReinstall {
+		if config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err == nil { // The apply checks again.
+			explain.AddAttributeError(&f.Diagnostics, here, "remove a replication job", lifecycle.RequireOriginals(ctx, c.Client, config, c.Client.View.Files))
+		}
+	}
+	allowed := c.Config.Values["allowed_nodes"]
+	if settings.IsNull(allowed) || !settings.IsFullyKnown(allowed) { //nolint:contextcheck // It makes no call.
+		return
+	}
+	named := slices.Concat(settings.ItemsOf(allowed), guests.ReplicaTargets(c.Plan))
+	for key, job := range kept {
+		if target := job.TargetFrom(c.Node); !slices.Contains(named, target) {
+			f.AddAttributeWarning(here.AtMapKey(key), "A replication job keeps a target that the configuration no longer names",
+				fmt.Sprintf("The key %s stands for the job %s. That replicates to %s, because Proxmox VE reverses a job when the guest moves to its target. "+
+					"To replicate to another node, replace the key %[1]s in replication with that node.", key, job.ID, target))
+		}
+	}
+}
+
+// serviceUses returns the capabilities that the HA and replication changes require.
+func serviceUses(c *guestplan.Change) []tfbase.Use {
+	var uses []tfbase.Use
+	if c.ServiceChanged(guestschema.HA) {
+		uses = append(uses, tfbase.Use{Capability: "guest.ha", Action: "configure HA for the " + c.Kind.String()})
+	}
+	if c.ServiceChanged(guestschema.Replication) {
+		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "replicate the " + c.Kind.String()})
+	}
+	return uses
+}
+
+// Services checks the HA and replication settings against the cluster.
+func Services(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.ServiceChanged(guestschema.HA) && !settings.IsNull(c.Config.Values[guestschema.HA.Name]) {
+		checkHA(ctx, c, f)
+	}
+	warnOfBalancing(ctx, c, f)
+	checkExistingJobs(ctx, c, f)
+	if c.ServiceChanged(guestschema.Replication) {
+		checkReplication(ctx, c, f)
+	}
+}
+
+// haRulesSince is the major version of PVE that has replaced HA groups with rules.
+const haRulesSince = 9
+
+// warnOfBalancing warns if HA's automatic balancing works against the guest's node or its rolling updates.
+func warnOfBalancing(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	ha := settings.Fields(c.Config.Values[guestschema.HA.Name])
+	var effect string
+	switch {
+	case ha == nil, !settings.IsNull(ha["auto_rebalance"]):
+		return
+	case c.Kind.Kind == guestconfig.KindContainer && guests.RollingFields(c.Config) != nil:
+		effect = "restarts it out of its turn in rolling_update"
+	case c.Config.Node() != "" && settings.IsNull(c.Config.Values["allowed_nodes"]):
+		effect = "the next apply undoes, because node is set without allowed_nodes"
+	default:
+		return
+	}
+	if balances, err := c.Client.View.Balances(ctx); err == nil && balances {
+		f.AddAttributeWarning(settings.At(guestschema.HA.Name), "HA may migrate the guest to balance the load",
+			fmt.Sprintf("The cluster has automatic balancing. HA may migrate the %s at any time, which %s. "+
+				"Set ha.auto_rebalance to false to exempt it, or to true to accept that.", c.Kind, effect))
+	}
+}
+
+// checkHA rejects settings that the cluster's version does not support. It warns if the guest is
+// already under HA, or if its group will move it.
+func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At(guestschema.HA.Name)
+	config := settings.Fields(c.Config.Values[guestschema.HA.Name])
+	version, err := c.Client.Cluster.Version(ctx)
+	if err != nil {
+		explain.AddError(&f.Diagnostics, "read the cluster's version", err)
+		return
+	}
+	group := settings.TextOf(config["group"])
+	switch hasRules := version.Major >= haRulesSince; {
+	case hasRules && group != "":
+		f.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
+			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove ha.group.")
+	case !hasRules && settings.IsKnown(config["failback"]):
+		f.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
+			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
+	case settings.IsKnown(config["auto_rebalance"]) && !version.AtLeast(9, 2):
+		f.AddAttributeError(here.AtName("auto_rebalance"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("auto_rebalance")),
+			"It requires PVE 9.2. Remove it: earlier versions do not balance running guests.")
+	case group != "":
+		checkGroup(ctx, c, f, group)
+	}
+	if c.Creates() || !settings.IsNull(c.State.Values[guestschema.HA.Name]) {
+		return
+	}
+	if listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID()); err == nil && ok && listed.HAState != "" {
+		f.AddAttributeWarning(here, "HA already manages the guest",
+			fmt.Sprintf("HA already manages %s %d. ", c.Kind, c.State.VMID())+
+				"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
+	}
+}
+
+// checkGroup rejects an HA group that does not exist, and warns if the group will move the guest.
+func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name string) {
+	here := settings.At(guestschema.HA.Name).AtName("group")
+	groups, err := c.Client.HA.Groups(ctx)
+	if err != nil {
+		explain.AddAttributeError(&f.Diagnostics, here, "list the HA groups", err)
+		return
+	}
+	i := slices.IndexFunc(groups, func(g proxmox.HAGroup) bool { return g.Name == name })
+	if i < 0 && runfacts.HAGroups.Expects(c.Client.Facts, name, "") {
+		return
+	}
+	if i < 0 {
+		f.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group.")
+		return
+	}
+	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
+		f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied",
+			fmt.Sprintf("The HA manager moves the %s to %s once this plan is applied. ", c.Kind, strings.Join(nodes, " or "))+
+				fmt.Sprintf("The HA group %s prefers other nodes over %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
+	}
+}
+
+// checkReplication rejects invalid replication targets, and warns about existing jobs that the
+// apply will take over.
+func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At(guestschema.Replication.Name)
+	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	if err != nil {
+		explain.AddAttributeError(&f.Diagnostics, here, "list the replication jobs", err)
+		return
+	}
+	targets, kept := guests.ReplicaTargets(c.Config), keptJobs(c, jobs)
+	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node}, targets)
+	// The holder of an interrupted reinstall may have a reversed job: see [guestapply.Apply.Release].
+	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
+	for _, target := range targets {
+		at := here.AtMapKey(target)
+		if prior[target] != nil || kept[target].ID != "" || !tfbase.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
+			continue
+		}
+		if job, exists := there[target]; exists && c.State.Exists() {
+			f.AddAttributeWarning(at, "The guest is already replicated to that node",
+				fmt.Sprintf("%s %d is already replicated to %s. ", c.Kind.Title(), c.State.VMID(), target)+
+					fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
+		} else if target == c.Node && !mayBeReversed {
+			f.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target.")
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase/validators"
+)
+
+// Texts rejects strings that would break out of their field in the guest's configuration.
+func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	c.Kind.Table.CheckTexts(c.Config, c.State, &f.Diagnostics)
+	if guests.HasServices(c.Config) {
+		guestschema.Services.CheckTexts(c.Config, c.State, &f.Diagnostics)
+	}
+}
+
+// SwappedSlots warns if new, empty volumes are added while others are removed, because a volume
+// does not follow its settings to another slot. It is an error if a destroyed volume has the same
+// settings as a new one. name is the map attribute, fresh lists the slots of the new volumes, and
+// again shows how to configure an existing volume.
+func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
+	removed := slices.DeleteFunc(guestplan.Removed(name, c.Applied, c.Config), func(slot string) bool { return c.Device(slot) == "" })
+	if !c.UpdatesInPlace() || c.RunsReinstall || c.ResumesReinstall || len(fresh) == 0 || len(removed) == 0 {
+		return
+	}
+	prior, configured := settings.Entries(c.State.Values[name]), settings.Entries(c.Config.Values[name])
+	var goes []string
+	for _, slot := range removed {
+		volume, _, _ := strings.Cut(c.Device(slot), ",")
+		if !slices.Contains(c.Decided.DeletedSlots, slot) {
+			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
+			continue
+		}
+		goes = append(goes, fmt.Sprintf("%s (%s) is destroyed", slot, volume))
+		for _, other := range fresh {
+			if !looksLike(configured[other], prior[slot]) {
+				continue
+			}
+			f.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and %s would be destroyed", other, slot),
+				`They have the same settings, but changing the slot does not move a volume. To keep the data, set on_removal = "detach" on the old slot and apply that first. `+
+					"To discard it, remove the old slot in a separate apply.")
+			return
+		}
+	}
+	slices.Sort(fresh)
+	f.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), "A volume in another slot will be new and empty",
+		strings.Join(fresh, ", ")+" will be new and empty. "+
+			fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
+				strings.Join(goes, ", "), again))
+}
+
+// looksLike reports whether every configured attribute of a device equals that of prior.
+func looksLike(configured, prior attr.Value) bool {
+	has := settings.Fields(prior)
+	for name, value := range settings.Fields(configured) {
+		if !settings.IsNull(value) && !value.Equal(has[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Description rejects a description that leaves no room for the marker. progress is what the
+// marker records during creation.
+func Description(c *guestplan.Change, f *guestplan.Findings, progress string) {
+	description := c.Config.Values["description"]
+	if !settings.IsKnown(description) {
+		return
+	}
+	longest := records.Marker{UID: records.NewUID(), VMID: validators.MaxVMID, Creating: true, Progress: progress, Stopped: true}
+	if _, err := records.JoinDescription(settings.TextOf(description), longest); err != nil {
+		f.AddAttributeError(settings.At("description"), "Invalid description", err.Error())
+	}
+}
+
+// Address checks that an interface's address, gateway and method are consistent.
+func Address(c *guestplan.Change, f *guestplan.Findings, at path.Path, config attr.Value) {
+	attributes := settings.Fields(config)
+	address, gateway, method := attributes["address"], attributes["gateway"], settings.TextOf(attributes["method"])
+	switch {
+	case method != "" && method != settings.MethodStatic && !settings.IsNull(address):
+		f.AddAttributeError(at.AtName("method"), "A configured address requires the static method", "method is "+method+", which does not allow a configured address. Remove either the method or the address attribute.")
+	case method == settings.MethodStatic && settings.IsNull(address):
+		f.AddAttributeError(at.AtName("address"), "The static method requires an address", "method is "+settings.MethodStatic+": set address, with its prefix length.")
+	case !settings.IsNull(gateway) && settings.IsNull(address) && c.Kind.Kind == guestconfig.KindVM:
+		f.AddAttributeError(at.AtName("gateway"), "A gateway needs an address", "For a VM, PVE accepts a gateway only with a static address. Set address, or remove gateway.")
+	}
+}
+
+// Dropped rejects what drop_inherited cannot remove, and warns that a change does not affect an
+// existing guest.
+func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	here := settings.At(guestschema.DropName)
+	var groups []string
+	for _, g := range c.Kind.Table.Groups {
+		isMapWithoutVolumes := g.Slots != nil && g.Volume == nil
+		if isMapWithoutVolumes || g.Name == guests.DropCloudInit {
+			groups = append(groups, g.Name)
+		}
+	}
+	for _, item := range c.Config.List(guestschema.DropName) {
+		isSlot := slices.ContainsFunc(c.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(item) && !g.NeverRemoved })
+		switch {
+		case item == "": // It is unknown.
+		case !isSlot && !slices.Contains(groups, item):
+			f.AddAttributeError(here, fmt.Sprintf("Cannot drop %q", item),
+				"Name a device by its slot, such as net1, or use one of these: "+strings.Join(groups, ", ")+". Volumes are dropped only by their slots, and the root volume never.")
+		case c.Kind.ConfiguresSlot(c.Config, item), item == guests.DropCloudInit && settings.IsKnown(c.Config.Values[item]):
+			f.AddAttributeError(here, item+" is both dropped and configured", "Remove it from "+guestschema.DropName+", or from the rest of the configuration.")
+		}
+	}
+	if c.Creates() || len(c.Replaces) > 0 || !c.Differs(guestschema.DropName) {
+		return
+	}
+	devices := map[string]string{}
+	for slot := range c.State.Devices() {
+		devices[slot] = c.Device(slot)
+	}
+	listed := c.Config.List(guestschema.DropName)
+	unlisted := slices.DeleteFunc(c.State.List(guestschema.DropName), func(item string) bool {
+		return slices.Contains(listed, item) || devices[item] != "" || c.Kind.ConfiguresSlot(c.Config, item) || item == guests.DropCloudInit && !settings.IsNull(c.Config.Values[item])
+	})
+	if len(unlisted) > 0 && !c.HasUnknown(guestschema.DropName) && !slices.Contains(listed, "") {
+		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest",
+			fmt.Sprintf("%s does not get back what was dropped: %s. To add a device, configure it.", c.Kind.Describe(c.State), strings.Join(unlisted, ", ")))
+	}
+	if stay := c.Kind.Dropped(c.Config, devices); len(stay) > 0 {
+		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest", fmt.Sprintf("%s keeps %s. To remove a device, add it to the "+
+			"configuration and apply, then remove it from the configuration and apply again.", c.Kind.Describe(c.State), strings.Join(stay, ", ")))
+	}
+}
+
+// DroppedBootDisk rejects dropping the disk that a new guest's source boots from.
+func DroppedBootDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Source == nil {
+		return
+	}
+	if err := guests.CheckBootDiskStays(c.Config, c.Source, c.Kind.Dropped(c.Config, c.Source.Current)); err != nil {
+		f.AddAttributeError(settings.At(guestschema.DropName), "Cannot drop the boot disk", err.Error()+".")
+	}
+}
+
+func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.UpdatesInPlace() {
+		return
+	}
+	for _, removal := range c.KeptRemovals() {
+		removal.Warn(&f.Diagnostics, c.Kind.Describe(c.State))
+	}
+}
+
+// Protection rejects the changes of drives that PVE does not allow, if the guest stays protected.
+func Protection(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if len(c.Decided.NeedsUnprotected) == 0 {
+		return
+	}
+	if !settings.IsTrue(settings.Fields(c.Current())[guests.ProtectionName]) || c.MayTurnProtectionOff() {
+		return
+	}
+	for _, slot := range c.Decided.NeedsUnprotected {
+		verb := "removed"
+		stays := c.Kind.ConfiguresSlot(c.Config, slot) || slot == guests.RootSlot
+		if c.Kind.Kind == guestconfig.KindContainer && stays {
+			verb = "changed"
+		}
+		f.AddAttributeError(settings.At(guests.ProtectionName), fmt.Sprintf("%s cannot be %s: the %s is protected", slot, verb, c.Kind),
+			fmt.Sprintf("Proxmox VE does not allow that for a protected %s. Set protection = false, which works in the same apply, or leave %s as it is.", c.Kind, slot))
+	}
+}

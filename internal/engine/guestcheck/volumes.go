@@ -1,0 +1,131 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// RejectForeign rejects an action, such as "grow", on the volume in a slot if it is a LUN or another
+// guest owns it, and reports whether it did.
+func RejectForeign(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot, action string) bool {
+	vmid, volid := c.State.VMID(), codec.VolumeIn(c.Device(slot))
+	if codec.IsLUN(volid) {
+		f.AddAttributeError(at, fmt.Sprintf("Cannot %s %s of %s %d: it is an iSCSI LUN", action, slot, c.Kind, vmid),
+			"Only its iSCSI target can change "+volid+". Remove this attribute.")
+		return true
+	}
+	if !codec.IsForeign(volid, vmid) {
+		return false
+	}
+	f.AddAttributeError(at, fmt.Sprintf("Cannot %s %s of %s %d: the volume belongs to another guest", action, slot, c.Kind, vmid),
+		fmt.Sprintf("%s belongs to VMID %d. Change it through that guest, or reassign it to this one in Proxmox VE (Reassign Owner). "+
+			"To leave it as it is, remove this attribute.", volid, codec.VolumeOwner(volid)))
+	return true
+}
+
+// RejectSnapshotted rejects moves of volumes that a snapshot refers to, because Proxmox VE cannot
+// delete the source. moves maps each slot to the attribute that requests the move.
+func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, moves map[string]path.Path) {
+	if len(moves) == 0 {
+		return
+	}
+	vmid := c.State.VMID()
+	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), vmid)
+	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
+	for _, slot := range slices.Sorted(maps.Keys(moves)) {
+		if names := snapshots[codec.VolumeIn(c.Device(slot))]; len(names) > 0 {
+			f.AddAttributeError(moves[slot], fmt.Sprintf("Cannot move %s of %s %d: a snapshot refers to the volume", slot, c.Kind, vmid),
+				fmt.Sprintf("Proxmox VE does not move snapshots to another storage or format. Delete these snapshots first, in an apply of their own: %s.", strings.Join(names, ", ")))
+		}
+	}
+}
+
+// RecordPlanned records a new guest's pool and its volumes, by slot, for the plans of resources that refer to it.
+func RecordPlanned(c *guestplan.Change, volumes map[string]proxmox.PlannedVolume) {
+	if c.Node == "" {
+		volumes = nil
+	}
+	c.Client.View.PlanGuest(c.Config.VMID(), proxmox.PlannedGuest{
+		Kind: c.Kind.Kind, Template: c.Data.ForTemplates, Node: c.Node, Volumes: volumes,
+		Pool: guests.PoolOf(c.Plan, c.Defaults), PoolUnknown: c.Config.Values["pool"].IsUnknown(),
+	})
+}
+
+// PlannedHeld returns the storage and format of a proxmox_volume that a new VM attaches. volid is ""
+// for one that this run creates, which is known if all of those are alike.
+func PlannedHeld(c *guestplan.Change, volid string) (_ proxmox.PlannedVolume, known bool) {
+	if volid != "" {
+		disk := codec.Disk{Volume: volid}
+		return proxmox.PlannedVolume{Storage: disk.Storage(), Format: disk.VolumeFormat()}, true
+	}
+	return c.Data.Volumes().CreatedAlike()
+}
+
+// ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.
+func ReplicationTargets(ctx context.Context, c *guestplan.Change) ([]string, error) {
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	var targets []string
+	for _, job := range jobs {
+		if int(job.Guest) == c.State.VMID() {
+			targets = append(targets, job.Target)
+		}
+	}
+	return targets, err
+}
+
+// warnOfStrandedVMID warns if a new guest gets the VMID of [guests.Stranded] volumes. It is no error, because the
+// token may not see that they were deleted.
+func warnOfStrandedVMID(c *guestplan.Change, f *guestplan.Findings, vmid int) {
+	if volids, _ := guests.Stranded.Get(c.Client.Facts, vmid); len(volids) > 0 {
+		f.AddAttributeWarning(settings.At("vmid"), "Volumes of a removed node's guest may block the configured vmid",
+			fmt.Sprintf("The previous guest with VMID %d left these volumes:\n%s\n\nThe new guest does not get their data, and its creation fails if it needs a cloud-init drive "+
+				"where the old one still exists. Choose another vmid, or delete the old cloud-init drive with `pvesm free` before you apply.", vmid, losses.Bullets(volids)))
+	}
+}
+
+// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has
+// attached. slots are those that it replaces or moves; it adds those that on_removal destroys.
+func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string) {
+	var volids []string
+	for _, slot := range slices.Concat(slots, c.Decided.DeletedSlots) {
+		if volid := c.OwnVolume(slot); volid != "" {
+			volids = append(volids, volid)
+		}
+	}
+	if len(volids) == 0 {
+		return
+	}
+	if users := guests.UsersOf(ctx, c.Data, c.State.VMID(), volids, &f.Diagnostics); len(users) > 0 {
+		f.AddError("Cannot update "+c.Kind.Describe(c.State)+": another guest uses its volumes",
+			strings.Join(users, "; ")+". This update would delete, replace or move the volume. "+guests.DetachFirst)
+	}
+}
+
+// SnapshottedRemovals rejects deleting a volume that a snapshot refers to. PVE fails for a VM,
+// and silently keeps the volume of a container.
+func SnapshottedRemovals(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if len(c.Decided.DeletedSlots) == 0 {
+		return
+	}
+	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
+	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
+	for _, slot := range c.Decided.DeletedSlots {
+		if names := snapshots[c.OwnVolume(slot)]; len(names) > 0 {
+			f.AddError(fmt.Sprintf("Cannot delete %s of %s: a snapshot refers to the volume", slot, c.Kind.Describe(c.State)),
+				fmt.Sprintf(`Delete these snapshots first, in an apply of their own: %s. To keep the volume instead, apply on_removal = "detach" for it first.`, strings.Join(names, ", ")))
+		}
+	}
+}

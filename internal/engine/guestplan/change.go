@@ -1,0 +1,143 @@
+package guestplan
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Change is what a plan knows of one guest: its configuration, state and planned values, what is decided, and the
+// guest [Change.Before] and [Change.After] the apply. Its methods change nothing.
+type Change struct {
+	Kind                *guests.Kind
+	Config, State, Plan settings.Document
+	Applied             settings.Applied
+	Defaults            tfbase.Defaults
+	// Known lists the slots of the volumes that are destroyed with the guest.
+	Known []string
+	// Client and Data are nil while the cluster cannot be queried.
+	Client *proxmox.Client
+	Data   *tfbase.ProviderData
+	// Imported is set from the import until the first change.
+	Imported bool
+	// Adopting is the uid assigned to a guest that is being adopted.
+	Adopting string
+	// Jobs are those that the state's replication stands for.
+	Jobs proxmox.KnownJobs
+
+	// Source is the template, container or backup that a new guest is copied from, and Inherited what the guest keeps
+	// of it. Both are nil if there is none, or it is not known. SourceError is why a backup cannot be read.
+	Source, Inherited *guestconfig.Config
+	SourceError       error
+	// Actual contains all settings of the guest or, for a new guest, the inherited ones. It is an object of
+	// the table's type, or nil if they were not read.
+	Actual attr.Value
+
+	// Replaces lists the attributes that force replacement.
+	Replaces path.Paths
+	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and Tainted that of the
+	// tainted guest that a new one replaces. Otherwise they are 0.
+	Predecessor, Tainted int
+	// RunsReinstall is set if the update recreates the guest under the same VMID.
+	RunsReinstall bool
+	// ResumesReinstall is set if it destroys the old container of an unfinished reinstall.
+	ResumesReinstall bool
+	// HasHolder is set if an unfinished reinstall has left its temporary container.
+	HasHolder bool
+	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk.
+	// Swap is what that does with the old ones.
+	NewDisks map[string]string
+	Swap     predict.Swap
+	// MayStopToMove is set if an unknown storage decides whether a container is stopped while its volumes move.
+	MayStopToMove bool
+	// Targets are the nodes among which the apply chooses the one that the guest migrates to, or nil.
+	Targets []string
+	// Decided is the decision so far. [Draft.Record] completes it.
+	Decided guests.Decision
+
+	// Node is the node that the plan is checked on, or "" while that is unknown.
+	Node string
+	// Scope is the privilege scope that is specific to the kind. Storages maps each storage that the plan
+	// creates volumes on to the attribute that names it. Only the checks of the cluster have them.
+	Scope    privileges.Scope
+	Storages map[string]path.Path
+
+	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.
+	forgets bool
+	// ownership is the guest's ownership state at the last refresh.
+	ownership string
+	// pending is what the last refresh found beside the devices.
+	pending guests.PendingVolumes
+	// read is the guest's configuration, if the plan has read that itself.
+	read *guestconfig.Config
+	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.
+	written, unchanged settings.Applied
+	predictor          Predictor
+	// prediction is shared by the copies of a Change that have the same inputs.
+	prediction *prediction
+}
+
+// copied returns a Change in which nothing that is modified reaches the plan or its decision.
+func (c *Change) copied() *Change {
+	other := *c
+	other.Config, other.State, other.Plan = c.Config.Clone(), c.State.Clone(), c.Plan.Clone()
+	other.Decided, other.Replaces, other.Known = c.Decided.Clone(), slices.Clone(c.Replaces), slices.Clone(c.Known)
+	return &other
+}
+
+// inherit makes a configuration the source of a new guest.
+func (c *Change) inherit(source *guestconfig.Config) {
+	c.Source, c.Inherited, c.prediction = source, source, c.prediction.reset()
+	if dropped := c.Kind.Dropped(c.Config, source.Current); len(dropped) > 0 {
+		c.Inherited = new(*source)
+		c.Inherited.Current = maps.Clone(source.Current)
+		maps.DeleteFunc(c.Inherited.Current, func(key, _ string) bool { return slices.Contains(dropped, key) })
+	}
+	c.Actual = c.Kind.AllSettings(guests.EffectiveValues(c.Inherited))
+}
+
+// Device returns the guest's device in a slot, configured or not, in PVE's syntax, or "" if the
+// slot is empty. A new guest has none.
+func (c *Change) Device(slot string) string { return settings.TextOf(c.State.Devices()[slot]) }
+
+func (c *Change) IsGone() bool { return c.State.Status() == guests.StatusGone }
+
+// Creates reports whether the plan creates a guest. A replacement is planned twice: first against
+// the old guest, then without one.
+func (c *Change) Creates() bool { return !c.State.Exists() }
+
+// Changes reports whether the plan changes anything.
+func (c *Change) Changes() bool { return c.Creates() || c.forgets || !c.Plan.Equal(c.State) }
+
+// Unfinished reports whether the guest exists but is not fully provisioned.
+func (c *Change) Unfinished() bool { return c.State.Exists() && !c.State.Provisioned() }
+
+// Differs reports whether any of the attributes is planned to change.
+func (c *Change) Differs(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		return !c.Plan.Values[name].Equal(c.State.Values[name])
+	})
+}
+
+// Elements iterates over the configured elements of a device map, sorted by slot. It skips
+// those that are unknown as a whole.
+func (c *Change) Elements(name string) func(yield func(string, map[string]attr.Value) bool) {
+	devices := settings.Entries(c.Config.Values[name])
+	return func(yield func(string, map[string]attr.Value) bool) {
+		for _, slot := range slices.Sorted(maps.Keys(devices)) {
+			if !devices[slot].IsUnknown() && !yield(slot, settings.Fields(devices[slot])) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package guestplan
+
+import (
+	"maps"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// planPredicted plans the computed attributes that follow from the guest that results.
+func (d *Draft) planPredicted() {
+	if d.Changes() {
+		d.planPaths()
+	}
+	if !d.reportsUpdate {
+		return
+	}
+	if d.Changes() {
+		before := d.lastKnown()
+		after := d.predictFrom(before, true)
+		d.planDevices(after)
+		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
+		d.Decided.Restarts = after.Reboots != predict.No || d.RunsReinstall && d.mayReboot()
+		if after.Reboots != predict.No || !maps.Equal(after.Pending, before.Pending) {
+			d.Plan.SetUnknown("reboot_required")
+		}
+	}
+	if !d.finishes {
+		d.planAddresses()
+	}
+	if d.Changes() && guests.PolicyOf(d.Plan).Group != "" {
+		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
+		d.Decided.Disconnects = d.After().Disconnects != predict.No
+	}
+}
+
+// planPaths decides which paths the apply writes. It marks the record of applied settings as unknown if the set
+// of configured paths changes, or may change once all values are known.
+func (d *Draft) planPaths() {
+	if d.Creates() {
+		return
+	}
+	paths := guests.Decision{Applied: d.appliedAfter()}
+	paths.Removed = d.removedPaths(paths.Applied)
+	unchanged := d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
+	d.written = paths.Written(d.Applied, unchanged)
+	if d.State.Provisioned() {
+		d.unchanged = unchanged
+	}
+	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(paths.Applied, d.Applied) {
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
+}
+
+// planDevices plans "devices". The CLI displays an unknown map as if every entry were removed, and holds the apply
+// to the keys of a known one. So the plan lists exactly the slots that the guest will have, and leaves the whole map
+// unknown if it cannot. A listed slot that turns out empty would be "" until the next refresh.
+func (d *Draft) planDevices(after predict.Result) {
+	prior, devices := guests.DevicesIn(d.State), map[string]attr.Value{}
+	isKnown := after.Wanted.KnowsSlots(guestconfig.UnusedSlots)
+	for _, g := range d.Kind.Table.Groups {
+		isKnown = isKnown && (!g.InDevices || g.Slots == nil || after.Wanted.KnowsSlots(g.Slots.Names))
+	}
+	rewritesAll := d.finishes || d.Recreates()
+	plan := func(key string, device predict.Value) {
+		isKnown = isKnown && device.Exists() == predict.Yes
+		devices[key] = types.StringUnknown()
+		if !rewritesAll && device.IsKnown() && device.Text == prior[key] {
+			devices[key] = types.StringValue(device.Text)
+		}
+	}
+	for key, device := range after.Wanted.All() {
+		if d.Kind.IsDevice(key) {
+			plan(key, device)
+		}
+	}
+	for slot, device := range after.Outgoing.All() {
+		plan(slot+guests.UntilReboot, device)
+	}
+	if d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices); !isKnown {
+		d.Plan.SetUnknown("devices")
+	}
+}

@@ -1,0 +1,226 @@
+package guestplan
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// The same function predicts a guest twice. Planned values must survive the plan that the apply repeats, which has
+// no refresh, so they come from a prediction that starts with the state. The checks read one that starts with
+// what was read, if anything was.
+
+// Predictor is a kind's own part of the prediction.
+type Predictor interface {
+	// Copy returns how a new guest is copied from its source, or nil if it has none.
+	Copy(c *Change) *predict.Copy
+	// NewDevice returns the initial value of a slot that the apply fills.
+	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
+	// AddSteps adds what the kind does beyond the settings of its table.
+	AddSteps(c *Change, steps *predict.Steps)
+}
+
+// prediction is computed when it is first read.
+type prediction struct {
+	before *predict.Guest
+	after  *predict.Result
+	// observe is the function of [WithObserver], or nil.
+	observe func(Observation)
+}
+
+// reset returns an empty prediction, for other inputs.
+func (p *prediction) reset() *prediction { return &prediction{observe: p.observe} }
+
+// Observation is one prediction of a plan with changes.
+type Observation struct {
+	Kind *guests.Kind
+	// IsFromState is set for the prediction that planned values come from.
+	IsFromState bool
+	Result      predict.Result
+}
+
+type observerKey struct{}
+
+// WithObserver returns a context in which each plan passes its predictions to a function, so that tests can
+// compare them with the guest that results.
+func WithObserver(ctx context.Context, observe func(Observation)) context.Context {
+	return context.WithValue(ctx, observerKey{}, observe)
+}
+
+func newPrediction(ctx context.Context) *prediction {
+	observe, _ := ctx.Value(observerKey{}).(func(Observation))
+	return &prediction{observe: observe}
+}
+
+// Before returns the guest before the apply or, for a new guest, its source. It must not be modified.
+func (c *Change) Before() predict.Guest {
+	if c.prediction.before == nil {
+		c.prediction.before = new(c.start())
+	}
+	return *c.prediction.before
+}
+
+// After returns the guest after the apply, with what it inherits and what stays pending. It must not be modified.
+func (c *Change) After() predict.Result {
+	if c.prediction.after == nil {
+		c.prediction.after = new(c.predictFrom(c.Before(), false))
+	}
+	return *c.prediction.after
+}
+
+// Predicted returns a setting of [Change.After] by a path such as "cpu.cores", whether it is configured,
+// inherited or PVE's default. It may be unknown, and is nil for a device that does not exist.
+func (c *Change) Predicted(at string) attr.Value {
+	return c.Kind.Table.PredictedAt(c.After().Wanted, at)
+}
+
+// WasRead reports whether the prediction starts with an existing guest's configuration, and not only with its state.
+func (c *Change) WasRead() bool { return c.config() != nil }
+
+// Read returns the change of an existing guest with a prediction that starts with its configuration. That
+// takes an API call in a plan without a refresh, such as the one that an apply repeats. After an error it returns c.
+func (c *Change) Read(ctx context.Context) (*Change, error) {
+	if c.Creates() || c.read != nil || c.WasRead() && c.prediction.before == nil {
+		return c, nil
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+	if err != nil {
+		return c, err
+	}
+	other := *c
+	other.read, other.prediction = config, c.prediction.reset()
+	return &other, nil
+}
+
+// config returns an existing guest's configuration if this run has read it, or else nil.
+func (c *Change) config() *guestconfig.Config {
+	if c.read != nil || c.Client == nil || c.Creates() {
+		return c.read
+	}
+	config, _ := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID())
+	return config
+}
+
+func (c *Change) start() predict.Guest {
+	switch config := c.config(); {
+	case c.Creates() && c.predictor.Copy(c) == nil:
+		return predict.Empty(c.Kind.Kind)
+	case c.Creates() && (c.Source == nil || c.awaitsSource() || !settings.IsFullyKnown(c.Config.Values[guestschema.DropName])):
+		return predict.Unread(c.Kind.Kind)
+	case c.Creates():
+		return withoutRecords(c.Source, predict.No)
+	case config == nil:
+		return c.lastKnown()
+	default:
+		g := withoutRecords(config, c.isUp())
+		for _, key := range c.State.RebootRequired() {
+			if guestconfig.NetworkSlots.Has(key) { // A failed change may have left the guest without that device.
+				g.Pending[key] = predict.Yes
+			}
+		}
+		return g
+	}
+}
+
+// awaitsSource reports whether the run has yet to change the template that a new guest was read from.
+func (c *Change) awaitsSource() bool {
+	_, changes := guests.ChangingTemplate.Get(c.Client.Facts, c.Source.VMID)
+	return changes && !guests.IsRestored(c.Config)
+}
+
+// withoutRecords returns a guest that was read, without its marker and the tags of its groups.
+func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
+	g, values := predict.Of(config, up), guests.EffectiveValues(config)
+	for _, key := range []string{"description", guests.TagsName} {
+		g.Current.Set(key, predict.Value{Text: values[key]})
+		g.Wanted.Set(key, predict.Value{Text: values[key]})
+	}
+	return g
+}
+
+func (c *Change) isUp() predict.Fact {
+	return predict.Known(guests.WasSeenUp(c.State)).Unless(c.State.Status() == "" && !c.Kind.OnlyTemplates)
+}
+
+// lastKnown returns the guest as far as its state and private state have it.
+func (c *Change) lastKnown() predict.Guest {
+	devices := guests.DevicesIn(c.State)
+	g := predict.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node(), Up: c.isUp(), Pending: map[string]predict.Fact{}, Doomed: c.pending.Deleted}
+	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !c.Kind.IsDevice(key) })
+	if c.State.Provisioned() { // Otherwise the state has what was planned.
+		state := c.State.Clone()
+		for _, group := range c.Kind.Table.Groups {
+			if devices != nil && group.InDevices && (group.Slots != nil || group.Device != "") {
+				delete(state.Values, group.Name)
+			}
+		}
+		new(settings.Writer).Predict(c.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
+			return c.predictor.NewDevice(c, group, slot)
+		})
+	}
+	for slot, device := range devices {
+		if !strings.HasSuffix(slot, guests.UntilReboot) {
+			g.Wanted.Set(slot, predict.Value{Text: device})
+		}
+	}
+
+	g.Current = g.Wanted.Clone()
+	for _, key := range slices.DeleteFunc(c.State.RebootRequired(), c.Kind.IsCloudInitKey) {
+		g.Pending[key] = predict.Yes
+		switch wanted := g.Wanted.Get(key); {
+		case slices.Contains(c.pending.Incoming, key):
+			g.Current.Set(key, predict.Value{})
+		case guestconfig.IsDrive(key) && wanted.Exists() == predict.Yes:
+			g.Current.Set(key, wanted.WithUnknownOptions())
+		default:
+			g.Current.Set(key, predict.Unknown)
+		}
+	}
+	for key, device := range devices {
+		if slot, isOutgoing := strings.CutSuffix(key, guests.UntilReboot); isOutgoing {
+			g.Current.Set(slot, predict.Value{Text: device})
+			g.Pending[slot] = predict.Yes
+		}
+	}
+	for i, volid := range c.pending.Foreign { // The record lacks their slots, so they get ones that PVE does not use.
+		slot := "mp" + strconv.Itoa(firstSpareMount+i)
+		g.Current.Set(slot, predict.Value{Text: volid})
+		g.Pending[slot] = predict.Yes
+	}
+	if _, isKnown := g.Current.Get("hotplug").Plain(); c.Kind.Kind == guestconfig.KindVM && (c.pending.Hotplug != "" || !isKnown) {
+		g.Current.Set("hotplug", predict.Value{Text: c.pending.Hotplug})
+	}
+	return g
+}
+
+// firstSpareMount follows the last mount point that PVE accepts.
+const firstSpareMount = 256
+
+func (c *Change) predictFrom(start predict.Guest, isFromState bool) predict.Result {
+	if !c.Changes() {
+		return predict.Result{Guest: start}
+	}
+	result := predict.Apply(start, c.steps(start))
+	if c.prediction.observe != nil {
+		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Result: result})
+	}
+	return result
+}
+
+// UnreadVolume returns what stands for the volumes of a new guest's source that cannot be read yet, and whether
+// there is such a source.
+func (c *Change) UnreadVolume() (predict.Value, bool) {
+	if !c.Creates() || c.Before().Wanted.KnowsSlots(guestconfig.UnusedSlots) {
+		return predict.Value{}, false
+	}
+	return predict.NewVolume(c.predictor.Copy(c).Storage), true
+}

@@ -1,0 +1,81 @@
+package guestplan
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// EachChange visits the configured settings that are known and differ from the guest's current
+// values or, for a new guest, its inherited ones.
+func (c *Change) EachChange(visit settings.Visitor) {
+	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		if IsChanged(s, planned, prior) {
+			visit(s, at, planned, prior)
+		}
+	})
+}
+
+// IsChanged reports whether a setting is known to change.
+func IsChanged(s *settings.Setting, planned, prior attr.Value) bool {
+	if !settings.IsKnown(planned) {
+		return false
+	}
+	return !settings.IsKnown(prior) || !settings.Satisfies(s.Form, prior, planned)
+}
+
+// Current returns the guest's current settings, as far as they are known.
+func (c *Change) Current() attr.Value {
+	if c.Actual != nil {
+		return c.Actual
+	}
+	return c.State.Object()
+}
+
+// EachWritten is like [Change.EachChange], but skips defaults that are already in effect. Those are
+// not written if PVE could reject them.
+func (c *Change) EachWritten(visit settings.Visitor) {
+	c.EachChange(func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		if !settings.IsNull(prior) || !s.IsAbsent(planned) {
+			visit(s, at, planned, prior)
+		}
+	})
+}
+
+// EachRemoval visits the settings in the state that the update removes: the setting or its slot was
+// applied and is no longer configured.
+func (c *Change) EachRemoval(visit settings.Visitor) {
+	configured := settings.Applied{}
+	c.Kind.Table.Walk(path.Empty(), c.Config.Object(), func(at path.Path) { configured[at.String()] = true })
+	removed := func(at path.Path) bool {
+		whole, _ := at.Steps()[0].(path.PathStepAttributeName)
+		return c.Applied.Has(at) && !configured.Has(at) && !settings.IsUnknown(c.Config.Values[string(whole)])
+	}
+	c.Kind.Table.EachIn(path.Empty(), c.State.Object(), c.Plan.Object(), c.State.Object(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		parent := at.ParentPath()
+		step, _ := parent.Steps().LastStep()
+		_, inSlot := step.(path.PathStepElementKeyString)
+		slotIsRemoved := inSlot && removed(parent)
+		if removed(at) || slotIsRemoved {
+			visit(s, at, planned, prior)
+		}
+	})
+}
+
+// KeptRemovals returns the settings that leave the configuration with this plan, but keep their values.
+func (c *Change) KeptRemovals() []settings.KeptRemoval {
+	removals := c.Kind.Table.KeptRemovals(c.Applied, c.Config, c.Plan, c.State)
+	if !settings.IsNull(c.State.Values[guestschema.HA.Name]) && !c.MayChangePower() { // HA's state follows the power.
+		removals = append(removals, guestschema.Services.KeptRemovals(c.Applied, c.Config, c.Plan, c.State)...)
+	}
+	return removals
+}
+
+// planKeptRemovals plans the update that records such a removal.
+func (d *Draft) planKeptRemovals() {
+	if len(d.KeptRemovals()) > 0 {
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
+}

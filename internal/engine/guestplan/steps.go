@@ -1,0 +1,150 @@
+package guestplan
+
+import (
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// steps returns what the apply does to a guest that starts as given.
+func (c *Change) steps(start predict.Guest) predict.Steps {
+	steps := predict.Steps{
+		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
+		Swap: c.Swap, Write: c.write, Volumes: c.volumeSteps(), MayAttachDetached: c.attachesUnknownVolume(),
+	}
+	if c.Creates() {
+		steps.Copy = c.predictor.Copy(c)
+	} else {
+		steps.Leftovers = guests.LeftoversIn(c.Known)
+	}
+	if c.Creates() || c.Unfinished() && len(c.Applied) == 0 {
+		steps.Drops = c.Kind.Dropped(c.Config, start.Current.Texts())
+	}
+	for _, r := range c.Removals() {
+		if r.Destroys && !c.IsAlsoElsewhere(r.Slot) {
+			steps.Destroys = append(steps.Destroys, r.Slot)
+		}
+	}
+	c.addPowerSteps(&steps)
+	c.predictor.AddSteps(c, &steps)
+	return steps
+}
+
+// write writes the configured settings, as the apply does.
+func (c *Change) write(values *predict.Values) {
+	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged}
+	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
+		return c.predictor.NewDevice(c, g, slot)
+	})
+	if !c.Unfinished() {
+		return
+	}
+	for _, slot := range c.Known { // A holder may have the volumes that the guest lacks.
+		isRemoved := slices.ContainsFunc(c.Removals(), func(r Removal) bool { return r.Slot == slot })
+		if !guests.IsLeftover(slot) && !isRemoved && values.Get(slot).Exists() == predict.No {
+			values.Set(slot, predict.NewVolume(""))
+		}
+	}
+	if len(c.Applied) == 0 && !settings.IsFullyKnown(c.Config.Values[guestschema.DropName]) {
+		values.Open(guestconfig.UnusedSlots) // Any device may still be dropped.
+	}
+}
+
+// volumeSteps returns where the configured volumes go, and what they grow to.
+func (c *Change) volumeSteps() map[string]predict.Volume {
+	volumes := map[string]predict.Volume{}
+	for _, g := range c.Kind.Table.Groups {
+		if g.Volume == nil && g.Device != guests.RootSlot {
+			continue
+		}
+		for slot, device := range g.Devices(c.Config.Values[g.Name]) {
+			asked := func(name string) attr.Value {
+				if !c.RunsReinstall && c.unchanged.Has(g.PathOf(slot).AtName(name)) {
+					return nil
+				}
+				return settings.Field(device, name)
+			}
+			storage, format, size := asked("storage"), asked("format"), asked("size_gib")
+			volumes[slot] = predict.Volume{
+				Storage: settings.TextOf(storage), Format: settings.TextOf(format), Size: settings.BytesOf(size),
+				HasUnknownStorage: settings.IsUnknown(storage), HasUnknownFormat: settings.IsUnknown(format), HasUnknownSize: settings.IsUnknown(size),
+			}
+		}
+	}
+	return volumes
+}
+
+// attachesUnknownVolume reports whether a slot gets an existing volume whose ID is unknown, and may be the guest's own.
+func (c *Change) attachesUnknownVolume() bool {
+	for slot, disk := range c.Elements("disks") {
+		if settings.IsUnknown(disk["attach"]) && c.Device(slot) == "" {
+			return true
+		}
+	}
+	for _, mount := range c.Elements("mount_points") {
+		if settings.IsUnknown(mount["volume"]) {
+			return true
+		}
+	}
+	return false
+}
+
+// addPowerSteps adds when the guest is stopped, started and rebooted.
+func (c *Change) addPowerSteps(steps *predict.Steps) {
+	plan, state := c.Plan, c.State
+	if c.Kind.IsTemplate(plan) {
+		return
+	}
+	ha := plan.Values[guestschema.HA.Name]
+	hasUnknownHA := settings.IsUnknown(ha) || settings.IsUnknown(settings.Field(ha, "state"))
+	hasUnknownPower := c.HasUnknown("power") || c.HasUnknown("enforce_power") && plan.Power() != ""
+	stops, haPower := guests.Stops(plan, state), guests.HAPower(plan)
+	mayStop := hasUnknownPower && plan.Power() != guests.PowerRunning && plan.Power() != guests.PowerPaused
+	stopsToMove := predict.Known(c.Decided.StopsToMove).Unless(c.MayStopToMove)
+
+	steps.Stops = max(predict.Known(stops).Unless(mayStop && !stops), stopsToMove)
+	steps.StopsLast = predict.Known(c.HAChangesPower() && haPower == guests.PowerStopped).Unless(hasUnknownHA)
+	isToRun := plan.Power() != guests.PowerStopped && haPower != guests.PowerStopped
+	switch {
+	case !isToRun:
+	case c.Creates(), guests.ChangesPower(plan, state), c.HAChangesPower():
+		steps.Starts = predict.Yes.Unless(c.HasUnknown("power"))
+	case hasUnknownPower, hasUnknownHA, c.Unfinished(), c.RunsReinstall && state.Status() == guests.PowerStopped:
+		steps.Starts = predict.Maybe // An earlier run may have stopped it for a change.
+	default:
+		steps.Starts = predict.Known(stopsToMove != predict.No)
+	}
+
+	if !c.mayReboot() {
+		return
+	}
+	steps.MayReboot = predict.Yes.Unless(c.HasUnknown("reboot"))
+	if guests.RebootsForCloudInit(plan) && c.Kind.Kind == guestconfig.KindVM {
+		hasDrive := guests.CloudInitDrive(state.Devices()) != ""
+		steps.RebootsFor = func(key string) bool { return hasDrive && c.Kind.IsCloudInitKey(key) }
+		steps.AwaitsBoot = max(predict.No.Unless(len(c.CloudInitInputs()) > 0), predict.Known(slices.ContainsFunc(state.RebootRequired(), c.Kind.IsCloudInitKey)))
+	}
+}
+
+// mayReboot reports whether the reboot attribute lets the update reboot the guest.
+func (c *Change) mayReboot() bool {
+	isAllowed := c.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
+	return isAllowed && c.State.Status() == guests.PowerRunning && !guests.Stops(c.Plan, c.State)
+}
+
+// CloudInitInputs returns the changed attributes that cloud-init reads.
+func (c *Change) CloudInitInputs() []string {
+	if c.Kind.Kind != guestconfig.KindVM {
+		return nil
+	}
+	return slices.DeleteFunc([]string{"cdrom", "cloud_init", "name", "seed"}, func(name string) bool {
+		isUnread := name == "name" && guests.CloudInitDrive(c.State.Devices()) == "" || name == "cdrom" && !SwapsSharedSeed(c.Plan, c.State)
+		return isUnread || !c.Differs(name)
+	})
+}

@@ -1,0 +1,200 @@
+package settings
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Predict writes a table like [Writer.Object], into values that are known only in part. What is unknown in the
+// configuration becomes unknown there. create returns the initial value of a slot that is empty, or may be.
+func (w *Writer) Predict(table *Group, values *predict.Values, config, planned attr.Value, create func(g *Group, slot string) predict.Value) {
+	w.predicted, w.Desired = values, values.Texts()
+	w.Create = func(g *Group, slot string, _ attr.Value) (string, error) {
+		key, value := g.keyOf(slot), create(g, slot)
+		if values.Get(key).Exists() == predict.Maybe { // The guest may inherit the device.
+			value = predict.Value{Text: value.Text, Open: true}
+			if g.Volume != nil {
+				value = value.With("file", "volume")
+			}
+		}
+		values.Set(key, value)
+		return value.Text, nil
+	}
+	w.Object(table, path.Empty(), "", config, planned)
+}
+
+// keyOf returns the configuration key of one of a group's slots, or of its device.
+func (g *Group) keyOf(slot string) string {
+	if g.Slots == nil {
+		return g.Device
+	}
+	return g.Slots.KeyOf(slot)
+}
+
+// keys returns the prefixes of the configuration keys of a map.
+func (s *Slots) keys() guestconfig.Slots {
+	if s.Key != "" {
+		return guestconfig.Slots{s.Key}
+	}
+	return s.Names
+}
+
+// properties returns the names by which a [predict.Value] knows the setting.
+func (s *Setting) properties() []string {
+	names := s.Place.Properties()
+	if names == nil {
+		return []string{predict.Whole}
+	}
+	if prop, isProp := s.Place.(Prop); isProp && prop.Bare {
+		names = append(names, "")
+	}
+	return names
+}
+
+// someDevice is the text of a device that exists, although none of its settings is known.
+const someDevice = predict.Unnamed + "=1"
+
+func (w *Writer) predictSetting(s *Setting, key string, isKnown bool) {
+	value := w.predicted.Get(key)
+	value.Text = w.Desired[key]
+	switch isWhole := s.Place.Properties() == nil; {
+	case isWhole && !isKnown:
+		value, w.Desired[key] = predict.Unknown, ""
+	case isWhole && value.Text == "":
+		value = predict.Value{}
+	case isKnown:
+		value = value.With(s.properties()...)
+	default:
+		value = value.Without(s.properties()...)
+	}
+	if isInSlot := s.Key == ""; isInSlot && !isKnown && value.Text == "" {
+		value.Text, w.Desired[key] = someDevice, someDevice
+	}
+	w.predicted.Set(key, value)
+}
+
+// predictUnknownDevices predicts a map or a device whose configuration is unknown as a whole.
+func (w *Writer) predictUnknownDevices(g *Group, at path.Path) {
+	if g.Slots == nil {
+		w.predictUnknownDevice(g, at, g.Device)
+		return
+	}
+	for _, slot := range g.Slots.Found(w.Desired) {
+		w.predictUnknownDevice(g, at.AtMapKey(slot), g.Slots.KeyOf(slot))
+	}
+	w.predicted.Open(g.Slots.keys())
+}
+
+// predictUnknownDevice predicts a device that may turn out to be null. That removes only one that was applied.
+func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
+	value := predict.Unknown
+	if prior := w.predicted.Get(key); prior.Exists() == predict.Yes && (g.NeverRemoved || !w.Applied.Has(at)) {
+		value.Text = prior.Text
+	}
+	w.predicted.Set(key, value)
+}
+
+// Predicted returns the value that a setting has in that of its key, which is unknown if that is.
+func (s *Setting) Predicted(value predict.Value) attr.Value {
+	text, isSet := s.Place.Get(value.Text)
+	isUnknown := func(property string) bool { return property != "" && !value.Knows(property) }
+	if _, isKnown := value.Plain(); !isKnown && slices.ContainsFunc(s.properties(), isUnknown) || predict.IsUnnamed(text) {
+		return s.Form.Unknown()
+	}
+	if parsed, err := s.Form.Parse(text); isSet && err == nil {
+		return parsed
+	}
+	return s.None()
+}
+
+// PredictedAt returns the setting at a path such as "cpu.cores" or "pci.hostpci0.pcie". It is nil for a setting of a
+// device that does not exist.
+func (g *Group) PredictedAt(values predict.Values, at string) attr.Value {
+	key := ""
+	for {
+		var name string
+		name, at, _ = strings.Cut(at, ".")
+		if i := slices.IndexFunc(g.Settings, func(s Setting) bool { return s.Name == name }); i >= 0 {
+			return g.Settings[i].Predicted(values.Get(g.Settings[i].keyIn(key)))
+		}
+		if g = g.Sub(name); g.Slots != nil {
+			name, at, _ = strings.Cut(at, ".")
+		}
+		if g.Slots != nil || g.Device != "" {
+			if key = g.keyOf(name); values.Get(key).Exists() == predict.No {
+				return nil
+			}
+		}
+	}
+}
+
+// Sub returns the member of a group that is a group itself. It panics for another name.
+func (g *Group) Sub(name string) *Group {
+	return g.Groups[slices.IndexFunc(g.Groups, func(sub *Group) bool { return sub.Name == name })]
+}
+
+// PredictedSlots returns the sorted slots of a map that are known to be filled, and whether there are no others.
+func (g *Group) PredictedSlots(values predict.Values) (slots []string, isComplete bool) {
+	for _, key := range values.Keys(g.Slots.keys()) {
+		if slot, holds := g.Slots.SlotOf(key, values.Get(key).Text); holds && values.Get(key).Exists() == predict.Yes {
+			slots = append(slots, slot)
+		}
+	}
+	return slots, values.KnowsSlots(g.Slots.keys())
+}
+
+// RowsOf visits the settings that are stored in a key with some text, each with the name of its top-level attribute.
+func (g *Group) RowsOf(key, text string) iter.Seq2[string, *Setting] {
+	return func(yield func(string, *Setting) bool) { g.rowsOf("", key, text, false, yield) }
+}
+
+func (g *Group) rowsOf(attribute, key, text string, isInSlot bool, yield func(string, *Setting) bool) bool {
+	if g.Slots != nil {
+		_, isInSlot = g.Slots.SlotOf(key, text)
+	} else if g.Device != "" {
+		isInSlot = g.Device == key
+	}
+	for i := range g.Settings {
+		s := &g.Settings[i]
+		isStored := s.Place != nil && s.Source != Local && (s.Key == key || s.Key == "" && isInSlot)
+		if isStored && !yield(cmp.Or(attribute, s.Name), s) {
+			return false
+		}
+	}
+	for _, sub := range g.Groups {
+		if !sub.rowsOf(cmp.Or(attribute, sub.Name), key, text, isInSlot, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// ChangedAttributes returns the sorted attributes with a setting that takes effect in one way, and that changes
+// from one configuration to another, or may.
+func (g *Group) ChangedAttributes(before, after predict.Values, live Live) []string {
+	var names []string
+	for _, key := range after.Changed(before) {
+		was, is := before.Get(key), after.Get(key)
+		isPlugged := g.HasDevice(key) && (was.Exists() == predict.No || is.Exists() == predict.No)
+		for name, s := range g.RowsOf(key, cmp.Or(is.Text, was.Text)) {
+			if s.Live == live && !isPlugged && !s.Predicted(was).Equal(s.Predicted(is)) {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// HasDevice reports whether a key is that of a device of one of a table's attributes.
+func (g *Group) HasDevice(key string) bool {
+	return slices.ContainsFunc(g.Groups, func(sub *Group) bool { return sub.Has(key) })
+}

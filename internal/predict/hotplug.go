@@ -1,0 +1,158 @@
+package predict
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// The keys whose changes take effect at once in every running VM or container.
+var (
+	immediateInVM = []string{
+		"description", "hookscript", "lock", "migrate_downtime", "migrate_speed", "name", "onboot", "protection", "shares", "startup", "tags",
+		"vmstatestorage", "cpulimit", "cpuunits", "cicustom", "cipassword", "citype", "ciupgrade", "ciuser", "nameserver", "searchdomain", "sshkeys",
+	}
+	immediateInContainer = []string{"description", "onboot", "startup", "protection", "hostname", "hookscript", "cores", "tags", "lock", "cpulimit", "cpuunits", "swap"}
+)
+
+// The options of a disk that QEMU reads only when it opens the disk, and those of a network device that it
+// reads only when the device is plugged in.
+var (
+	fixedDiskOptions = []string{"aio", "cache", "discard", "iothread", "product", "queues", "ro", "ssd", "vendor"}
+	liveNICOptions   = []string{"bridge", "firewall", "link_down", "rate", "tag", "trunks"}
+)
+
+// hotplugs tells whether a running VM has a feature of the hotplug setting.
+func (g Guest) hotplugs(feature string) Fact {
+	features, isKnown := g.Current.Get("hotplug").Plain()
+	if features == "" || features == "1" {
+		features = "network,disk,usb"
+	}
+	return Known(slices.Contains(codec.SplitAny(features, ",; "), feature)).Unless(!isKnown)
+}
+
+// waits tells whether a write that differs from a key's current value stays pending.
+func (r *run) waits(key string, value Value) Fact {
+	switch {
+	case !r.isUp:
+		return No
+	case value.Exists() == Maybe && slotName(key) != key: // An unknown device may be added, changed or removed.
+		return Maybe
+	case r.Kind == guestconfig.KindContainer:
+		return waitsInContainer(key, r.Current.Get(key), value)
+	}
+	return r.waitsInVM(key, r.Current.Get(key), value)
+}
+
+func slotName(key string) string { return strings.TrimRight(key, "0123456789") }
+
+func waitsInContainer(key string, current, value Value) Fact {
+	switch name := slotName(key); {
+	case slices.Contains(immediateInContainer, key):
+		return No
+	case key == "memory":
+		return value.Exists().Not()
+	case name == "net":
+		const lastRemovable = len("net9")
+		return Known(value.Exists() == No && len(key) > lastRemovable)
+	case name == "mp", name == "dev":
+		return current.Exists()
+	}
+	return Yes
+}
+
+func (r *run) waitsInVM(key string, current, value Value) Fact {
+	switch name := slotName(key); {
+	case slices.Contains(immediateInVM, key), name == "ipconfig":
+		return No
+	case key == "hotplug":
+		was, knowsOld := current.Plain()
+		is, knowsNew := value.Plain()
+		return max(Known(strings.Contains(was+is, "cpu") || strings.Contains(was+is, "memory")), No.Unless(!knowsOld || !knowsNew))
+	case key == "tablet":
+		return r.hotplugs("usb").Not()
+	case key == "vcpus":
+		return r.hotplugs("cpu").Not()
+	case key == "memory":
+		return r.hotplugs("memory").Not()
+	case key == "balloon":
+		was, knowsOld := current.Plain()
+		is, knowsNew := value.Plain()
+		return Known((was == "0") != (is == "0")).Unless(!knowsOld || !knowsNew)
+	case key == "agent" && current.Exists() != No && value.Exists() != No:
+		return current.differsIn(value, func(property string) bool { return property != "fstrim_cloned_disks" })
+	case name == "usb":
+		return min(r.hotplugs("usb"), r.plugsUSB()).Not()
+	case name == "net":
+		return min(r.hotplugs("network").Not(), replugsNIC(current, value))
+	case guestconfig.DiskSlots.Has(key):
+		return r.driveWaits(key, current, value)
+	}
+	return Yes
+}
+
+// plugsUSB tells whether a VM has the USB controller that hotplug needs. That takes machine version 7.1.
+func (r *run) plugsUSB() Fact {
+	system, isKnown := r.Current.Get("ostype").Plain()
+	machine := r.Current.Get("machine")
+	isOld := Known(machineBefore71.MatchString(machine.Text)).Unless(machine.Exists() == Maybe)
+	return min(Known(slices.Contains([]string{"l26", "win8", "win10", "win11"}, system)).Unless(!isKnown), isOld.Not())
+}
+
+var machineBefore71 = regexp.MustCompile(`-([1-6]\.\d+|7\.0)\b`)
+
+// replugsNIC tells whether a VM's network device is plugged in or pulled out, and not only rewired.
+func replugsNIC(current, value Value) Fact {
+	if current.Exists() != Yes || value.Exists() != Yes {
+		return Yes.Unless(current.Exists() == Maybe)
+	}
+	oldBridge, _ := current.Property("bridge")
+	newBridge, knowsBridge := value.Property("bridge")
+	changesMode := Known(oldBridge == "" || newBridge == "" && knowsBridge).Unless(!current.Knows("bridge"))
+	return max(changesMode, current.differsIn(value, func(property string) bool {
+		return !slices.Contains(liveNICOptions, property) && property != "host-tunnel"
+	}))
+}
+
+func (r *run) driveWaits(slot string, current, value Value) Fact {
+	isPluggable := r.course.hotplugsDisks && (slotName(slot) == "scsi" || slotName(slot) == "virtio")
+	switch {
+	case current.Exists() == Maybe:
+		return Maybe
+	case current.Exists() == No, value.Exists() == No:
+		return Known(!isPluggable)
+	case current.IsCDROM():
+		return No
+	case value.Volume() == "":
+		return Maybe
+	case current.Volume() != value.Volume():
+		return Known(!isPluggable)
+	}
+	return current.differsIn(value, func(property string) bool { return slices.Contains(fixedDiskOptions, property) })
+}
+
+// unplugs reports whether a write may ask a running VM to give up a device, processors or memory.
+func (r *run) unplugs(key string, value Value) bool {
+	current := r.Current.Get(key)
+	switch {
+	case r.Kind != guestconfig.KindVM:
+		return false
+	case key == "memory", key == "vcpus":
+		was, knowsOld := current.Plain()
+		is, knowsNew := value.Plain()
+		before, err := strconv.Atoi(was)
+		after, otherErr := strconv.Atoi(is)
+		return !knowsOld || !knowsNew || err != nil || otherErr != nil || after < before
+	case current.Exists() == No:
+		return false
+	case guestconfig.NetworkSlots.Has(key):
+		return replugsNIC(current, value) != No
+	case guestconfig.DiskSlots.Has(key):
+		return value.Exists() != Yes || !current.IsCDROM() && current.Volume() != value.Volume()
+	}
+	return slotName(key) == "usb"
+}

@@ -1,0 +1,202 @@
+package predict
+
+import (
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Apply returns what some steps make of a guest or, for a new guest, of its source. It modifies neither.
+func Apply(start Guest, steps Steps) Result {
+	p := prepare(start, steps)
+	courses := p.courses()
+	result := p.follow(courses[0])
+	for _, other := range courses[1:] {
+		result = result.or(p.follow(other))
+	}
+	return result
+}
+
+// prepared is an apply after the steps that go only one way.
+type prepared struct {
+	Steps
+	guest  Guest
+	copied []string
+	// pendingStaged are the staged disks of a reinstall that were never attached.
+	pendingStaged []string
+	// writes are the keys that the apply writes, with their new values.
+	writes map[string]Value
+	// fillsUnknownSlots is set if it may write more.
+	fillsUnknownSlots bool
+}
+
+func prepare(start Guest, steps Steps) *prepared {
+	p := &prepared{Steps: steps, guest: start.clone(), writes: map[string]Value{}}
+	if steps.Copy != nil {
+		p.guest, p.copied = steps.Copy.of(start)
+	}
+	g := &p.guest
+	g.Node = steps.Node
+	for _, key := range steps.Drops {
+		g.set(key, Value{})
+	}
+	p.copied = slices.DeleteFunc(p.copied, func(slot string) bool { return slices.Contains(steps.Drops, slot) })
+	p.discardStaged()
+	if steps.Write == nil {
+		return p
+	}
+	wanted := g.Wanted.Clone()
+	steps.Write(&wanted)
+	for key, value := range wanted.byKey {
+		if !value.IsSame(g.Wanted.Get(key)) {
+			p.writes[key] = value
+		}
+	}
+	if p.fillsUnknownSlots = len(wanted.opened) > len(g.Wanted.opened); p.fillsUnknownSlots {
+		g.Current.Open(wanted.opened)
+		g.Wanted.Open(wanted.opened)
+	}
+	return p
+}
+
+// course is one way in which an apply can go.
+type course struct {
+	isUp, stops, migrates, starts, mayReboot, stopsLast bool
+	// hotplugsDisks is set if a running VM takes and releases SCSI and VirtIO disks.
+	hotplugsDisks bool
+	// settles is set if a guest that stays stopped gets its pending changes, as it does with some calls.
+	settles   bool
+	recreates bool
+	// swaps is the number of disks that a VM's reinstall replaces. The other fields are like those of [Swap].
+	swaps                                     int
+	reuses, restores, copiesEFIDisk, keepsOld bool
+}
+
+// courses returns each way in which the apply can go.
+func (p *prepared) courses() []course {
+	var all []course
+	for swaps := p.Swap.Least; swaps <= p.Swap.Most; swaps++ {
+		all = append(all, course{swaps: swaps})
+	}
+	vary := func(fact Fact, field func(*course) *bool) {
+		for i := range all {
+			*field(&all[i]) = fact != No
+		}
+		if fact != Maybe {
+			return
+		}
+		for _, other := range slices.Clone(all) {
+			*field(&other) = false
+			all = append(all, other)
+		}
+	}
+	g := p.guest
+	vary(g.Up, func(c *course) *bool { return &c.isUp })
+	vary(min(g.Up.orCertain(), p.Stops), func(c *course) *bool { return &c.stops })
+	vary(p.Migrates, func(c *course) *bool { return &c.migrates })
+	vary(p.Starts, func(c *course) *bool { return &c.starts })
+	vary(p.MayReboot, func(c *course) *bool { return &c.mayReboot })
+	vary(p.StopsLast, func(c *course) *bool { return &c.stopsLast })
+	vary(min(g.Up.orCertain(), g.hotplugs("disk")), func(c *course) *bool { return &c.hotplugsDisks })
+	vary(No.Unless(g.Up != Yes && len(g.Pending) > 0), func(c *course) *bool { return &c.settles })
+	vary(p.Recreate.Happens, func(c *course) *bool { return &c.recreates })
+	vary(p.Swap.Reuses, func(c *course) *bool { return &c.reuses })
+	vary(p.Swap.Restores, func(c *course) *bool { return &c.restores })
+	vary(p.Swap.CopiesEFIDisk, func(c *course) *bool { return &c.copiesEFIDisk })
+	vary(p.Swap.KeepsOld, func(c *course) *bool { return &c.keepsOld })
+	return all
+}
+
+// orCertain returns Yes for a statement that may hold.
+func (f Fact) orCertain() Fact { return Known(f != No) }
+
+// run follows a guest through the steps of one course. The order matters, because Proxmox VE gives a
+// detached volume the lowest unused slot that is free at that moment.
+type run struct {
+	Result
+	steps  *prepared
+	course course
+	// isUp is the guest's power state after the steps so far.
+	isUp bool
+	// needBoot has the keys that call for a reboot without being pending. The running guest may refuse to give up
+	// a device.
+	needBoot map[string]Fact
+	// reordersBoot is set if Proxmox VE may have changed the boot order by itself, which calls for no reboot.
+	reordersBoot bool
+	// detached are the unused slots that the steps so far have filled.
+	detached []string
+}
+
+func (p *prepared) follow(c course) Result {
+	r := &run{Result: Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}}, steps: p, course: c, isUp: c.isUp, needBoot: map[string]Fact{}}
+	r.deleteUnused(p.Leftovers...)
+	if c.stops {
+		r.stop()
+	}
+	if c.migrates && r.isUp && r.Kind == guestconfig.KindContainer {
+		r.stop()
+		r.start()
+	}
+	comesBack := r.isUp && (c.recreates || c.swaps > 0)
+	if c.recreates {
+		r.recreate()
+	}
+	old := r.swapDisks()
+	r.write()
+	if comesBack || c.starts {
+		r.start()
+	}
+	if c.mayReboot && r.isUp {
+		r.rebootIfPending()
+	}
+	if c.stopsLast {
+		r.stop()
+	}
+	if c.settles && !r.isUp {
+		r.applyPending()
+	}
+	if !c.keepsOld {
+		r.deleteUnusedIn(old...)
+	}
+	r.finishVolumes()
+	r.Up = Known(r.isUp)
+	return r.Result
+}
+
+func (r *run) stop() {
+	if r.isUp {
+		r.isUp, r.GoesDown = false, Yes
+		r.applyPending()
+	}
+}
+
+func (r *run) start() {
+	if !r.isUp {
+		r.isUp = true
+		r.applyPending()
+	}
+}
+
+// rebootIfPending reboots the guest if a change calls for that. If one only may, nothing is pending either way.
+func (r *run) rebootIfPending() {
+	r.Reboots, r.Waited = r.steps.AwaitsBoot, r.needBoot
+	for key, isPending := range r.Pending {
+		if key != bootKey || !r.reordersBoot {
+			r.Waited[key] = max(r.Waited[key], isPending)
+		}
+	}
+	for _, waits := range r.Waited {
+		r.Reboots = max(r.Reboots, waits)
+	}
+	if r.GoesDown = max(r.GoesDown, r.Reboots); r.Reboots != No {
+		r.applyPending()
+	}
+}
+
+// applyPending puts all pending changes into effect.
+func (r *run) applyPending() {
+	for _, key := range slices.Sorted(maps.Keys(r.Pending)) {
+		r.takeEffect(key)
+	}
+}

@@ -1,0 +1,74 @@
+package predict
+
+import (
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// discardStaged frees the spare slots of a VM's unfinished reinstall, and lists the old disks that the guest lacks.
+func (p *prepared) discardStaged() {
+	g := p.guest
+	for slot, volid := range p.Swap.Unused {
+		if g.Wanted.Get(slot).Exists() != Yes {
+			g.set(slot, Value{Text: volid})
+		}
+	}
+	for _, slot := range p.Swap.Staged {
+		if volid := g.Volume(slot); volid != g.Current.Get(slot).Volume() {
+			p.pendingStaged = append(p.pendingStaged, volid)
+		}
+		g.set(slot, Value{})
+	}
+}
+
+// swapDisks detaches the disks that a VM's reinstall replaces, and returns the unused slots of all old disks.
+// Proxmox VE cannot delete a staged disk that is pending, so that becomes one of them.
+func (r *run) swapDisks() (old []string) {
+	c, swap := r.course, r.steps.Swap
+	detach := func(count int) (slots []string) {
+		for range count {
+			slots = append(slots, r.detach(Unnamed+":"+Unnamed))
+		}
+		return slots
+	}
+	if !c.reuses {
+		old = detach(len(r.steps.pendingStaged))
+	}
+	old = append(old, r.unusedSlotsOf(swap.Old...)...)
+	if c.swaps == 0 {
+		return old
+	}
+	r.stop()
+	r.applyPending()
+	if c.restores {
+		originals := r.unusedSlotsOf(swap.Originals...)
+		for _, slot := range originals {
+			r.set(slot, Value{})
+		}
+		return append(slices.DeleteFunc(old, func(slot string) bool { return slices.Contains(originals, slot) }), detach(c.swaps)...)
+	}
+	if c.copiesEFIDisk {
+		old = append(old, detach(1)...)
+	}
+	staged := detach(c.swaps) // They leave their spare slots first.
+	old = append(old, detach(c.swaps)...)
+	r.deleteUnusedIn(staged...)
+	return old
+}
+
+// recreate destroys a container, and leaves the new one only the mount points that it is to have.
+func (r *run) recreate() {
+	r.stop()
+	r.applyPending()
+	for _, slot := range r.Wanted.Keys(slices.Concat(guestconfig.MountSlots, guestconfig.UnusedSlots)) {
+		if slices.Contains(r.steps.Recreate.Mounts, slot) {
+			continue
+		}
+		if device := r.Wanted.Get(slot); r.Owns(slot, device) {
+			r.Deleted[device.Volume()] = Yes
+		}
+		r.set(slot, Value{})
+	}
+	r.detached = nil
+}

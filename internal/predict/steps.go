@@ -1,0 +1,131 @@
+package predict
+
+import "terraform-provider-proxmox/internal/proxmox/codec"
+
+// Steps is what an apply does to a guest, in the order of its fields.
+type Steps struct {
+	// Copy is set if the guest is new, and starts as a copy of a template, container or backup.
+	Copy *Copy
+	// Drops are the keys that a new guest loses at once, with their volumes.
+	Drops []string
+	// Leftovers are the unused volumes that are deleted first.
+	Leftovers []string
+	// Stops tells whether a guest that is up is shut down before it is changed.
+	Stops Fact
+	// Migrates tells whether it moves to Node, which is "" if it is unknown.
+	Migrates Fact
+	Node     string
+	// Swap is a VM's reinstall, and Recreate a container's.
+	Swap     Swap
+	Recreate Recreate
+	// Write changes the values that the guest is to have. It may be nil.
+	Write func(wanted *Values)
+	// Destroys are the slots whose volumes are deleted, and not detached, if Write removes them.
+	Destroys []string
+	// KeepsBootOrder is set if the apply takes back what Proxmox VE does to the boot order by itself.
+	KeepsBootOrder bool
+	// MayAttachDetached is set if Write attaches an unknown volume, which may be one of the guest's own.
+	MayAttachDetached bool
+	// Volumes is what becomes of the volumes that are in their slots after Write.
+	Volumes map[string]Volume
+	// Starts tells whether a guest that is down by then is started.
+	Starts Fact
+	// MayReboot tells whether the guest is rebooted if a change is pending. AwaitsBoot tells whether a change
+	// calls for that although Proxmox VE does not list it, as one of cloud-init's data can.
+	MayReboot, AwaitsBoot Fact
+	// RebootsFor reports whether a change of a key calls for that in the same way. It may be nil.
+	RebootsFor func(key string) bool
+	// StopsLast tells whether HA shuts it down in the end.
+	StopsLast Fact
+}
+
+// Copy is a clone or a restore.
+type Copy struct {
+	// VMID is that of the new guest, or 0 if it is unknown.
+	VMID int
+	// Storage gets all volumes. If it is "", they keep their storages, unless HasUnknownStorage is set.
+	Storage           string
+	HasUnknownStorage bool
+	// Linked tells whether the volumes are linked clones of the template's.
+	Linked Fact
+	// Restores is set if the source is a backup.
+	Restores bool
+}
+
+// Volume is what an apply does to the volume in a slot.
+type Volume struct {
+	// Replaced tells whether a reinstall puts another volume in its place.
+	Replaced Fact
+	// Renamed is set if it may get another name on its storage.
+	Renamed bool
+	// Storage and Format are where it moves if it is not there yet, and Size is what it grows to. A zero value
+	// changes nothing.
+	Storage, Format string
+	Size            codec.Size
+	// These are set if it is unknown what is asked for.
+	HasUnknownStorage, HasUnknownFormat, HasUnknownSize bool
+}
+
+// Swap is what a VM's reinstall does with its old and new disks. The zero value does nothing.
+type Swap struct {
+	// Least and Most limit the number of disks that are replaced.
+	Least, Most int
+	// Staged are the spare slots that an unfinished reinstall has filled. Reuses tells whether their disks are from
+	// the planned source.
+	Staged []string
+	Reuses Fact
+	// Old are the volumes that it has detached, and Originals those that the VM gets back if Restores holds.
+	Old, Originals []string
+	Restores       Fact
+	// Unused has the old volumes by slot, in case the guest that is changed lacks them.
+	Unused map[string]string
+	// CopiesEFIDisk tells whether a linked EFI disk is turned into a full copy.
+	CopiesEFIDisk Fact
+	// KeepsOld tells whether the old disks stay as unused ones.
+	KeepsOld Fact
+}
+
+// Recreate is a container's reinstall, which destroys it and creates it again.
+type Recreate struct {
+	Happens Fact
+	// Mounts are the mount points that the new container has.
+	Mounts []string
+}
+
+// Result is the guest after a successful apply, and what happens to it on the way.
+type Result struct {
+	Guest
+	// Outgoing has the guest's own devices that stay in their slots only until its next start.
+	Outgoing Values
+	// Copied are the slots whose volumes have the data of a new guest's source, sorted.
+	Copied []string
+	// Deleted has the volumes that are deleted with their data, or may be.
+	Deleted map[string]Fact
+	// Unused has the volumes that are unused in the end, or become so at the next start, by their IDs so far.
+	Unused map[string]Fact
+	// GoesDown tells whether a guest that is up is shut down, be it for a moment. Reboots tells whether that
+	// happens in the end, for the changes that are pending.
+	GoesDown, Reboots Fact
+	// Waited has the keys that have called for that reboot.
+	Waited map[string]Fact
+	// Disconnects tells whether a network device of the running guest is removed or reconnected.
+	Disconnects Fact
+}
+
+// or returns what is known of an apply that has one of two results.
+func (r Result) or(other Result) Result {
+	either := func(mine, theirs map[string]Fact) map[string]Fact {
+		merged := map[string]Fact{}
+		for _, facts := range []map[string]Fact{mine, theirs} {
+			for key := range facts {
+				merged[key] = mine[key].or(theirs[key])
+			}
+		}
+		return merged
+	}
+	r.Current, r.Wanted, r.Outgoing = r.Current.or(other.Current), r.Wanted.or(other.Wanted), r.Outgoing.or(other.Outgoing)
+	r.Pending, r.Deleted, r.Unused = either(r.Pending, other.Pending), either(r.Deleted, other.Deleted), either(r.Unused, other.Unused)
+	r.Waited = either(r.Waited, other.Waited)
+	r.Up, r.GoesDown, r.Reboots, r.Disconnects = r.Up.or(other.Up), r.GoesDown.or(other.GoesDown), r.Reboots.or(other.Reboots), r.Disconnects.or(other.Disconnects)
+	return r
+}

@@ -1,0 +1,105 @@
+package predict
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// write makes the writes, the removals first.
+func (r *run) write() {
+	writes := r.steps.writes
+	keys := slices.Sorted(maps.Keys(writes))
+	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(writes[a].Exists(), writes[b].Exists()) })
+	for _, key := range keys {
+		if guestconfig.IsDrive(key) {
+			r.deleteUnusedEntry(writes[key].Volume())
+		}
+	}
+	waits := map[string]Fact{}
+	for _, key := range keys {
+		waits[key] = r.waits(key, writes[key]) // A new hotplug setting counts only for later requests.
+	}
+	for _, key := range keys {
+		r.reorderBoot(key, writes[key])
+		r.writeKey(key, writes[key], waits[key])
+	}
+	if r.isUp && r.steps.fillsUnknownSlots {
+		r.Pending[Whole] = Maybe
+	}
+}
+
+const bootKey = "boot"
+
+// reorderBoot follows Proxmox VE, which takes a removed device out of a VM's boot order, and appends a CD-ROM
+// drive that is written.
+func (r *run) reorderBoot(key string, value Value) {
+	canBoot := slices.Contains([]string{"net", "hostpci", "usb"}, slotName(key)) || guestconfig.DiskSlots.Has(key)
+	if r.Kind != guestconfig.KindVM || !canBoot || r.steps.KeepsBootOrder {
+		return
+	}
+	order, isKnown := r.Wanted.Get(bootKey).Property("order")
+	isListed := slices.Contains(strings.Split(order, ";"), key)
+	drops := value.Exists() != Yes && (isListed || !isKnown)
+	appends := value.IsCDROM() && !value.IsCloudInit() && !isListed
+	switch {
+	case !drops && !appends:
+	case !r.isUp:
+		r.set(bootKey, Unknown)
+	default:
+		r.Wanted.Set(bootKey, Unknown)
+		if r.Pending[bootKey] == No {
+			r.reordersBoot = true
+		}
+		r.Pending[bootKey] = Maybe
+	}
+}
+
+// writeKey writes one key. waits tells whether a value that differs from the current one stays pending.
+func (r *run) writeKey(key string, value Value, waits Fact) {
+	current, differs := r.Current.Get(key), r.Current.Get(key).differs(value)
+	if guestconfig.IsDrive(key) {
+		r.leaveSlot(key, value)
+	}
+	r.Wanted.Set(key, value)
+	if r.isUp && guestconfig.NetworkSlots.Has(key) {
+		interrupts := current.differsIn(value, func(property string) bool { return property != "rate" })
+		r.Disconnects = max(r.Disconnects, min(current.Exists(), waits.Not(), max(interrupts, value.Exists().Not())))
+	}
+	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {
+		r.needBoot[key] = Maybe
+	}
+	if r.isUp && r.steps.RebootsFor != nil && r.steps.RebootsFor(key) {
+		r.needBoot[key] = differs
+	}
+	switch isPending := min(differs, waits); {
+	case isPending == No:
+		r.takeEffect(key)
+	case waits == Maybe && !guestconfig.IsDrive(key):
+		r.Current.Set(key, current.or(value))
+		r.Pending[key] = Maybe
+	default:
+		r.Pending[key] = isPending
+	}
+}
+
+// takeEffect gives a key its wanted value.
+func (r *run) takeEffect(key string) {
+	if key == Whole {
+		delete(r.Pending, key)
+		return
+	}
+	old, value := r.Current.Get(key), r.Wanted.Get(key)
+	if guestconfig.IsMount(key) && codec.RequestsVolume(value.Volume()) { // A pending mount point gets its volume only now.
+		value = value.withVolume(value.Storage() + ":" + Unnamed).Without("size")
+	}
+	r.set(key, value)
+	if guestconfig.IsDrive(key) && old.Volume() != value.Volume() {
+		r.release(key, old, slices.Contains(r.Doomed, key))
+	}
+	r.Doomed = slices.DeleteFunc(r.Doomed, func(slot string) bool { return slot == key })
+}

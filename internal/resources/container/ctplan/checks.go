@@ -1,0 +1,73 @@
+package ctplan
+
+import (
+	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+)
+
+// Checks returns the checks of a container.
+func (*containerDraft) Checks() guestplan.Checks { return checks }
+
+var checks = guestplan.Checks{
+	Always: []guestplan.Check{
+		guestcheck.Restart,
+		guestcheck.RefilledSlots,
+		guestcheck.Deletions,
+		guestcheck.ReplacedImages,
+		guestcheck.SharedAddresses,
+		guestcheck.Groups,
+		guestcheck.AnnounceToHARules,
+	},
+	Settings: []guestplan.Check{
+		guestcheck.Texts,
+		guestcheck.Dropped,
+		checkCloned,
+		checkAsTemplate,
+		checkSystemSource,
+		checkMounts,
+		guestcheck.IfUnconnected(checkStart),
+		checkSizes,
+		checkMoves,
+		guestcheck.Protection,
+		checkAddresses,
+		checkDescription,
+		checkBackups,
+		checkCreateOnly,
+		warnOfUnusedSource,
+		warnOfLostImageSettings,
+		guestcheck.KeptSettings,
+	},
+	Cluster: []guestplan.Check{
+		guestcheck.NewGuest,
+		checkSource,
+		guestcheck.DroppedBootDisk,
+		recordPlanned,
+		checkWaitHasAddress,
+		guestcheck.Migration(describeMigration),
+		guestcheck.Pool,
+		checkMovedVolumes,
+		checkReinstall,
+		checkStart,
+		guestcheck.RootOnlySettings,
+		guestcheck.SnapshottedRemovals,
+		guestcheck.SnapshottedOutgoing,
+		guestcheck.IncomingVolumes,
+		guestcheck.Version,
+		guestcheck.Privileges(usesOf),
+		guestcheck.InheritedAccess,
+		guestcheck.Services,
+		guestcheck.Bridges,
+	},
+	Node: []guestplan.Check{
+		guestcheck.Storages,
+		checkUnlimited,
+		guestcheck.ReplicatedVolumes,
+		guestcheck.ReplicaNames,
+		guestcheck.Failover,
+		checkTemplateStorages,
+	},
+	Last: []guestplan.Check{
+		guestcheck.Backups,
+		guestcheck.Namesake,
+	},
+}

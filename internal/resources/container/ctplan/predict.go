@@ -1,0 +1,89 @@
+package ctplan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+)
+
+// predictor is the container's part of the prediction.
+type predictor struct{}
+
+// Copy returns how a new container is cloned or restored. A restore puts all volumes on one storage.
+func (predictor) Copy(c *guestplan.Change) *predict.Copy {
+	if !inherits(c.Config) {
+		return nil
+	}
+	root, restores := c.Config.Values["root_volume"], guests.IsRestored(c.Config)
+	copied := &predict.Copy{
+		VMID: c.Plan.VMID(), Storage: ctmodel.StorageOfClone(c.Config, c.Defaults), Restores: restores,
+		HasUnknownStorage: settings.IsUnknown(root) || settings.IsUnknown(settings.Field(root, "storage")),
+		Linked:            predict.Known(ctmodel.IsLinked(c.Config) && !restores).Unless(c.HasUnknown("linked_clone")),
+	}
+	if restores && c.Source != nil {
+		copied.Storage = cmp.Or(copied.Storage, codec.ParseMount(c.Source.Get(ctmodel.RootSlot)).Storage())
+	}
+	return copied
+}
+
+// NewDevice returns the initial value of a slot, as the apply does.
+func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) predict.Value {
+	volume := settings.Field(c.Config.MountPoints()[slot], "volume")
+	switch isUnread := c.Creates() && inherits(c.Config) && c.Source == nil; {
+	case g == ctmodel.NetworkGroup:
+		text := "name=eth" + strings.TrimPrefix(slot, "net")
+		if c.Defaults.Bridge != "" {
+			text += ",bridge=" + c.Defaults.Bridge
+		}
+		return predict.Value{Text: text}.Without("hwaddr", "type")
+	case g != ctmodel.RootGroup && g != ctmodel.MountGroup:
+		return predict.Value{}
+	case !settings.IsNull(volume):
+		return predict.ExistingVolume(ctmodel.RawLine.Encode(settings.TextOf(volume)))
+	case isUnread && slot == ctmodel.RootSlot:
+		return predict.NewVolume(ctmodel.StorageOfClone(c.Config, c.Defaults))
+	case isUnread:
+		return predict.NewVolume("")
+	}
+	return predict.NewVolume(c.Defaults.Storage)
+}
+
+// AddSteps adds what a container gets from its OS template, and a reinstall.
+func (p predictor) AddSteps(c *guestplan.Change, steps *predict.Steps) {
+	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])
+	steps.Recreate = predict.Recreate{
+		Happens: predict.Known(c.RunsReinstall).Unless(c.RunsReinstall && !c.Decided.ReplacesVolumes || mayResume),
+		Mounts:  slices.Collect(maps.Keys(c.Config.MountPoints())),
+	}
+	isUnpacked := c.Creates() && !inherits(c.Config) || steps.Recreate.Happens != predict.No
+	writeSettings := steps.Write
+	steps.Write = func(values *predict.Values) {
+		if isUnpacked {
+			for _, key := range ctmodel.KeysFromTemplate(c.Plan.Text("template")) {
+				values.Set(key, predict.Unknown)
+			}
+		}
+		writeSettings(values)
+		if c.Creates() && values.Get(ctmodel.RootSlot).Exists() == predict.No {
+			values.Set(ctmodel.RootSlot, p.NewDevice(c, ctmodel.RootGroup, ctmodel.RootSlot))
+		}
+	}
+	if steps.Recreate.Happens == predict.No {
+		return
+	}
+	for slot, effect := range effectsOf(c) {
+		volume := steps.Volumes[slot]
+		if volume.Renamed = true; effect != volumeKept {
+			volume.Replaced = steps.Recreate.Happens
+		}
+		steps.Volumes[slot] = volume
+	}
+}

@@ -1,0 +1,139 @@
+package vmplan
+
+import (
+	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+)
+
+// Checks returns the checks of a VM.
+func (p vmPlanner) Checks() guestplan.Checks {
+	v := p.vmFacts
+	return guestplan.Checks{
+		Always: []guestplan.Check{
+			warnTemplateMayBeGone,
+			v.warnOfKeptMachineVersion,
+			v.checkRestart,
+			v.warnNextBoot,
+			guestcheck.RefilledSlots,
+			guestcheck.Deletions,
+			guestcheck.ReplacedImages,
+			checkHeldInRun,
+			v.warnOfUnsentSeed,
+			guestcheck.SharedAddresses,
+			guestcheck.Groups,
+			guestcheck.AnnounceToHARules,
+		},
+		Settings: []guestplan.Check{
+			checkLinkedStorage,
+			guestcheck.Texts,
+			guestcheck.Dropped,
+			v.checkDisks,
+			checkAddresses,
+			checkLUNSlots,
+			checkMedia,
+			warnOfEjectedVolumes,
+			checkFixedSettings,
+			checkDeviceOptions,
+			checkBootOrder,
+			guestcheck.IfUnconnected(checkStart),
+			guestcheck.Protection,
+			checkDrives,
+			checkCloudInitDrive,
+			checkDescription,
+			checkWait,
+			checkRemovals,
+			warnOfEditsWithoutEffect,
+			warnOfDetachedDisks,
+			guestcheck.KeptSettings,
+		},
+		Cluster: []guestplan.Check{
+			guestcheck.NewGuest,
+			v.checkSource,
+			guestcheck.DroppedBootDisk,
+			recordPlanned,
+			checkAddressConfigured,
+			guestcheck.Migration(v.describeMigration),
+			guestcheck.Pool,
+			checkDiskRemovals,
+			checkMovesOfPending,
+			checkHostDeviceOptions,
+			checkInterfaces,
+			checkStart,
+			guestcheck.RootOnlySettings,
+			guestcheck.SnapshottedRemovals,
+			guestcheck.SnapshottedOutgoing,
+			guestcheck.IncomingVolumes,
+			guestcheck.Version,
+			guestcheck.Privileges(v.usesOf),
+			guestcheck.InheritedAccess,
+			guestcheck.Services,
+			guestcheck.Bridges,
+			checkLUNs,
+			checkHeld,
+		},
+		Node: []guestplan.Check{
+			guestcheck.Storages,
+			guestcheck.ReplicatedVolumes,
+			guestcheck.ReplicaNames,
+			guestcheck.Failover,
+			v.checkReinstall,
+			checkVolumes,
+			checkImages,
+			checkImports,
+			checkSeed,
+			v.checkWindowsPassword,
+			checkCertificates,
+			warnOfChainsOnOldMachine,
+			checkNode,
+		},
+		Last: []guestplan.Check{
+			guestcheck.Backups,
+			guestcheck.Namesake,
+		},
+	}
+}
+
+// Checks returns the checks of a template.
+func (p templatePlanner) Checks() guestplan.Checks {
+	v := p.vmFacts
+	return guestplan.Checks{
+		Always: []guestplan.Check{
+			v.warnOfKeptMachineVersion,
+			guestcheck.ReplacedImages,
+		},
+		Settings: []guestplan.Check{
+			guestcheck.Texts,
+			checkMedia,
+			warnOfEjectedVolumes,
+			checkFixedSettings,
+			checkDeviceOptions,
+			checkBootOrder,
+			guestcheck.IfUnconnected(checkStart),
+			guestcheck.Protection,
+			checkCloudInitDrive,
+			guestcheck.KeptSettings,
+		},
+		Cluster: []guestplan.Check{
+			guestcheck.NewGuest,
+			checkNewTemplate,
+			recordPlanned,
+			guestcheck.Migration(v.describeMigration),
+			guestcheck.Pool,
+			checkStart,
+			guestcheck.RootOnlySettings,
+			guestcheck.Version,
+			guestcheck.Privileges(v.usesOf),
+			guestcheck.InheritedAccess,
+			guestcheck.Bridges,
+		},
+		Node: []guestplan.Check{
+			guestcheck.Storages,
+			guestcheck.IfNew(checkVolumes),
+			guestcheck.IfNew(checkImages),
+			guestcheck.IfNew(checkImports),
+		},
+		Last: []guestplan.Check{
+			guestcheck.Namesake,
+		},
+	}
+}
