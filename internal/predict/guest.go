@@ -147,3 +147,8 @@ func (g Guest) CloudInitDrive() string {
 	}
 	return ""
 }
+
+// IsIncoming reports whether a volume enters a slot only at the next start. Proxmox VE can neither grow nor move it.
+func (g Guest) IsIncoming(slot string) bool {
+	return g.Pending[slot] == Yes && g.Volume(slot) != "" && g.Volume(slot) != g.Current.Get(slot).Volume()
+}

@@ -70,7 +70,7 @@ func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID())
-	if err != nil || !ok || listed.Pool == pool {
+	if f.CouldNotCheck("whether the guest can join its pool", err) || !ok || listed.Pool == pool {
 		return
 	}
 	checkPool(ctx, c, f)
@@ -82,7 +82,7 @@ func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	granted, err := c.Client.View.Permissions(ctx)
-	if err == nil && !granted.Holds("/pool/"+pool, "VM.Audit") && !granted.Below("/vms", "VM.Audit") {
+	if !f.CouldNotCheck("whether the token keeps its access in that pool", err) && !granted.Holds("/pool/"+pool, "VM.Audit") && !granted.Below("/vms", "VM.Audit") {
 		f.AddAttributeError(here, fmt.Sprintf("Cannot move the %s to that pool: the token would lose access to it", c.Kind),
 			fmt.Sprintf("The token lacks VM.Audit on /pool/%s, so it could not manage the %s there. Grant it, or choose another pool.", pool, c.Kind))
 	}
@@ -122,7 +122,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
-	if err == nil && listed {
+	if err == nil && listed { // Otherwise the error below stands without the guest's name.
 		if holdsLeftovers(ctx, c.Client, guest) {
 			return // The apply deletes that VM first.
 		}

@@ -106,7 +106,7 @@ func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal strin
 	}
 	clones, err := guestplan.LinkedClonesOf(ctx, c.Kind, c.Client, c.State.VMID(), func(storage string) bool {
 		isShared, err := c.Client.View.SharesStorage(ctx, c.State.Node(), storage)
-		return err == nil && !isShared
+		return err == nil && !isShared // The migration's task checks a storage that cannot be read here.
 	})
 	if len(clones) == 0 {
 		return "", err

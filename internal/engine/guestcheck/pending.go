@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -53,15 +52,15 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 		return false
 	}
 	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
-	if err != nil {
-		return false // The apply reports a guest that cannot be read.
+	if f.CouldNotCheck("the pending disks", err) {
+		return false
 	}
 	for _, slot := range config.PendingKeys() {
 		if !guests.IsIncoming(config, slot) || config.Get(slot) == "" || !c.Kind.IsOwnVolume(config.VMID, slot, config.Wanted(slot)) {
 			continue
 		}
 		volid := codec.VolumeIn(config.Wanted(slot))
-		if listed, _ := c.Client.View.Disk(ctx, config.Node, volid); !listed.Missing {
+		if listed, err := c.Client.View.Disk(ctx, config.Node, volid); f.CouldNotCheck("whether the pending disk exists", err) || !listed.Missing {
 			continue
 		}
 		cause := "the pending value of " + slot + " names a volume that does not exist"
@@ -93,24 +92,15 @@ func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestpl
 		}
 		which := fmt.Sprintf("%s of %s: its volume is pending until a reboot", slot, c.Kind.Describe(c.State))
 		switch converts := format != "" && volume.Storage() != "" && format != volume.VolumeFormat(); {
-		case converts && willBeIncoming(c, slot):
+		case converts && c.Before().IsIncoming(slot):
 			f.AddError("Cannot convert "+which, `Reboot the guest first, or set power = "stopped" for this apply.`)
 		case size == 0 && codec.VolumeOwner(volume.Volume) != 0 && settings.IsKnown(planned["size_gib"]) && c.Outgoing()[slot] != "":
 			f.AddError("Cannot resize "+which, "Its size is not known until then. Reboot the guest first, or omit size_gib.")
-		case !c.Decided.Restarts && guests.MustGrow(size, planned["size_gib"]) && willBeIncoming(c, slot):
+		case !c.Decided.Restarts && guests.MustGrow(size, planned["size_gib"]) && c.After().IsIncoming(slot):
 			f.AddError("Cannot resize "+which,
 				fmt.Sprintf("Proxmox VE cannot grow a volume that is not hotplugged, so it would stay at %v GiB. %s.", settings.InGiB(size), guests.IncomingRemedy))
 		}
 	}
-}
-
-// willBeIncoming reports whether the volume in a slot is incoming, or is a new disk that PVE does not hotplug.
-func willBeIncoming(c *guestplan.Change, slot string) bool {
-	if c.Device(slot) == "" {
-		return c.After().Pending[slot] == predict.Yes
-	}
-	before := c.Before()
-	return before.Pending[slot] == predict.Yes && before.Current.Get(slot).Volume() != before.Volume(slot)
 }
 
 // SnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
@@ -121,8 +111,8 @@ func SnapshottedOutgoing(ctx context.Context, c *guestplan.Change, f *guestplan.
 		return
 	}
 	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
-	if err != nil || len(config.PendingDestroy) == 0 {
-		return // The apply reports a guest that cannot be read.
+	if f.CouldNotCheck("the pending deletions", err) || len(config.PendingDestroy) == 0 {
+		return
 	}
 	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
 	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)

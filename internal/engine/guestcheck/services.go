@@ -98,7 +98,7 @@ func warnOfBalancing(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	default:
 		return
 	}
-	if balances, err := c.Client.View.Balances(ctx); err == nil && balances {
+	if balances, err := c.Client.View.Balances(ctx); !f.CouldNotCheck("whether HA balances the load", err) && balances {
 		f.AddAttributeWarning(settings.At(guestschema.HA.Name), "HA may migrate the guest to balance the load",
 			fmt.Sprintf("The cluster has automatic balancing. HA may migrate the %s at any time, which %s. "+
 				"Set ha.auto_rebalance to false to exempt it, or to true to accept that.", c.Kind, effect))
@@ -132,7 +132,7 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Creates() || !settings.IsNull(c.State.Values[guestschema.HA.Name]) {
 		return
 	}
-	if listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID()); err == nil && ok && listed.HAState != "" {
+	if listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID()); !f.CouldNotCheck("whether HA manages the guest already", err) && ok && listed.HAState != "" {
 		f.AddAttributeWarning(here, "HA already manages the guest",
 			fmt.Sprintf("HA already manages %s %d. ", c.Kind, c.State.VMID())+
 				"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")

@@ -12,7 +12,7 @@ import (
 )
 
 // NodeOf returns the node that a plan is checked on.
-func NodeOf(ctx context.Context, c *guestplan.Change) Node {
+func NodeOf(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) Node {
 	name := c.Node
 	if name == "" || c.Client == nil {
 		return Node{}
@@ -21,7 +21,8 @@ func NodeOf(ctx context.Context, c *guestplan.Change) Node {
 		name: name, isNew: c.Moves() && c.KeepsRunning(),
 		bridgeMTU: func(bridge string) int { return c.Client.View.LargestMTU(ctx, name, bridge) },
 		machineTypes: func() []string {
-			types, _ := c.Client.View.MachineTypes(ctx, name) // The check is then left to PVE.
+			types, err := c.Client.View.MachineTypes(ctx, name)
+			f.CouldNotCheck("whether the node has the machine type", err)
 			return types
 		},
 	}

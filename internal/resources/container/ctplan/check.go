@@ -91,7 +91,7 @@ func checkStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	case c.Creates() && inherits(c.Config):
 		unprivileged = settings.IsTrue(c.Config.Values["unprivileged"])
 	}
-	startcheck.Check(ctx, c, f, startcheck.Facts{Unprivileged: unprivileged, Node: startcheck.NodeOf(ctx, c)}, ctmodel.IsTemplate(c.Config))
+	startcheck.Check(ctx, c, f, startcheck.Facts{Unprivileged: unprivileged, Node: startcheck.NodeOf(ctx, c, f)}, ctmodel.IsTemplate(c.Config))
 }
 
 // checkSource checks a new container against its backup, the container that it is cloned from, or its OS template.

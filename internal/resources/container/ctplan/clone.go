@@ -145,7 +145,7 @@ func usesOfRestore(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 		return nil
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
-		return nil
+		return nil // The login has read the version.
 	}
 	return []tfbase.Use{{
 		Capability: "container.privileged", Action: "restore a privileged container",

@@ -216,7 +216,7 @@ func checkRawLines(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid := c.State.VMID()
 	listed, _, err := c.Client.View.Guest(ctx, vmid)
-	if err != nil || listed.HAState == "" || !settings.IsNull(c.State.Values["ha"]) {
+	if f.CouldNotCheck("whether HA manages the container", err) || listed.HAState == "" || !settings.IsNull(c.State.Values["ha"]) {
 		return
 	}
 	// The cluster's list still shows the HA resource for a few seconds after an interrupted
@@ -232,7 +232,7 @@ func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
 func checkACL(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid := c.State.VMID()
-	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
+	if granted, err := c.Client.View.Permissions(ctx); f.CouldNotCheck("whether the ACL entries can be restored", err) || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
 	}
 	entries, err := c.Client.Access.GuestACL(ctx, vmid)
@@ -253,7 +253,7 @@ func checkACL(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 // replication jobs, and mounts of other guests' volumes.
 func usesOfReinstall(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
-	if targets, err := guestcheck.ReplicationTargets(ctx, c); err == nil && len(targets) > 0 {
+	if targets, err := guestcheck.ReplicationTargets(ctx, c); err == nil && len(targets) > 0 { // The reinstall reads them before its first change.
 		uses = append(uses, tfbase.Use{Capability: "guest.replication", Action: "keep the container's replication jobs"})
 	}
 	effects := effectsOf(c)

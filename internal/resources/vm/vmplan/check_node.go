@@ -43,7 +43,7 @@ func checkNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 func checkCPUCount(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	nodes, err := c.Client.View.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n proxmox.Node) bool { return n.Node == c.Node })
-	if err != nil || i < 0 || nodes[i].MaxCPU == 0 || c.Plan.Power() == guests.PowerStopped {
+	if f.CouldNotCheck("the number of processors", err) || i < 0 || nodes[i].MaxCPU == 0 || c.Plan.Power() == guests.PowerStopped {
 		return
 	}
 	count := max(integerOf(c.Predicted("cpu.cores")), 1) * max(integerOf(c.Predicted("cpu.sockets")), 1)
@@ -90,7 +90,7 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	where := "/storage/" + storage
-	if granted, err := c.Client.Access.Permissions(ctx, where); err != nil || !granted.Has(where, "Datastore.Allocate") {
+	if granted, err := c.Client.Access.Permissions(ctx, where); f.CouldNotCheck("whether the snippet exists", err) || !granted.Has(where, "Datastore.Allocate") {
 		return
 	}
 	f.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),

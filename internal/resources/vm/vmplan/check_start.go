@@ -24,9 +24,9 @@ func changesRunning(c *guestplan.Change) bool {
 
 // checkStart rejects the settings with which PVE would not start the VM.
 func checkStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	facts := startcheck.Facts{Running: changesRunning(c), Node: startcheck.NodeOf(ctx, c)}
+	facts := startcheck.Facts{Running: changesRunning(c), Node: startcheck.NodeOf(ctx, c, f)}
 	if c.Client != nil {
-		facts.Major = majorVersion(ctx, c)
+		facts.Major = majorVersion(ctx, c, f)
 		facts.Node.OpensByPath = func(slot string) bool { return opensByPath(ctx, c, slot) }
 	}
 	bootsOnce := c.Creates() && settings.IsKnown(c.Config.Values[vmmodel.CustomizeName])
@@ -39,19 +39,20 @@ func opensByPath(ctx context.Context, c *guestplan.Change, slot string) bool {
 	if isHostDevice := vmsettings.IsHostDevice(disk.Volume()); isHostDevice || c.Node == "" || disk.Storage() == "" {
 		return isHostDevice
 	}
-	storages, _ := c.Client.View.Storages(ctx, c.Node) // The check is then left to PVE.
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // The check of the storages reports an error.
 	return storages.Usable(disk.Storage()).Features().OpenedByPath
 }
 
 // majorVersion returns a function that reads the major version of the VM's node, or 0 if it cannot.
-func majorVersion(ctx context.Context, c *guestplan.Change) func() int {
+func majorVersion(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) func() int {
 	return func() int {
 		if c.Node == "" {
 			return 0
 		}
-		version, _ := proxmox.Remember(ctx, c.Client.View, "version of "+c.Node, func(ctx context.Context) (proxmox.Version, error) {
+		version, err := proxmox.Remember(ctx, c.Client.View, "version of "+c.Node, func(ctx context.Context) (proxmox.Version, error) {
 			return c.Client.Nodes.Version(ctx, c.Node)
 		})
+		f.CouldNotCheck("the rules of the node's version", err)
 		return version.Major
 	}
 }
@@ -65,7 +66,7 @@ func checkMediated(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		return
 	}
 	mappings, err := c.Client.View.List(ctx, "/cluster/mapping/pci", nil, nil)
-	if err == nil && slices.ContainsFunc(mappings, func(m proxmox.Object) bool { return m["id"] == name && m["mdev"] != "1" }) {
+	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && slices.ContainsFunc(mappings, func(m proxmox.Object) bool { return m["id"] == name && m["mdev"] != "1" }) {
 		f.AddAttributeWarning(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
 			fmt.Sprintf("The PCI mapping %s is not mediated, so Proxmox VE would not start the VM. Remove mdev, or use a mapping with mediated = true.", name))
 	}

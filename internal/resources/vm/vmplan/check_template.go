@@ -166,7 +166,7 @@ func warnTemplateMayBeGone(ctx context.Context, c *guestplan.Change, f *guestpla
 		return
 	}
 	if _, listed, err := c.Client.View.Guest(ctx, c.State.Integer("template")); listed || err != nil {
-		return
+		return // The refresh reports a cluster that cannot be listed.
 	}
 	f.AddAttributeWarning(settings.At("template"), "A replacement may destroy the VM and then find no template",
 		fmt.Sprintf("template of %s is unknown until apply, and its last template was not found. If this plan replaces the VM, the template is checked only after the destroy. "+

@@ -137,7 +137,7 @@ func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		return
 	case slot == vmsettings.TPMGroup.Device:
 		reason = "Proxmox VE does not move the TPM state of a running VM."
-	case guestconfig.DiskSlots.Has(slot) && losesIOUring(ctx, c, disk, target):
+	case guestconfig.DiskSlots.Has(slot) && losesIOUring(ctx, c, f, disk, target):
 		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)
 	default:
 		return
@@ -151,22 +151,22 @@ func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
 
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
-func losesIOUring(ctx context.Context, c *guestplan.Change, disk codec.Disk, target string) bool {
+func losesIOUring(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, disk codec.Disk, target string) bool {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	lacks := func(name string) bool {
 		return storages.Usable(name).Features().NoIOUring
 	}
-	if err != nil || target == disk.Storage() || !lacks(target) {
+	if f.CouldNotCheck("whether the disk can move while the VM runs", err) || target == disk.Storage() || !lacks(target) {
 		return false
 	}
 	if aio, set := disk.Get("aio"); set {
 		return aio == "io_uring"
 	}
 	version, err := c.Client.Cluster.Version(ctx)
-	if err != nil || lacks(disk.Storage()) {
+	if f.CouldNotCheck("whether the disk can move while the VM runs", err) || lacks(disk.Storage()) {
 		return false
 	}
-	return version.Major < 9 || machineBefore10.MatchString(devicesAsConfig(c).Get("machine"))
+	return version.Major < 9 || machineBefore10.MatchString(c.Before().Current.Get("machine").Text)
 }
 
 // checkBackupDrives rejects a backup whose drives Proxmox VE restores incorrectly: it rewrites a
@@ -199,17 +199,12 @@ func checkBackupEFIDisk(f *guestplan.Findings, backup *guestconfig.Config) {
 // the volume that the VM still uses in that slot instead.
 func checkMovesOfPending(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
-		planned, exists := diskInState(c, slot)
-		storage := settings.TextOf(volume["storage"])
-		if !exists || storage == "" || storage == planned.Storage() || !keepsRunning(c) || !slices.Contains(c.State.RebootRequired(), slot) {
+		storage, pending := settings.TextOf(volume["storage"]), c.Before().Wanted.Get(slot)
+		if storage == "" || storage == pending.Storage() || !keepsRunning(c) || !c.Before().IsIncoming(slot) {
 			return
 		}
-		config, err := c.Client.VMs.Pending(ctx, c.State.Node(), c.State.VMID())
-		if err != nil || codec.VolumeIn(config.Get(slot)) == planned.Volume {
-			return // On error, the check is left to PVE.
-		}
 		// A volume that does not exist has an error of its own, because a reboot would be the wrong advice.
-		if listed, _ := c.Client.View.Disk(ctx, config.Node, planned.Volume); !listed.Missing {
+		if listed, _ := c.Client.View.Disk(ctx, c.State.Node(), pending.Volume()); !listed.Missing {
 			f.AddAttributeError(at.AtName("storage"), "Cannot move "+slot+": its volume is pending until the VM is rebooted",
 				"Reboot the VM first, or set power = \"stopped\" for this apply.")
 		}

@@ -164,7 +164,7 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 func checkVolumeReachable(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid, node string) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.Client.View.IsShared(ctx, node, storage)
-	if err == nil && !shared {
+	if !f.CouldNotCheck("whether the volume is on a shared storage", err) && !shared {
 		rejectLocal(c, f, slot, node)
 	}
 }

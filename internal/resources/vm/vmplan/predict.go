@@ -63,7 +63,9 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, steps *predict.Steps) {
 		}
 		writeSettings(values)
 		writeCloudInitDrive(c, values)
-		writeSeed(c, values, before)
+		if !c.Kind.OnlyTemplates {
+			writeSeed(c, values, before)
+		}
 	}
 	steps.KeepsBootOrder = !settings.IsNull(c.Config.Values["boot_order"]) || c.Applied.Has(settings.At("boot_order"))
 	if steps.RebootsFor != nil && v.changesBootData(c) {

@@ -31,7 +31,7 @@ func (v *vmFacts) usesOfCopy(ctx context.Context, c *guestplan.Change) []tfbase.
 		{Capability: "vm.create", Action: "clone the template for the reinstall"},
 		{Capability: "vm.copy-disk", Action: "copy the disks of the reinstall's temporary clone, which is created in the VM's pool", LikeGuest: "source"},
 	}
-	if way, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err == nil && way.Local != "" {
+	if way, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err == nil && way.Local != "" { // checkTemplateElsewhere reports an error.
 		uses = append(uses, tfbase.Use{Capability: "vm.migrate", Action: "migrate the template's clone to " + node})
 	}
 	return uses

@@ -98,7 +98,7 @@ func hasDriveAt(ctx context.Context, c *guestplan.Change, wanted vmmodel.DriveLo
 		return false
 	}
 	config, err := c.Client.View.VMConfig(ctx, c.State.Node(), c.State.VMID())
-	return err == nil && !wanted.DiffersFrom(vmmodel.DriveLocationOf(config))
+	return err == nil && !wanted.DiffersFrom(vmmodel.DriveLocationOf(config)) // The refresh reports a template that cannot be read.
 }
 
 // recreatesVolumes reports whether the planned volumes differ from the existing ones in a way that forces
