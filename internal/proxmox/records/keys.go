@@ -7,54 +7,82 @@
 // releases' strings.
 package records
 
-// Each constant of this file and of tags.go identifies a record, and is in the table of ARCHITECTURE.md.
+// Each constant of this file and of tags.go identifies a record. Its comment names the package that uses it.
 
 // Lines in a guest's notes.
 const (
-	markerKey     = "terraform-proxmox-uid="
+	// markerKey starts the marker, which has the uid and the VMID. Package proxmox writes and checks it.
+	markerKey = "terraform-proxmox-uid="
+	// reinstallsKey has the number of reinstalls, by which lifecycle/agent knows that a guest command must run
+	// again.
 	reinstallsKey = "terraform-proxmox-reinstalls="
-	keepsKey      = "terraform-proxmox-keeps="
-	oldConfigKey  = "terraform-proxmox-had="
-	oldSourceKey  = "terraform-proxmox-from="
-	replicaKey    = "terraform-proxmox-replica="
-	volumeKey     = "terraform-proxmox-volume="
-	snapshotsKey  = "terraform-proxmox-snapshots="
+	// keepsKey has the container that a holder serves during a reinstall by lifecycle/ctreinstall.
+	keepsKey = "terraform-proxmox-keeps="
+	// oldConfigKey has that container's old configuration.
+	oldConfigKey = "terraform-proxmox-had="
+	// oldSourceKey has that container's old source.
+	oldSourceKey = "terraform-proxmox-from="
+	// replicaKey has one of that container's replication jobs.
+	replicaKey = "terraform-proxmox-replica="
+	// volumeKey lists the volumes of a proxmox_volume's holder, for lifecycle/volumes.
+	volumeKey = "terraform-proxmox-volume="
+	// snapshotsKey lists the snapshots in those volumes, which no API call returns.
+	snapshotsKey = "terraform-proxmox-snapshots="
 )
 
 // Words in the marker.
 const (
+	// markerCreating marks a guest whose creation by package lifecycle is unfinished.
 	markerCreating = " creating"
-	markerStopped  = " stopped"
-	// Reopened is the [Marker.Progress] of a finished guest that has been stopped for a change.
-	Reopened        = "changing"
-	swapPrefix      = "reinstall:"
+	// markerStopped marks an unfinished guest that is not to be started.
+	markerStopped = " stopped"
+	// Reopened is the [Marker.Progress] of a finished guest that package lifecycle has stopped for a change.
+	Reopened = "changing"
+	// swapPrefix starts the progress of a VM's reinstall by lifecycle/vmreinstall.
+	swapPrefix = "reinstall:"
+	// customizePrefix starts the progress of a template's customization by package lifecycle.
 	customizePrefix = "customize:"
-	// inStateSuffix ends a [Customization]. It is no field of its own, because releases count the fields.
-	inStateSuffix   = "+state"
+	// inStateSuffix ends a [Customization] whose VM is in a state. It is no field of its own, because releases
+	// count the fields.
+	inStateSuffix = "+state"
+	// leftoversPrefix starts the progress of the holder with which package lifecycle deletes what PVE failed
+	// to delete.
 	leftoversPrefix = "leftovers:"
 )
 
 // Names of holders and temporary guests.
 const (
+	// containerHolderPrefix starts the name of the holder in a container's reinstall by lifecycle/ctreinstall.
 	containerHolderPrefix = "keeps-"
-	volumeHolderPrefix    = "volume-"
+	// volumeHolderPrefix starts the name of a proxmox_volume's holder, which lifecycle/volumes creates.
+	volumeHolderPrefix = "volume-"
+	// leftoversHolderPrefix starts the name of a holder of leftovers, which package lifecycle creates.
 	leftoversHolderPrefix = "leftovers-"
-	templateCopyPrefix    = "reinstalls-"
+	// templateCopyPrefix starts the name of a temporary clone, which lifecycle/vmreinstall creates.
+	templateCopyPrefix = "reinstalls-"
 )
 
 // Settings of guests.
 const (
+	// stagedPrefix starts the serial number of a disk that lifecycle/vmreinstall has staged.
 	stagedPrefix = "reinstall-"
-	// GuardMachine is the machine type of a volume's holder. No QEMU can start it.
+	// GuardMachine is the machine type that lifecycle/volumes gives a volume's holder. No QEMU has it, so a
+	// bulk action cannot start the holder.
 	GuardMachine = "pc-i440fx-99.0"
-	// GuardMapping is the USB mapping of a local volume's holder. It exists on no node.
+	// GuardMapping is the USB mapping of a local volume's holder. It exists on no node, so a bulk action
+	// cannot migrate the holder.
 	GuardMapping = "terraform-volume-holder"
 )
 
 // Records outside of guests.
 const (
+	// reservationInfix is in the name of a nested pool by which proxmox/vmids reserves a VMID. Only one run
+	// can create the pool.
 	reservationInfix = "/id-"
-	firewallPrefix   = "[terraform:"
-	filesInfix       = "-files"
-	seedSuffix       = ".iso"
+	// firewallPrefix starts the tag that ends the comment of a tagged rule of resources/firewall.
+	firewallPrefix = "[terraform:"
+	// filesInfix comes before seedSuffix if the seed's label is not cloud-init's.
+	filesInfix = "-files"
+	// seedSuffix ends the file name of a seed of package seedconfig, after its uid and digest.
+	seedSuffix = ".iso"
 )

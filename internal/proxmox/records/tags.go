@@ -30,6 +30,8 @@ type GroupTags struct {
 	AntiAffinity string
 }
 
+// The tags of the fields of [GroupTags]. One that ends in a dot is followed by its value. Package
+// engine/placement uses tagAntiAffinity, and package rolling the others.
 const (
 	tagGroup        = "tf-rolling."
 	tagChecks       = "tf-rolling-checks."

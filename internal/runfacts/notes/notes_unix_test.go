@@ -70,6 +70,8 @@ func TestNotesOfReleasesAreHonored(t *testing.T) {
 		directory + "/undecided" + hash: Undecided, directory + "/planned" + hash: PlannedFile,
 		directory + "/vmid" + hash: VMID, inData + "/vmid" + hash: VMID,
 		directory + "/command" + hash: Command, inData + "/command" + hash: Command,
+		directory + "/group" + hash: Group, inData + "/group" + hash: Group,
+		directory + "/replaced" + hash:                        Replaced,
 		s.TempDir + "/terraform-provider-proxmox-volume-fact": Receipt,
 	} {
 		must(t, os.MkdirAll(filepath.Dir(file), 0o700))

@@ -47,19 +47,20 @@ var arrows = map[string][]string{
 	"manual":       {},
 	"functions":    {},
 	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
-	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox", "seed"},
-	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
+	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},
+	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"server":       {"tfbase", "codec"},
 	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
 	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
 	"storagefiles": {"tfbase", "proxmox"},
-	"engine":       {"tfbase", "rolling", "lifecycle", "failover", "privileges", "proxmox"},
+	"engine":       {"tfbase", "rolling", "lifecycle", "failover", "predict", "privileges", "proxmox"},
 	"tfbase":       {"lifecycle", "fencing", "privileges", "proxmox"},
 	"lifecycle":    {"privileges", "proxmox"},
 	"rolling":      {"lifecycle", "proxmox"},
 	"fencing":      {"failover", "privileges", "proxmox"},
-	"failover":     {"proxmox"},
+	"failover":     {"predict", "proxmox"},
+	"predict":      {"codec", "guestconfig"},
 	"privileges":   {"proxmox"},
 	"proxmox":      {"wire", "vmids", "sharedread"},
 	"vmids":        {"sharedread", "apierrors", "records"},
@@ -78,7 +79,7 @@ var arrows = map[string][]string{
 	"runfacts":     {},
 	"pvelab":       {"scripts"},
 	"scripts":      {},
-	"acctest":      {"provider", "server", "engine", "tfbase", "privileges", "proxmox", "pvetest", "pvelab"},
+	"acctest":      {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":         {"acctest", "pvelab"},
 	"docgen":       {"provider", "server", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},
@@ -88,7 +89,7 @@ var arrows = map[string][]string{
 var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "failover", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "failover", "predict", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.

@@ -24,11 +24,16 @@ import (
 func TestGuestLiteralsNameAttributes(t *testing.T) {
 	t.Parallel()
 	all := attributesOf(t, vm.New(), vm.NewTemplate(), container.New())
-	schemas := map[string]attributeNames{
-		"internal/resources/vm":        attributesOf(t, vm.New(), vm.NewTemplate()),
-		"internal/resources/container": attributesOf(t, container.New()),
-		"internal/engine/guests":       all, "internal/engine/guestnet": all, "internal/engine/guestschema": all,
-		"internal/engine/startcheck": all,
+	ofVM, ofContainer := attributesOf(t, vm.New(), vm.NewTemplate()), attributesOf(t, container.New())
+	schemas := map[string]attributeNames{}
+	for _, dir := range []string{"vm", "vm/vmplan", "vm/vmmodel"} {
+		schemas["internal/resources/"+dir] = ofVM
+	}
+	for _, dir := range []string{"container", "container/ctplan", "container/ctmodel"} {
+		schemas["internal/resources/"+dir] = ofContainer
+	}
+	for _, dir := range []string{"guests", "guestplan", "guestcheck", "guestapply", "guestnet", "guestschema", "startcheck"} {
+		schemas["internal/engine/"+dir] = all
 	}
 	positions, files := token.NewFileSet(), map[string]*ast.File{}
 	for _, name := range goFiles(t) {
@@ -93,7 +98,7 @@ var (
 		"At", "Root", "Text", "Integer", "List", "SetUnknown", "SetNullAt", "Differs", "Elements", "HasUnknown", "KeepUndecided",
 		"FollowsTemplate", "LeavesAttribute", "PlanFixed", "Removed", "SetIfUnknown",
 	}
-	takeAnyNames = []string{"AtName", "setRolling", "volumeValues", "changedValues", "child"}
+	takeAnyNames = []string{"AtName", "SetRolling", "VolumeValues", "changedValues", "child"}
 )
 
 const fieldsType = "map[string]attr.Value"

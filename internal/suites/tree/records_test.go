@@ -1,7 +1,6 @@
 package tree_test
 
 import (
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -11,24 +10,22 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest/checkout"
-	"terraform-provider-proxmox/internal/runfacts/notes"
 )
-
-// The tests of this file compare the tables of ARCHITECTURE.md with the code.
 
 const recordsDir = "internal/proxmox/records"
 
-func TestArchitectureListsRecords(t *testing.T) {
+// TestRecordsHaveReleasedForms checks that the test of released formats has each record's key.
+func TestRecordsHaveReleasedForms(t *testing.T) {
 	t.Parallel()
 
-	var listed []string
-	for _, row := range architectureTable(t, "record") {
-		listed = append(listed, codeSpans(row[0])...)
+	released := string(checkout.Read(t, path.Join(recordsDir, "released_test.go")))
+	for _, key := range recordKeys(t) {
+		if !strings.Contains(released, key) {
+			t.Errorf("add a case with the record %q to %s/released_test.go", key, recordsDir)
+		}
 	}
-	compareWithTable(t, "record", recordKeys(t), listed)
 }
 
 // TestOnlyRecordsSpellsRecords checks that no other package has a record's key, or a format for one.
@@ -50,72 +47,6 @@ func TestOnlyRecordsSpellsRecords(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestArchitectureListsNotes(t *testing.T) {
-	t.Parallel()
-
-	var declared, listed []string
-	for _, kind := range notes.Kinds {
-		declared = append(declared, fmt.Sprintf("`%s` (%s, in .terraform: %t)", kind.Name, lifetime(kind.TTL), kind.InDataDir))
-	}
-	for _, row := range architectureTable(t, "note") {
-		listed = append(listed, fmt.Sprintf("%s (%s, in .terraform: %t)", row[0], row[1], strings.Contains(row[2], "`.terraform`")))
-	}
-	compareWithTable(t, "note", declared, listed)
-}
-
-func lifetime(ttl time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case ttl == 0:
-		return "until removed"
-	case ttl%day == 0:
-		return fmt.Sprintf("%d days", ttl/day)
-	default:
-		return fmt.Sprintf("%g hours", ttl.Hours())
-	}
-}
-
-func compareWithTable(t *testing.T, what string, declared, listed []string) {
-	t.Helper()
-
-	for _, each := range declared {
-		if !slices.Contains(listed, each) {
-			t.Errorf("add the %s %s to its table in ARCHITECTURE.md", what, each)
-		}
-	}
-	for _, each := range listed {
-		if !slices.Contains(declared, each) {
-			t.Errorf("ARCHITECTURE.md lists the %s %s, which the code does not declare", what, each)
-		}
-	}
-}
-
-// architectureTable returns the cells of the table whose first column has this heading.
-func architectureTable(t *testing.T, heading string) (rows [][]string) {
-	t.Helper()
-
-	_, rest, _ := strings.Cut(string(checkout.Read(t, "ARCHITECTURE.md")), "\n| "+heading+" |")
-	table, _, _ := strings.Cut(rest, "\n\n")
-	lines := strings.Split(table, "\n")
-	if len(lines) < 3 {
-		t.Fatalf("ARCHITECTURE.md has no table that starts with the column %q", heading)
-	}
-	for _, line := range lines[2:] {
-		rows = append(rows, strings.Split(strings.Trim(line, "| "), " | "))
-	}
-	return rows
-}
-
-// codeSpans returns what is between backticks.
-func codeSpans(cell string) (spans []string) {
-	for i, part := range strings.Split(cell, "`") {
-		if i%2 == 1 {
-			spans = append(spans, part)
-		}
-	}
-	return spans
 }
 
 // recordKeys returns the strings that identify records.
