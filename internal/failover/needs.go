@@ -3,6 +3,7 @@ package failover
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -32,6 +33,8 @@ type need struct {
 	key, name string
 	// isExcluded is set for a volume that replication skips.
 	isExcluded bool
+	// mtu is the least MTU that a bridge must have, or 0.
+	mtu int
 }
 
 func (n need) storage() string { return codec.Disk{Volume: n.name}.Storage() }
@@ -82,7 +85,7 @@ func needsOf(key string, props *codec.Props) []need {
 	case guestconfig.IsDrive(key), key == SeedKey, key == SourceKey:
 		return []need{needOfDrive(props)}
 	case prefix == "net":
-		return []need{{kind: needsBridge, name: first(props, "bridge")}}
+		return []need{{kind: needsBridge, name: first(props, "bridge"), mtu: mtuOf(props)}}
 	case prefix == "virtiofs":
 		return []need{{kind: needsMapping, name: "dir/" + first(props, "", "dirid")}}
 	case prefix == "hostpci", prefix == "usb":
@@ -117,4 +120,16 @@ func needOfDrive(props *codec.Props) need {
 	default:
 		return need{kind: needsVolume, name: disk.Volume, isExcluded: slices.Contains([]string{"0", "no", "off", "false"}, first(props, "replicate"))}
 	}
+}
+
+// mtuOf returns the MTU that a network device needs of its bridge, or 0. A VM's device needs one only if its
+// model is VirtIO, and takes the bridge's with mtu=1.
+func mtuOf(device *codec.Props) int {
+	_, isVirtIO := device.Get("virtio")
+	isInContainer := first(device, "name") != ""
+	mtu, _ := strconv.Atoi(first(device, "mtu"))
+	if mtu > 1 && (isInContainer || isVirtIO || first(device, "", "model") == "virtio") {
+		return mtu
+	}
+	return 0
 }

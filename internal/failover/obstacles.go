@@ -186,12 +186,23 @@ func (c *Cluster) checkBridge(ctx context.Context, g Guest, n need, node string)
 	case err != nil:
 		return unknown("the bridges cannot be listed: %v.", err)
 	case has:
-		return obstacle{}
+		return c.checkMTU(ctx, n, node)
 	}
 	if isVisible, _ := c.hasBridge(ctx, g.Node, n.name); !isVisible {
 		return unknown("the bridge %s does not exist, or the token lacks SDN.Audit on it.", n.name)
 	}
 	return problem("the bridge %s of %s is missing. Create it on the node, and apply the network configuration.", n.name, n.key)
+}
+
+// checkMTU requires a bridge whose MTU is at least the device's.
+func (c *Cluster) checkMTU(ctx context.Context, n need, node string) obstacle {
+	if n.mtu == 0 {
+		return obstacle{}
+	}
+	if largest := c.client.View.LargestMTU(ctx, node, n.name); largest != 0 && largest < n.mtu {
+		return problem("the MTU %d of %s exceeds that of the bridge %s, which is %d. Raise the bridge's MTU on the node, or lower the device's.", n.mtu, n.key, n.name, largest)
+	}
+	return obstacle{}
 }
 
 func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error) {

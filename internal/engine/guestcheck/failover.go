@@ -23,6 +23,9 @@ func neededValues(c *guestplan.Change) map[string]string {
 	values := map[string]string{}
 	for key, value := range c.After().Wanted.All() {
 		switch isNIC := guestconfig.NetworkSlots.Has(key); {
+		case isNIC && value.Knows("bridge") && (!value.Knows("mtu") || !value.Open && !value.Knows("model")):
+			bridge, _ := value.Property("bridge")
+			values[key] = "bridge=" + bridge
 		case isNIC && value.Knows("bridge"), !isNIC && !guestconfig.IsDrive(key) && !predict.IsUnnamed(value.Text) && (value.Open || value.IsKnown()):
 			values[key] = value.Text
 		}
