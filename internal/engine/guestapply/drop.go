@@ -14,9 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
+// IsAsCopied reports whether the guest is new, and has not been configured yet.
+func (a *Apply) IsAsCopied() bool { return a.Unprovisioned && len(a.Applied) == 0 && !a.Configured }
+
 // dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
 func (a *Apply) dropInherited(ctx context.Context) error {
-	if !a.Unprovisioned || len(a.Applied) > 0 || a.Configured || len(a.Managed.List(guestschema.DropName)) == 0 {
+	if !a.IsAsCopied() || len(a.Managed.List(guestschema.DropName)) == 0 {
 		return nil
 	}
 	config, err := a.Permit(ctx)
@@ -27,6 +30,11 @@ func (a *Apply) dropInherited(ctx context.Context) error {
 	if err := guests.CheckBootDiskStays(a.Managed, config, dropped); err != nil || len(dropped) == 0 {
 		return err
 	}
+	return a.RemoveInherited(ctx, config, dropped...)
+}
+
+// RemoveInherited removes devices from a new guest, with their volumes.
+func (a *Apply) RemoveInherited(ctx context.Context, config *guestconfig.Config, dropped ...string) error {
 	volumes := lifecycle.DeletionsIn(config, slices.DeleteFunc(slices.Clone(dropped), func(slot string) bool {
 		return !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot))
 	})...)

@@ -3,6 +3,8 @@ package vm
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -33,4 +35,29 @@ func (a *vmApply) findObsoleteSeeds(ctx context.Context, config *guestconfig.Con
 		slots = append(slots, slot)
 	}
 	return slots, nil
+}
+
+// removeDisplacedDrive removes the inherited cloud-init drive of a new VM that has a seed in another slot. A token
+// that may not do so keeps the drive, of which the plan warns.
+func (a *vmApply) removeDisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
+	if !a.IsAsCopied() || a.Kind.OnlyTemplates || !vmmodel.HasSeed(a.Plan) {
+		return nil
+	}
+	var seedSlot string
+	if a.seed.wanted != nil {
+		seedSlot = a.seed.wanted.Slot.ValueString()
+	}
+	drive := vmmodel.DisplacedDrive(config.Current, seedSlot, a.Managed)
+	if drive == "" {
+		return nil
+	}
+	path := "/vms/" + strconv.Itoa(config.VMID)
+	granted, err := a.Client.Access.Permissions(ctx, path)
+	if err != nil {
+		return fmt.Errorf("read the privileges to remove the cloud-init drive: %w", err)
+	}
+	if slices.ContainsFunc(vmmodel.DrivePrivileges, func(privilege string) bool { return !granted.Has(path, privilege) }) {
+		return nil
+	}
+	return a.RemoveInherited(ctx, config, drive)
 }

@@ -152,3 +152,26 @@ func SlotForSeed(values map[string]string, uid string, obsolete []string, config
 	}
 	return ""
 }
+
+// HasSeed reports whether a plan or state is known to have an image that cloud-init reads: its own, or a shared one.
+func HasSeed(d settings.Document) bool {
+	for slot := range d.CDROMs() {
+		if name, isSeed := records.ParseSeed(guests.Medium(d, slot)); isSeed && !name.OtherLabel {
+			return true
+		}
+	}
+	return HasSeedImage(d)
+}
+
+// DisplacedDrive returns the slot of the cloud-init drive that a new VM with a seed does without, or "". Both have the
+// label cidata, and cloud-init reads only one. It omits a drive whose slot the seed or a configured drive takes anyway.
+func DisplacedDrive(values map[string]string, seedSlot string, config settings.Document) string {
+	slot := DriveLocationOf(&guestconfig.Config{Current: values}).Slot
+	if slot == seedSlot || config.CDROMs()[slot] != nil || !settings.IsNull(config.Values[vmsettings.CloudInitGroup.Name]) {
+		return ""
+	}
+	return slot
+}
+
+// DrivePrivileges are what it takes to remove a cloud-init drive.
+var DrivePrivileges = []string{"VM.Config.Cloudinit", "VM.Config.CDROM"}

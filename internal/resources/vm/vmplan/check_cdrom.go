@@ -10,7 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -155,4 +157,34 @@ func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 		return
 	}
 	rejectMissingImage(f, here, volid, c.Node, bool(found.Shared))
+}
+
+// checkInheritedImages reports the ISO images of a new VM's source that its node lacks. The apply ejects a seed that is gone.
+func checkInheritedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Creates() || f.HasError() {
+		return
+	}
+	after, here := c.After(), settings.At(guestschema.DropName)
+	for _, slot := range after.Wanted.Keys(guestconfig.DiskSlots) {
+		volid := after.Volume(slot)
+		if c.Config.CDROMs()[slot] != nil || volid != c.Before().Volume(slot) || !vmsettings.IsImage(volid) || !lacksImage(ctx, c, volid) {
+			continue
+		}
+		detail := fmt.Sprintf("The VM %q cannot start with the image %s, which it inherits in %s from %s. Add %[3]q to drop_inherited, or upload the image to node %[5]s. "+
+			"If a proxmox_image creates it, add that resource to depends_on.", c.Plan.Name(), volid, slot, origin(c.Source), c.Node)
+		if after.Up == predict.Yes {
+			f.AddAttributeError(here, "The VM would not start: an inherited ISO image is missing", detail)
+		} else {
+			f.AddAttributeWarning(here, "A VM cannot be started: an inherited ISO image is missing", detail)
+		}
+	}
+}
+
+// lacksImage reports whether the VM's node is proven not to have an ISO image, which this run does not create either.
+func lacksImage(ctx context.Context, c *guestplan.Change, volid string) bool {
+	if _, isPlanned := c.Client.View.PlannedFile(c.Node, volid); isPlanned {
+		return false
+	}
+	images, err := c.Client.View.Images(ctx, c.Node, codec.Disk{Volume: volid}.Storage())
+	return err == nil && !slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid })
 }

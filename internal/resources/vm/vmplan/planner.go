@@ -27,6 +27,8 @@ type vmFacts struct {
 	seedDraft *seedconfig.Draft
 	// getsOtherSeed is set if an existing VM gets a seed with other contents.
 	getsOtherSeed bool
+	// keepsDrive is set if the token may not remove the cloud-init drive that a new VM's seed displaces.
+	keepsDrive bool
 	// namedMachine is the value of [privateNamedMachine].
 	namedMachine bool
 	// keepsPassword is the result of [keepsImportedPassword].
@@ -84,6 +86,7 @@ func (p vmPlanner) Resolve(ctx context.Context) {
 	p.planImportedPassword()
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)
+		p.resolveDisplacedDrive(ctx)
 		p.resolveMigration(ctx)
 	}
 }

@@ -65,6 +65,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, steps *predict.Steps) {
 		writeCloudInitDrive(c, values)
 		if !c.Kind.OnlyTemplates {
 			writeSeed(c, values, before)
+			v.removeDisplacedDrive(c, values, before)
 		}
 	}
 	steps.KeepsBootOrder = !settings.IsNull(c.Config.Values["boot_order"]) || c.Applied.Has(settings.At("boot_order"))

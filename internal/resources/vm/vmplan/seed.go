@@ -111,13 +111,13 @@ func checkSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// touchSeedDrive records the slots that a change of the seed touches. If a new seed takes the cloud-init
+// touchSeedDrive records the slots that a change of the seed touches. If a seed takes the cloud-init
 // drive of a running VM, PVE leaves that drive's volume, which is then deleted as an unused disk.
 func (d *vmDraft) touchSeedDrive() {
 	drive, slot := vmmodel.DriveInState(d.State).Slot, settings.TextOf(d.Plan.Seed()["slot"])
-	addsSeed := !vmmodel.HasSeedImage(d.State) && settings.IsKnown(d.Plan.Values["seed"]) && vmmodel.HasSeedImage(d.Plan)
-	mayTakeDrive := slot == "" || slot == drive
-	if addsSeed && drive != "" && mayTakeDrive && keepsRunning(d.Change) {
+	hasImage := settings.IsKnown(d.Plan.Values["seed"]) && vmmodel.HasSeedImage(d.Plan)
+	mayTakeDrive := slot == "" && !vmmodel.HasSeedImage(d.State) || slot == drive
+	if hasImage && drive != "" && mayTakeDrive && keepsRunning(d.Change) {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
 	}
 	for _, document := range []settings.Document{d.State, d.Plan} {

@@ -100,7 +100,7 @@ func usesOfDropped(c *guestplan.Change) []tfbase.Use {
 }
 
 // spareSeed exempts the privileges on the seed's storage, which are checked with the storage, and
-// the privilege for a cloud-init drive that the seed does not replace.
+// the privilege for a cloud-init drive in another slot, which a token without it keeps.
 func spareSeed(c *guestplan.Change, need privileges.Need) bool {
 	drive, _ := cloudInitDrive(c)
 	slot := c.Config.Seed()["slot"]
