@@ -121,7 +121,7 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	// PVE checks the destroy request itself, which is too late if other changes come first.
 	checked := false
 	o.Check = func(config *guestconfig.Config) error {
-		if err := d.kind.CheckVolumes(guest, config); err != nil || checked {
+		if err := d.kind.CheckVolumes(guests.WithBackupCopies(ctx, d.Client, guest, config), config); err != nil || checked {
 			return err
 		}
 		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }

@@ -43,6 +43,27 @@ func (a *Apply) checkRestored(ctx context.Context, config *guestconfig.Config) e
 				"In Proxmox VE, detach that volume and attach the restored copy, which is listed as an unused disk", a.Kind, slot, volid, owner)
 		}
 	}
+	return a.recordBackupCopies(ctx, config)
+}
+
+// recordBackupCopies records the restored volumes that the configuration replaces with existing ones.
+func (a *Apply) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
+	if !a.IsAsCopied() {
+		return nil
+	}
+	for _, slot := range a.Kind.Attached(config.Current) {
+		isReplaced := guests.ExistingVolumeAttribute(a.Kind.DeviceIn(a.Managed, slot)) != ""
+		if !isReplaced || a.creationSlots.Excludes(slot) || !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) {
+			continue
+		}
+		record, err := guests.CopyRecord(ctx, a.Client, config, codec.VolumeIn(config.Get(slot)))
+		if err != nil {
+			return fmt.Errorf("read the restored volume in %s: %w", slot, err)
+		}
+		if record != "" && !slices.Contains(a.Known, record) {
+			a.Known = append(a.Known, record)
+		}
+	}
 	return nil
 }
 

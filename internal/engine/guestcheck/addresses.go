@@ -1,52 +1,134 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
+// plannedForAddresses has the VMIDs of the existing guests whose plans have claimed their addresses.
+var plannedForAddresses runfacts.Set[int]
+
 // SharedAddresses warns if the plan leaves two of this run's guests with the same static address in the same
-// network, be it configured or inherited. It makes no API call.
-func SharedAddresses(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+// network, be it configured or inherited. A restored guest is also compared with its original. That takes the only API
+// call, in a plan that connects it.
+func SharedAddresses(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || c.Data.ForTemplates || len(c.Replaces) > 0 || c.IsGone() {
 		return
 	}
-	after := c.After()
-	user := guestnet.User{Kind: c.Kind.Kind, Name: c.Plan.Text(c.Kind.NameAttribute), VMID: c.Plan.VMID()}
-	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
-		addresses := staticAddresses(after.Guest, c.Plan, slot)
+	if !c.Creates() {
+		plannedForAddresses.Add(c.Client.Facts, c.State.VMID())
+	}
+	switch {
+	case !guests.IsRestored(c.Plan):
+		claimAddresses(c, addressesAfter(c), &f.Diagnostics)
+	case !c.Creates(), c.HasUnknown(guestschema.RestoreFromName): // Otherwise the check of the backup follows.
+		warnOfRestoredAddresses(ctx, c, &f.Diagnostics)
+	}
+}
+
+// warnOfRestoredAddresses is [SharedAddresses] for a restored guest, which may be kept stopped beside its original.
+func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *diag.Diagnostics) {
+	if c.After().Up == predict.No {
+		return
+	}
+	uses := addressesAfter(c)
+	for i := range uses {
+		uses[i].isNew = uses[i].isNew || c.Before().Up == predict.No && c.After().Up == predict.Yes
+	}
+	if slices.ContainsFunc(uses, func(use addressUse) bool { return use.isNew }) {
+		claimForOriginal(ctx, c)
+	}
+	claimAddresses(c, uses, diags)
+}
+
+// claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and its own plan has not done so.
+func claimForOriginal(ctx context.Context, c *guestplan.Change) {
+	id := proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName))
+	vmid, _ := strconv.Atoi(id)
+	if vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || c.Data.IsDestroyed("guest", id) || plannedForAddresses.Has(c.Client.Facts, vmid) {
+		return
+	}
+	listed, exists, _ := c.Client.View.Guest(ctx, vmid)
+	if !exists {
+		return
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, listed.Node, vmid)
+	if err != nil || config.Template() {
+		return // The token need not see the original.
+	}
+	for _, address := range connectedAddresses(predict.Of(config, predict.Maybe), settings.Document{}) {
+		runfacts.Of[guestnet.Users](c.Data.Facts).Claim(address, guestnet.User{Kind: c.Kind.Kind, Name: config.Name(), VMID: vmid}, 0)
+	}
+}
+
+// addressUse is an address that a guest has after the apply. isNew is set if it did not have it before.
+type addressUse struct {
+	guestnet.NetworkAddress
+	isNew bool
+}
+
+func addressesAfter(c *guestplan.Change) (uses []addressUse) {
+	for _, address := range connectedAddresses(c.After().Guest, c.Plan) {
+		uses = append(uses, addressUse{address, c.Creates() || !slices.Contains(connectedAddresses(c.Before(), c.State), address)})
+	}
+	return uses
+}
+
+func claimAddresses(c *guestplan.Change, uses []addressUse, diags *diag.Diagnostics) {
+	for _, use := range uses {
+		user := guestnet.User{
+			Kind: c.Kind.Kind, Name: c.Plan.Text(c.Kind.NameAttribute), VMID: c.Plan.VMID(), IsNew: use.isNew, IsRestored: guests.IsRestored(c.Plan),
+		}
+		other, isShared := runfacts.Of[guestnet.Users](c.Data.Facts).Claim(use.NetworkAddress, user, cmp.Or(c.Predecessor, c.Tainted))
+		isOwnClaim := user.IsRestored && other == user // A backup is checked once for each possible node.
+		if !isShared || isOwnClaim || !user.IsNew && !other.IsNew {
+			continue
+		}
+		network := use.Bridge
+		if use.VLAN != "" {
+			network += ", VLAN " + use.VLAN
+		}
+		remedy := "Give each guest its own address, unless they never run in the same network at the same time."
+		if user.IsRestored || other.IsRestored {
+			remedy = `Give the restored guest its own address, set link_down = true for its network device, or set power = "stopped". A backup contains its guest's addresses.`
+		}
+		diags.AddWarning("Two guests have the same IP address", fmt.Sprintf("%s is configured for both %s and %s, on %s. %s", use.Address, other, user, network, remedy))
+	}
+}
+
+// connectedAddresses returns the known static addresses of a guest's network devices whose links are up.
+func connectedAddresses(g predict.Guest, d settings.Document) (all []guestnet.NetworkAddress) {
+	for _, slot := range g.Wanted.Keys(guestconfig.NetworkSlots) {
+		addresses := staticAddresses(g, d, slot)
 		if len(addresses) == 0 {
 			continue
 		}
-		port, isKnown := portOf(after.Guest, slot)
-		if isDown, _ := after.Wanted.Get(slot).Property("link_down"); !isKnown || isDown == "1" {
+		port, isKnown := portOf(g, slot)
+		if isDown, _ := g.Wanted.Get(slot).Property("link_down"); !isKnown || isDown == "1" {
 			continue
 		}
-		network := port.Bridge
-		if port.VLAN != "" {
-			network += ", VLAN " + port.VLAN
-		}
-		former, _ := portOf(c.Before(), slot)
 		for _, address := range addresses {
-			user.IsNew = c.Creates() || port != former || !slices.Contains(staticAddresses(c.Before(), c.State, slot), address)
-			other, isShared := runfacts.Of[guestnet.Users](c.Data.Facts).Claim(guestnet.NetworkAddress{Bridge: port.Bridge, VLAN: port.VLAN, Address: address}, user, c.Predecessor)
-			if isShared && (user.IsNew || other.IsNew) {
-				f.AddWarning("Two guests have the same IP address",
-					fmt.Sprintf("%s is configured for both %s and %s, on %s. Give each guest its own address, unless they never run in the same network at the same time.",
-						address, other, user, network))
-			}
+			all = append(all, guestnet.NetworkAddress{Bridge: port.Bridge, VLAN: port.VLAN, Address: address})
 		}
 	}
+	return all
 }
 
 // staticAddresses returns the known static addresses of a guest's network device. d is its plan or state, which

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -62,42 +63,31 @@ func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestp
 		guests.ExplainLostPrivilege(privilege, old, remedy))
 }
 
-// warnOfDropped names what a guest does not get back from its backup. old is the configuration of the guest
-// that it replaces, or nil.
-func warnOfDropped(c *guestplan.Change, backup, old *guestconfig.Config, diags *diag.Diagnostics) {
+// warnOfDropped names what a new guest does not use of its backup.
+func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
 	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
-	if lines := backup.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
+	if lines := c.Source.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
 		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
 			"Proxmox VE restores these lines of "+who+" only for root@pam, logged in with a password:\n"+losses.Bullets(strings.Split(lines, "\n"))+
 				"\n\nWithout them, ID maps are the default ones, and an OCI image's program runs as the container's root. Log in that way, "+
 				`or restore with power = "stopped" and add the lines to the container's file in /etc/pve/lxc. An ID map needs the login, because it decides who owns the restored files.`)
 	}
-	for slot, disk := range c.Elements("disks") {
-		for attribute, noun := range map[string]string{"lun": "LUN", "volume": "proxmox_volume"} {
-			if !settings.IsNull(disk[attribute]) && backup.Get(slot) != "" {
-				diags.AddAttributeWarning(here, "A "+noun+" is not restored from the backup",
-					fmt.Sprintf("%s of %s gets the %s with its current data. The copy from the backup stays as an unused disk. "+
-						"To use that copy instead, remove the disk's %s attribute before you apply.", slot, who, noun, attribute))
+	for _, slot := range c.After().Copied {
+		if name := guests.ExistingVolumeAttribute(c.Kind.DeviceIn(c.Config, slot)); name != "" {
+			noun := "proxmox_volume"
+			if name == "lun" {
+				noun = "LUN"
+			} else if c.Kind.Kind == guestconfig.KindContainer {
+				noun = "mounted volume"
 			}
+			diags.AddAttributeWarning(here, "A "+noun+" is not restored from the backup",
+				fmt.Sprintf("%s of %s gets the %s with its current data. The copy from the backup stays as an unused disk, which is deleted with the %s. "+
+					"To use that copy instead, remove the %s attribute of %[1]s before you apply.", slot, who, noun, c.Kind, name))
 		}
-	}
-	if old == nil {
-		return
-	}
-	var lost []string
-	for slot, volid := range losses.OwnDisks(old) {
-		_, hasDisk := backup.Disks()[slot]
-		if included := backup.Mounts()[slot].Backup; slot != guests.RootSlot && !hasDisk && (included == nil || !*included) {
-			lost = append(lost, slot+": "+volid)
-		}
-	}
-	if slices.Sort(lost); len(lost) > 0 {
-		diags.AddAttributeWarning(here, "The restore does not bring back some volumes",
-			"These volumes of "+who+" are destroyed, and the backup has no data for them:\n"+losses.Bullets(lost)+"\n\nCopy the data that you need before you apply.")
 	}
 }
 
-// warnOfRecovery calls [warnOfDropped] for a replaced guest, and warns if only create_before_destroy
+// warnOfRecovery warns of the restored successor of a replaced guest, also if only create_before_destroy
 // lets the restore work. The checks of the new guest report any error.
 func warnOfRecovery(ctx context.Context, c *guestplan.Change, replaced proxmox.Resource, diags *diag.Diagnostics) {
 	if !guests.IsRestored(c.Config) {
@@ -115,9 +105,9 @@ func warnOfRecovery(ctx context.Context, c *guestplan.Change, replaced proxmox.R
 		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore works only with create_before_destroy",
 			fmt.Sprintf("If the resource has create_before_destroy, there is nothing to do. Otherwise the apply fails, and keeps %s %d. ", c.Kind, replaced.VMID)+guests.ExplainNeededGuest(replaced.VMID))
 	}
-	if backup, err := guests.ReadBackup(ctx, c.Client, cmp.Or(c.Config.Node(), replaced.Node), volid); err == nil {
-		old, _ := c.Client.View.GuestConfig(ctx, c.Kind.Kind, replaced.Node, replaced.VMID)
-		warnOfDropped(c, backup, old, diags)
+	if next := c.Successor(ctx, replaced.Node); next.Source != nil {
+		warnOfDropped(next, diags)
+		warnOfRestoredAddresses(ctx, next, diags)
 	}
 }
 
@@ -154,7 +144,9 @@ func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, sto
 		checkOriginalStorages(ctx, c, f, backup)
 	}
 	checkAccessAfterDestroy(ctx, c, f, volid)
-	warnOfDropped(c, backup, nil, &f.Diagnostics)
+	warnOfDropped(c, &f.Diagnostics)
+	warnOfEmptyVolumes(c, f)
+	warnOfRestoredAddresses(ctx, c, &f.Diagnostics)
 	f.Backup = guests.BackupPlace{Node: c.Node, VolID: volid, VMID: c.Config.VMID()}
 	return backup
 }
@@ -181,8 +173,17 @@ func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 	}
 }
 
-// WarnMissingFromBackup warns about configured volumes that are missing from the backup.
-func WarnMissingFromBackup(f *guestplan.Findings, slots []string) {
+// warnOfEmptyVolumes warns of the volumes that a restored guest gets without data. A recovery names them as its losses.
+func warnOfEmptyVolumes(c *guestplan.Change, f *guestplan.Findings) {
+	if _, isUnread := c.UnreadVolume(); isUnread || c.RestoresPredecessor() {
+		return
+	}
+	after := c.After()
+	slots := slices.DeleteFunc(after.Wanted.Keys(slices.Concat(guestconfig.DiskSlots, guestconfig.MountSlots)), func(slot string) bool {
+		device := after.Wanted.Get(slot)
+		isImported := !settings.IsNull(settings.Field(c.Kind.DeviceIn(c.Config, slot), "import_from"))
+		return !predict.IsUnnamed(device.Volume()) || device.IsCDROM() || isImported || slices.Contains(after.Copied, slot)
+	})
 	if len(slots) > 0 {
 		f.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The backup has no data for some volumes",
 			"The backup has no data for "+strings.Join(slots, ", ")+". Each of these volumes was excluded from the backup or added later, and is created empty.")

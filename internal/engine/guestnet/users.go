@@ -44,6 +44,8 @@ type User struct {
 	VMID int
 	// IsNew is set if this plan gives the guest the address.
 	IsNew bool
+	// IsRestored is set if the guest comes from a backup.
+	IsRestored bool
 }
 
 func (u User) String() string {

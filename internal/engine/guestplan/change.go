@@ -83,6 +83,8 @@ type Change struct {
 	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.
 	written, unchanged settings.Applied
 	predictor          Predictor
+	// backups has what the plan has read of its backup, by node. The copies of a Change share it.
+	backups map[string]backupRead
 	// prediction is shared by the copies of a Change that have the same inputs.
 	prediction *prediction
 }

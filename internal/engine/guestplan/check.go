@@ -167,8 +167,17 @@ func (c *Change) readBackup(ctx context.Context) {
 	if nodes, err := c.Client.View.Nodes(ctx); err == nil && proxmox.AbsenceOf(nodes, c.Node) != "" {
 		return
 	}
-	var backup *guestconfig.Config
-	if backup, c.SourceError = guests.ReadBackup(ctx, c.Client, c.Node, volid); c.SourceError == nil {
-		c.inherit(backup)
+	read, isRead := c.backups[c.Node]
+	if !isRead {
+		read.config, read.err = guests.ReadBackup(ctx, c.Client, c.Node, volid)
+		c.backups[c.Node] = read
 	}
+	if c.SourceError = read.err; read.err == nil {
+		c.inherit(read.config)
+	}
+}
+
+type backupRead struct {
+	config *guestconfig.Config
+	err    error
 }

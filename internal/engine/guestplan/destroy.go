@@ -20,27 +20,30 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// planDestroy checks the destroy of a guest, or its replacement because of a configuration change.
-func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+// planDestroy checks the destroy of a guest, or its replacement because of a configuration change. It returns the
+// loss to warn of, or nil.
+func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) *losses.Loss {
 	diags := &resp.Diagnostics
 	state, config := settings.Load(ctx, req.State, diags), settings.Load(ctx, req.Config, diags)
 	if diags.HasError() || !state.Exists() || state.Status() == guests.StatusGone {
-		return
+		return nil
 	}
 	guest := r.Kind.Managed(ctx, state, req.Private, diags)
 	l := losses.Loss{Guest: guest, Replaced: config.Exists(), KeepsID: config.VMID() == guest.VMID}
 	if r.Ready() {
 		if !r.Data.RequireQuorum(ctx, diags) {
-			return
+			return nil
 		}
 		r.Data.Replacements().Take(guest.VMID)
 		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
-		if checkLoss(ctx, r, l, diags) {
+		if loss, wasRead := checkLoss(ctx, r, l, diags); wasRead {
 			saveUsesChecked(ctx, resp.Private, diags)
-			return
+			return loss
 		}
 	}
-	rejectLoss(l, refusalsOf(r.Kind, guest, lastKnown(state, guest)), diags)
+	last := lastKnown(state, guest)
+	rejectLoss(l, refusalsOf(r.Kind, guests.WithBackupCopies(ctx, nil, guest, last), last), diags)
+	return nil
 }
 
 // lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
@@ -55,9 +58,9 @@ func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.
 	return &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID, Current: values}
 }
 
-// checkLoss rejects a destroy that would fail during the apply, or else warns about what is deleted
-// with the guest. It reports whether the guest could be read.
-func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *diag.Diagnostics) bool {
+// checkLoss rejects a destroy that would fail during the apply, or else returns the loss to warn of.
+// It reports whether the guest could be read.
+func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *diag.Diagnostics) (_ *losses.Loss, wasRead bool) {
 	client, guest := r.Data.Client, l.Guest
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
 	if apierrors.IsNodeRemoved(err) {
@@ -66,7 +69,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		}
 	}
 	if err != nil {
-		return false // It is gone or unreachable, which the refresh reports.
+		return nil, false // It is gone or unreachable, which the refresh reports.
 	}
 	l.Data, l.Config = r.Data, config
 	var refusals []guests.Refusal
@@ -74,14 +77,14 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 	case ownership == proxmox.Damaged:
 		refusals = []guests.Refusal{r.Kind.Unmarked(guest)}
 	case !ownership.Owned():
-		return true // The apply finds out whether the guest still exists.
+		return nil, true // The apply finds out whether the guest still exists.
 	case !checkInRange(r.Data, r.Kind, guest.VMID, "destroy "+l.Who(), diags):
-		return true
+		return nil, true
 	case ownership == proxmox.Ours && r.Data.ForTemplates && !config.Template():
 		refusals = []guests.Refusal{r.Kind.NoTemplate()}
 	default:
 		guest.Adopting = false
-		refusals = append(refusalsOf(r.Kind, guest, config), r.ForeignUses(ctx, guest.VMID, diags)...)
+		refusals = append(refusalsOf(r.Kind, guests.WithBackupCopies(ctx, client, guest, config), config), r.ForeignUses(ctx, guest.VMID, diags)...)
 		if refused, found := guests.UnmanagedServices(ctx, client, guest, guests.ListedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
 		}
@@ -90,10 +93,10 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		}
 	}
 	rejectLoss(l, refusals, diags)
-	if len(refusals) == 0 {
-		l.Warn(ctx, diags)
+	if len(refusals) > 0 {
+		return nil, true
 	}
-	return true
+	return &l, true
 }
 
 // checkInRange rejects an action on a guest that a narrowed VMID range no longer contains.

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -34,6 +35,8 @@ type Draft struct {
 	offline []string
 	// backup is the backup of a new guest, once a check has read it.
 	backup guests.BackupPlace
+	// loss is the guest that the plan replaces, if it can be destroyed.
+	loss *losses.Loss
 	// reportsUpdate is set by [Draft.PlanReported], and finishes by [Draft.PlanUnfinished].
 	reportsUpdate, finishes bool
 }
@@ -46,6 +49,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 		State:      settings.Load(ctx, req.State, &resp.Diagnostics),
 		Defaults:   r.Defaults(),
 		prediction: newPrediction(ctx),
+		backups:    map[string]backupRead{},
 	}}
 	if r.Ready() {
 		d.Client, d.Data = r.Client(d.Diags), r.Data

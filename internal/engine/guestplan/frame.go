@@ -37,7 +37,9 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	ctx, cancel := r.WithReadTimeout(ctx) // An unresponsive cluster fails the plan instead of blocking it.
 	defer cancel()
 	if req.Plan.Raw.IsNull() {
-		planDestroy(ctx, r, req, resp)
+		if loss := planDestroy(ctx, r, req, resp); loss != nil {
+			loss.Warn(ctx, &resp.Diagnostics)
+		}
 		checkTemplateDestroy(ctx, r, req.State, &resp.Diagnostics)
 		return
 	}
@@ -65,6 +67,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 		d.rejectLostMarker()
 	}
 	d.check(ctx, planner)
+	d.warnOfLoss(ctx)
 
 	planner.Report()
 	d.planInherited()
@@ -105,7 +108,7 @@ func (c *Change) isBlockedByLostMarker() bool {
 // be destroyed.
 func checkReplacement(ctx context.Context, r *guests.Resource, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if !d.IsGone() && len(d.Replaces) > 0 && !d.Kind.OnlyTemplates { // A template's destroy is checked in its successor's plan.
-		planDestroy(ctx, r, req, resp)
+		d.loss = planDestroy(ctx, r, req, resp)
 	}
 	checkTemplateReplacement(ctx, r, d)
 }

@@ -40,8 +40,11 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	}
 	if old, second := guests.PrivatePlanned.Lookup(ctx, req.Private, d.Diags); second {
 		r.Data.AnnounceReplaced(old)
-		if guest, unchecked := run.Take(old); unchecked && checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found) {
-			saveUsesChecked(ctx, resp.Private, d.Diags)
+		if guest, unchecked := run.Take(old); unchecked {
+			var wasRead bool
+			if d.loss, wasRead = checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found); wasRead {
+				saveUsesChecked(ctx, resp.Private, d.Diags)
+			}
 		}
 		d.Diags.Append(found.Errors()...)
 		run.Defer(found.Warnings())
@@ -71,13 +74,13 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			continue
 		}
 		var found diag.Diagnostics
-		checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
+		loss, _ := checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
 		isNotTainted := byName && (found.HasError() || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
 		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
 			continue
 		}
 		d.Diags.Append(found...)
-		d.Tainted = guest.VMID
+		d.Tainted, d.loss = guest.VMID, loss
 		if !byName {
 			d.Predecessor = vmid
 		}

@@ -47,7 +47,7 @@ func (c *Change) write(values *predict.Values) {
 	}
 	for _, slot := range c.Known { // A holder may have the volumes that the guest lacks.
 		isRemoved := slices.ContainsFunc(c.Removals(), func(r Removal) bool { return r.Slot == slot })
-		if !guests.IsLeftover(slot) && !isRemoved && values.Get(slot).Exists() == predict.No {
+		if guests.IsKnownSlot(slot) && !isRemoved && values.Get(slot).Exists() == predict.No {
 			values.Set(slot, predict.NewVolume(""))
 		}
 	}

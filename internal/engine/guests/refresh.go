@@ -151,6 +151,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.findPool(ctx, state)
 	f.forgetAttachedLeftovers(ctx, state)
 	f.forgetDetachedSources(state)
+	f.forgetUsedCopies(state)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(applied, f.State).Object()))

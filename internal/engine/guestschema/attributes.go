@@ -122,7 +122,7 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 		Optional: true, Computed: true,
 		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
 			"It takes precedence over %[3]s, which may stay configured. "+
-			"The restored guest gets its own MAC addresses and `uid`, so it can run beside the original; settings that are not configured come from the backup. "+
+			"The restored guest gets its own MAC addresses and `uid`; settings that are not configured come from the backup, including static IP addresses. "+
 			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
 			kind, map[guestconfig.Kind]string{
 				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",

@@ -29,6 +29,10 @@ type Loss struct {
 	Replaced, KeepsID bool
 	// Tainted is set if the guest is tainted, and Guessed if only its name suggests that.
 	Tainted, Guessed bool
+	// Restores is set if the new guest is restored from a backup, and Recovers if that is known to be one of this guest.
+	Restores, Recovers bool
+	// Restored are the slots that get their data from the backup.
+	Restored []string
 
 	// Data and Config, the guest's configuration, are required by [Loss.Warn].
 	Data   *tfbase.ProviderData
@@ -42,16 +46,13 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	if l.Guessed {
 		condition = guessedTainted
 	}
-	disks := DataDisks(l.Config)
-	maps.DeleteFunc(disks, func(_, volid string) bool {
-		return !l.Data.Client.View.VolumeOwner(ctx, l.Config.Node, volid).MayBe(l.Guest.VMID)
-	})
-	if len(disks) > 0 {
-		var lines []string
-		for _, slot := range slices.Sorted(maps.Keys(disks)) {
-			lines = append(lines, slot+": "+disks[slot])
-		}
-		diags.AddWarning(who+" has data disks, which are destroyed with it", Bullets(lines)+"\n\n"+l.diskRemedy()+condition)
+	switch disks := l.lostDisks(ctx); {
+	case len(disks) == 0:
+	case l.Recovers:
+		diags.AddWarning("The restore of "+who+" does not bring back some volumes",
+			"These volumes are destroyed, and the backup has no data for them:\n"+Bullets(disks)+"\n\nCopy the data that you need before you apply."+condition)
+	default:
+		diags.AddWarning(who+" has data disks, which are destroyed with it", Bullets(disks)+"\n\n"+l.diskRemedy()+condition)
 	}
 	snapshots, unread := l.snapshots(ctx)
 	if len(snapshots) > 0 {
@@ -110,7 +111,25 @@ func (l Loss) MayBeForgotten() bool {
 // Who names the guest for messages.
 func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID, l.Guest.Name, "") }
 
+// lostDisks describes the volumes whose loss is worth a warning. Only a recovery is expected to keep the system.
+func (l Loss) lostDisks(ctx context.Context) (lines []string) {
+	disks := DataDisks(l.Config)
+	if l.Recovers {
+		disks = OwnDisks(l.Config)
+		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
+	}
+	for _, slot := range slices.Sorted(maps.Keys(disks)) {
+		if l.Data.Client.View.VolumeOwner(ctx, l.Config.Node, disks[slot]).MayBe(l.Guest.VMID) {
+			lines = append(lines, slot+": "+disks[slot])
+		}
+	}
+	return lines
+}
+
 func (l Loss) diskRemedy() string {
+	if l.Restores {
+		return "The new guest gets only what is in its backup. To keep their present data, back the guest up first."
+	}
 	keep := "put the data on a proxmox_volume, which outlives its VM"
 	if l.Guest.Kind == guestconfig.KindContainer {
 		keep = "mount a volume that the container does not own"
@@ -132,13 +151,13 @@ func (l Loss) snapshots(ctx context.Context) ([]string, error) {
 }
 
 // firewall describes the guest's firewall. That takes two API calls, so a plain destroy skips it
-// unless a network device has the firewall enabled.
+// unless a network device has the firewall enabled. A backup contains its guest's firewall.
 func (l Loss) firewall(ctx context.Context) ([]string, error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.Guest.VMID, Node: l.Guest.Node}
 	if l.Guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
-	if !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
+	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
 		return nil, nil
 	}
 	var parts []string

@@ -126,16 +126,11 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	if refusal := firstBindMount(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
 		f.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
 	}
-	var lacking []string
 	for slot, mount := range c.Elements("mount_points") {
-		if mount := backup.Mounts()[slot]; mount.Backup == nil || !*mount.Backup {
-			lacking = append(lacking, slot)
-		}
 		if isNewVolume(c, slot) {
 			checkMount(c, f, settings.At("mount_points").AtMapKey(slot), slot, mount)
 		}
 	}
-	guestcheck.WarnMissingFromBackup(f, lacking)
 }
 
 // usesOfRestore returns the capabilities that a restore requires besides reading the backup. PVE 9

@@ -95,7 +95,6 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	checkBackupDrives(f, c.Inherited)
 	checkBackupEFIDisk(f, backup)
 	checkPassthrough(c, f, backup)
-	var lacking []string
 	for slot, disk := range c.Elements("disks") {
 		_, inBackup := backup.Disks()[slot]
 		device, at := !settings.IsNull(disk["host_device"]), settings.At("disks").AtMapKey(slot).AtName("host_device")
@@ -107,11 +106,8 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 			f.AddAttributeWarning(at, "A host device is not restored",
 				slot+" is not restored: it is a host device. The device is attached with its current content. Two "+
 					"running VMs that share a device destroy its data: keep the original VM stopped.")
-		case !inBackup && settings.IsNull(disk["import_from"]) && !isExternal(disk):
-			lacking = append(lacking, slot)
 		}
 	}
-	guestcheck.WarnMissingFromBackup(f, lacking)
 }
 
 // checkInherited checks the configuration against what the VM inherits from its template or backup.

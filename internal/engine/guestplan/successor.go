@@ -1,0 +1,60 @@
+package guestplan
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Successor returns the creation of the guest that replaces one on a node, with its backup read if it has one.
+// It serves the first plan of a replacement as well as the second, and that of a tainted guest.
+func (c *Change) Successor(ctx context.Context, oldNode string) *Change {
+	next := c.copied()
+	if !c.Creates() {
+		next = &Change{
+			Kind: c.Kind, Config: next.Config, State: settings.Document{Types: c.State.Types}, Plan: next.Plan, Defaults: c.Defaults,
+			Client: c.Client, Data: c.Data, Predecessor: c.State.VMID(), predictor: c.predictor, backups: c.backups,
+		}
+		for _, name := range []string{"vmid", "power", guestschema.RestoreFromName} { // The first plan keeps the old guest's.
+			if value, exists := c.Config.Values[name]; exists {
+				next.Plan.Values[name] = value
+			}
+		}
+	}
+	next.Node, next.prediction = cmp.Or(c.Config.Node(), c.Plan.Node(), oldNode), new(prediction)
+	next.readBackup(ctx)
+	return next
+}
+
+// RestoresPredecessor reports whether a new guest is restored from a backup of the guest that it replaces.
+func (c *Change) RestoresPredecessor() bool {
+	old := cmp.Or(c.Predecessor, c.Tainted)
+	return old != 0 && proxmox.BackupVMID(c.Config.Text(guestschema.RestoreFromName)) == strconv.Itoa(old)
+}
+
+// warnOfLoss warns of what is deleted with a replaced guest, and what its successor does not get back. The CLI drops
+// the warnings of a replacement's second plan, so they are deferred.
+func (d *Draft) warnOfLoss(ctx context.Context) {
+	if d.loss == nil {
+		return
+	}
+	loss := *d.loss
+	if loss.Restores = guests.IsRestored(d.Config); loss.Restores {
+		next := d.Successor(ctx, loss.Guest.Node)
+		loss.Recovers, loss.Restored = next.Source != nil && next.RestoresPredecessor(), next.After().Copied
+	}
+	if !d.Creates() || loss.Tainted {
+		loss.Warn(ctx, d.Diags)
+		return
+	}
+	var found diag.Diagnostics
+	loss.Warn(ctx, &found)
+	d.Data.Replacements().Defer(found)
+}
