@@ -16,17 +16,20 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|twoDrivesSummary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // aboutData matches the summaries of the warnings that a plan deletes data.
-var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending`)
+var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back`)
 
 // TestOnlyWarningsAboutDataNameTheirObject checks that the CLI can fold a warning that a thousand guests have,
 // which it does if their summaries are the same, and that it cannot hide a deletion in that way.
 func TestOnlyWarningsAboutDataNameTheirObject(t *testing.T) {
 	t.Parallel()
 	checked, positions := 0, token.NewFileSet()
-	for _, directory := range []string{"engine/guests", "engine/losses", "resources/vm", "resources/container", "resources/volume", "seedconfig"} {
+	for _, directory := range []string{
+		"engine/guests", "engine/guestplan", "engine/guestcheck", "engine/guestapply", "engine/losses", "resources/volume", "seedconfig",
+		"resources/vm", "resources/vm/vmplan", "resources/vm/vmmodel", "resources/container", "resources/container/ctplan", "resources/container/ctmodel",
+	} {
 		names, _ := filepath.Glob(filepath.Join(checkout.Root, "internal", directory, "*.go")) // The pattern is valid.
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") {
