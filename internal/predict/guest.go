@@ -113,6 +113,9 @@ func (g Guest) outgoing() Values {
 	outgoing := ValuesOf(nil)
 	for slot := range g.Pending {
 		if device := g.Current.Get(slot); guestconfig.IsDrive(slot) && device.Volume() != g.Volume(slot) && g.Owns(slot, device) {
+			if !g.Wanted.Get(slot).knowsVolume() {
+				device = Unknown
+			}
 			outgoing.Set(slot, device)
 		}
 	}

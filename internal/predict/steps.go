@@ -62,6 +62,8 @@ type Volume struct {
 	// changes nothing.
 	Storage, Format string
 	Size            codec.Size
+	// IsUnlimited is set if a container's new volume is created without a size limit.
+	IsUnlimited bool
 	// These are set if it is unknown what is asked for.
 	HasUnknownStorage, HasUnknownFormat, HasUnknownSize bool
 }

@@ -204,3 +204,6 @@ func NewCloudInitDrive(storage string) Value {
 func (v Value) WithUnknownOptions() Value {
 	return Value{Text: v.Text, Open: true}.With(volumeProperties...)
 }
+
+// knowsVolume reports whether it is known which volume a slot has, if any.
+func (v Value) knowsVolume() bool { return v.Exists() == No || v.Volume() != "" }

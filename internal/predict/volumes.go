@@ -71,7 +71,7 @@ func (r *run) leaveSlot(slot string, value Value) {
 	r.Doomed = slices.DeleteFunc(r.Doomed, func(each string) bool { return each == slot })
 	isIncoming := wanted.Volume() != "" && wanted.Volume() != r.Current.Get(slot).Volume()
 	switch {
-	case value.Exists() == Maybe && (r.Owns(slot, wanted) || isContainer):
+	case !value.knowsVolume() && (r.Owns(slot, wanted) || isContainer && wanted.Exists() != No):
 		r.openUnused()
 	case !isIncoming && destroys:
 		r.Doomed = append(r.Doomed, slot)
@@ -207,6 +207,9 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 	}
 	if size := guestconfig.SizeIn(device.Text); v.Size > 0 && (size < v.Size && !size.Satisfies(v.Size) || v.Replaced == Yes) {
 		device = device.withProperty("size", v.Size.String())
+	}
+	if v.IsUnlimited && !device.Knows("size") {
+		device = device.withProperty("size", "0")
 	}
 	return device
 }

@@ -98,7 +98,7 @@ func (r *run) takeEffect(key string) {
 		value = value.withVolume(value.Storage() + ":" + Unnamed).Without("size")
 	}
 	r.set(key, value)
-	if guestconfig.IsDrive(key) && old.Volume() != value.Volume() {
+	if guestconfig.IsDrive(key) && old.Volume() != value.Volume() && value.knowsVolume() {
 		r.release(key, old, slices.Contains(r.Doomed, key))
 	}
 	r.Doomed = slices.DeleteFunc(r.Doomed, func(slot string) bool { return slot == key })

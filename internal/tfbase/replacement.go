@@ -31,12 +31,9 @@ func ReapplyAttribute() schema.Attribute {
 		"The update restores what Proxmox VE deletes together with the old guest. Always null in the state.")
 }
 
-// replacedGuest has the VMIDs of guests that this run replaces or destroys.
-var replacedGuest runfacts.Set[int]
-
 // AnnounceReplaced records that this run replaces or destroys a guest.
 func (d *ProviderData) AnnounceReplaced(vmid int) {
-	replacedGuest.Add(d.Facts, vmid)
+	d.Facts.UpdateGuest(vmid, func(g *runfacts.Guest) { g.IsReplaced = true })
 }
 
 // IsReplaced reports whether this run replaces or destroys any of the guests. It makes no API call.
@@ -46,7 +43,7 @@ func (b *ResourceBase) IsReplaced(vmids ...int) bool {
 
 // IsReplaced reports whether this run replaces or destroys a guest.
 func (d *ProviderData) IsReplaced(vmid int) bool {
-	return replacedGuest.Has(d.Facts, vmid)
+	return d.Facts.Guest(vmid).IsReplaced
 }
 
 type resourceID struct{ resourceType, id string }

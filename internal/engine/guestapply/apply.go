@@ -179,7 +179,8 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
 	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), guests.ReplacedNotesOf(r.Data)
-	guests.ChangingTemplate.Delete(r.Data.Facts, a.Plan.VMID()) // Clones that depend on it are planned after this apply.
+	// The clones that depend on a template are planned after this apply.
+	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a
 }

@@ -28,7 +28,7 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 	if a.Guest.VMID == 0 {
 		a.placements.Forget(guest)
 	} else {
-		runfacts.NewGuests.Add(a.Client.Facts, a.Guest.VMID)
+		a.Client.Facts.UpdateGuest(a.Guest.VMID, func(g *runfacts.Guest) { g.IsNew = true })
 	}
 	return err
 }

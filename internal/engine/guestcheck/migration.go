@@ -10,12 +10,10 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/rolling"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // Describer returns how a kind of guest will migrate, or in refusal why it cannot.
@@ -78,23 +76,6 @@ func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.G
 		}
 	}
 	return "", err
-}
-
-// AnnounceToHARules tells the plans of HA rules and groups what this one makes of the guest.
-func AnnounceToHARules(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
-	switch {
-	case c.Client == nil || !c.Changes() || len(c.Replaces) > 0:
-	case c.Creates() && settings.IsKnown(c.Plan.Values["vmid"]):
-		runfacts.NewGuests.Add(c.Client.Facts, c.Plan.VMID())
-	case !c.Creates():
-		ha := settings.Fields(c.Plan.Values[guestschema.HA.Name])
-		leavesHA := settings.TextOf(ha["state"]) == proxmox.HAIgnored || ha == nil && c.ServiceChanged(guestschema.HA)
-		update := runfacts.GuestUpdate{Node: c.Plan.Node(), Runs: c.WillRun(guests.HAPower(c.Plan) == guests.PowerRunning) && !leavesHA, Group: settings.TextOf(ha["group"])}
-		if failback, _ := ha["failback"].(types.Bool); settings.IsKnown(failback) {
-			update.Failback = failback.ValueBoolPointer()
-		}
-		runfacts.GuestUpdates.Put(c.Client.Facts, c.State.VMID(), update)
-	}
 }
 
 // tiedByLinkedClones returns why a template cannot leave its node, or "". PVE finds the linked clones of

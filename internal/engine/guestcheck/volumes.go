@@ -13,8 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -53,10 +55,18 @@ func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// RecordPlanned records a new guest's pool and its volumes, by slot, for the plans of resources that refer to it.
-func RecordPlanned(c *guestplan.Change, volumes map[string]proxmox.PlannedVolume) {
-	if c.Node == "" {
-		volumes = nil
+// RecordNew records a new guest's pool and volumes for the plans of its clones and snapshots. It is in the list
+// of checks because it needs each node that the guest may be created on.
+func RecordNew(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
+	if !c.Creates() {
+		return
+	}
+	volumes := map[string]proxmox.PlannedVolume{}
+	for slot, device := range c.After().Wanted.All() {
+		isDisk := guestconfig.DiskSlots.Has(slot) && !device.IsCDROM() || guestconfig.IsMount(slot)
+		if volume, isKnown := plannedVolume(c, slot, device); isDisk && isKnown && c.Node != "" {
+			volumes[slot] = volume
+		}
 	}
 	c.Client.View.PlanGuest(c.Config.VMID(), proxmox.PlannedGuest{
 		Kind: c.Kind.Kind, Template: c.Data.ForTemplates, Node: c.Node, Volumes: volumes,
@@ -64,14 +74,21 @@ func RecordPlanned(c *guestplan.Change, volumes map[string]proxmox.PlannedVolume
 	})
 }
 
-// PlannedHeld returns the storage and format of a proxmox_volume that a new VM attaches. volid is ""
-// for one that this run creates, which is known if all of those are alike.
-func PlannedHeld(c *guestplan.Change, volid string) (_ proxmox.PlannedVolume, known bool) {
-	if volid != "" {
-		disk := codec.Disk{Volume: volid}
-		return proxmox.PlannedVolume{Storage: disk.Storage(), Format: disk.VolumeFormat()}, true
+// plannedVolume returns the storage and format of a new guest's volume, and whether its storage is known. That of a
+// proxmox_volume which this run creates is known if all of those are alike.
+func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (proxmox.PlannedVolume, bool) {
+	volume := proxmox.PlannedVolume{Storage: device.Storage()}
+	switch size, _ := device.Property("size"); {
+	case settings.IsUnknown(settings.Field(c.Config.Disks()[slot], "volume")):
+		return c.Data.Volumes().CreatedAlike()
+	case guestconfig.IsMount(slot) && size != "" && guestconfig.SizeIn(device.Text) == 0:
+		volume.Format = proxmox.FormatSubvolume
+	case guestconfig.IsMount(slot), !predict.IsUnnamed(device.Volume()):
+		volume.Format = codec.Disk{Volume: device.Volume()}.VolumeFormat()
+	default:
+		volume.Format, _ = device.Property("format")
 	}
-	return c.Data.Volumes().CreatedAlike()
+	return volume, volume.Storage != ""
 }
 
 // ReplicationTargets returns the target nodes of all the guest's replication jobs, managed or not.

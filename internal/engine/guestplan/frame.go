@@ -52,7 +52,6 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
 	d.announceTemplate(ctx)
-	d.announceTemplateChange()
 	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
 	if d.needsCheck() {
 		planner.Resolve(ctx)
@@ -61,6 +60,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planVolumes()
 	d.planReadiness()
 	d.planPredicted()
+	d.announce()
 
 	checkReplacement(ctx, r, d, req, resp)
 	if d.isBlockedByLostMarker() {

@@ -18,24 +18,20 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// destroyedTemplate has the VMIDs of templates that this run destroys or replaces.
-var destroyedTemplate runfacts.Set[int]
-
-// checkedTemplate has the VMIDs of templates whose linked clones were reported.
-var checkedTemplate runfacts.Set[int]
-
 // DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
 func (c *Change) DestroysTemplate(vmid int) bool {
-	return destroyedTemplate.Has(c.Client.Facts, vmid)
+	return c.Client.Facts.Guest(vmid).Template.IsDestroyed
 }
 
 // checkLinkedClones reports, once per run, the linked clones that prevent a template from being
 // destroyed. Managed clones are only a warning, because the run can replace them first.
 func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {
-	if vmid == 0 || !r.Ready() || !checkedTemplate.Add(r.Data.Facts, vmid) {
+	if vmid == 0 || !r.Ready() {
 		return
 	}
-	destroyedTemplate.Add(r.Data.Client.Facts, vmid)
+	if before := r.Data.Facts.UpdateGuest(vmid, func(g *runfacts.Guest) { g.Template.IsDestroyed = true }); before.Template.IsDestroyed {
+		return
+	}
 	clones, err := LinkedClonesOf(ctx, r.Kind, r.Data.Client, vmid, func(string) bool { return true })
 	explain.AddWarningAs(diags, "Cannot look for linked clones of the template", fmt.Sprintf("look for linked clones of template %d", vmid), err)
 	var managed, unmanaged []string

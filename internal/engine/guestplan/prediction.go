@@ -133,8 +133,7 @@ func (c *Change) start() predict.Guest {
 
 // awaitsSource reports whether the run has yet to change the template that a new guest was read from.
 func (c *Change) awaitsSource() bool {
-	_, changes := guests.ChangingTemplate.Get(c.Client.Facts, c.Source.VMID)
-	return changes && !guests.IsRestored(c.Config)
+	return c.Client.Facts.Guest(c.Source.VMID).Template.AwaitsChange && !guests.IsRestored(c.Config)
 }
 
 // withoutRecords returns a guest that was read, without its marker and the tags of its groups.

@@ -63,8 +63,19 @@ func (c *Change) volumeSteps() map[string]predict.Volume {
 		if g.Volume == nil && g.Device != guests.RootSlot {
 			continue
 		}
-		for slot, device := range g.Devices(c.Config.Values[g.Name]) {
+		configured := c.Config.Values[g.Name]
+		devices := g.Devices(configured)
+		if settings.IsUnknown(configured) && g.Slots != nil {
+			devices = map[string]attr.Value{}
+			for _, slot := range g.Slots.Found(guests.DevicesIn(c.State)) {
+				devices[slot] = configured
+			}
+		}
+		for slot, device := range devices {
 			asked := func(name string) attr.Value {
+				if device.IsUnknown() {
+					return device
+				}
 				if !c.RunsReinstall && c.unchanged.Has(g.PathOf(slot).AtName(name)) {
 					return nil
 				}
@@ -72,7 +83,7 @@ func (c *Change) volumeSteps() map[string]predict.Volume {
 			}
 			storage, format, size := asked("storage"), asked("format"), asked("size_gib")
 			volumes[slot] = predict.Volume{
-				Storage: settings.TextOf(storage), Format: settings.TextOf(format), Size: settings.BytesOf(size),
+				Storage: settings.TextOf(storage), Format: settings.TextOf(format), Size: settings.BytesOf(size), IsUnlimited: settings.IsKnown(size) && settings.BytesOf(size) == 0,
 				HasUnknownStorage: settings.IsUnknown(storage), HasUnknownFormat: settings.IsUnknown(format), HasUnknownSize: settings.IsUnknown(size),
 			}
 		}

@@ -8,7 +8,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -39,22 +38,6 @@ func (d *Draft) WarnUndecided(at path.Path) {
 // HasUnknown reports whether a configured attribute is unknown, or is a map with an unknown entry.
 func (c *Change) HasUnknown(name string) bool { return guests.HasUnknownEntry(c.Config.Values[name]) }
 
-// replacedTemplate has the VMIDs of templates that this run replaces by one with another VMID.
-var replacedTemplate runfacts.Set[int]
-
-// announceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
-// differs from that of every earlier template.
-func (d *Draft) announceTemplate(ctx context.Context) {
-	createsTemplate := d.Creates() && d.Kind.IsTemplate(d.Config)
-	if !createsTemplate || settings.IsKnown(d.Config.Values["vmid"]) {
-		return
-	}
-	handover.PlanOf(ctx).NewTemplate = settings.IsNull(d.Config.Values["vmid"])
-	if d.Client != nil && d.Predecessor != 0 {
-		replacedTemplate.Add(d.Client.Facts, d.Predecessor)
-	}
-}
-
 // FollowsTemplate reports whether the attribute that names a clone's template is unknown, but
 // certain to change, and warns that this forces replacement. It is certain if the value is the VMID
 // of a new template, or if the run replaces the template that the guest was cloned from.
@@ -65,7 +48,7 @@ func (d *Draft) FollowsTemplate(ctx context.Context, name string) bool {
 	old := d.State.Integer(name)
 	var reason string
 	switch {
-	case d.Client != nil && replacedTemplate.Has(d.Client.Facts, old):
+	case d.Client != nil && d.Client.Facts.Guest(old).Template.HasSuccessor:
 		reason = fmt.Sprintf("this run replaces template %d, which the guest was cloned from", old)
 	case handover.PlanOf(ctx).IsNewTemplate(name):
 		reason = "it is the VMID of a template that this run creates"

@@ -9,12 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 )
-
-// ChangingTemplate has the VMIDs of templates whose planned change has not been applied yet, with the
-// planned node of each, or "" if that is unknown.
-var ChangingTemplate runfacts.Map[int, string]
 
 // IsUnfinishedTemplate reports whether a clone's source is still being created, and no template yet. It has no
 // marker until the task that creates it has ended.

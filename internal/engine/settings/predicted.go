@@ -98,6 +98,9 @@ func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
 	value := predict.Unknown
 	if prior := w.predicted.Get(key); prior.Exists() == predict.Yes && (g.NeverRemoved || !w.Applied.Has(at)) {
 		value.Text = prior.Text
+		if guestconfig.IsDrive(key) && !prior.IsCDROM() { // No other volume can take its slot.
+			value = prior.WithUnknownOptions()
+		}
 	}
 	w.predicted.Set(key, value)
 }

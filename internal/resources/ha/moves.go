@@ -110,7 +110,7 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 		each := service{sid: sid, node: cmp.Or(c.listed[vmid].Node, resource.Node), failback: resource.Failback == nil || bool(*resource.Failback)}
 		each.isStuck = resource.State == proxmox.HAError
 		runs, group := resource.WantsUp(), resource.Group
-		if update, isUpdated := runfacts.GuestUpdates.Get(c.client.Facts, vmid); isUpdated && c.afterUpdates {
+		if update := c.client.Facts.Guest(vmid).Update; update != nil && c.afterUpdates {
 			each.node, runs, group = update.Node, update.Runs, cmp.Or(update.Group, group)
 			if update.Failback != nil {
 				each.failback = *update.Failback
@@ -165,7 +165,7 @@ func (e *outageError) Error() string {
 // unavailable. A group's max_unavailable is not in PVE, so the apply of a rule cannot know it. A
 // guest that this run creates does not serve yet.
 func (c *cluster) checkOutages(ctx context.Context, moves map[int][]string) error {
-	serving := slices.DeleteFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return runfacts.NewGuests.Has(c.client.Facts, vmid) })
+	serving := slices.DeleteFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return c.client.Facts.Guest(vmid).IsNew })
 	outages, err := rolling.OutagesOf(ctx, c.client, serving)
 	for _, outage := range outages {
 		if len(outage.Restarted)+len(outage.Unavailable) > 1 {

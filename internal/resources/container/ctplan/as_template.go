@@ -12,14 +12,10 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// expectedTemplate has the VMIDs of container templates that this run creates.
-var expectedTemplate runfacts.Set[int]
-
-// planAsTemplate plans whether the container is a template, and announces a new one to its clones.
+// planAsTemplate plans whether the container is a template.
 func (d *containerDraft) planAsTemplate() {
 	config := d.Config.Values[ctmodel.AsTemplate]
 	d.Plan.Values[ctmodel.AsTemplate] = config
@@ -28,8 +24,6 @@ func (d *containerDraft) planAsTemplate() {
 		d.Diags.AddAttributeError(settings.At(ctmodel.AsTemplate), "as_template must be known in the plan", "It decides whether the container's VMID comes from vmid_range or template_range. Set it to true or false.")
 	case d.State.Exists() && ctmodel.IsTemplate(d.Config) != ctmodel.IsTemplate(d.State):
 		d.Replaces.Append(settings.At(ctmodel.AsTemplate))
-	case d.Creates() && ctmodel.IsTemplate(d.Config) && d.Client != nil:
-		expectedTemplate.Add(d.Client.Facts, d.Config.VMID())
 	}
 }
 
@@ -57,7 +51,7 @@ func (d *containerDraft) planTemplateVolumes() {
 
 // expectsTemplate reports whether this run creates a template with the VMID.
 func expectsTemplate(c *guestplan.Change, vmid int) bool {
-	return c.Client != nil && expectedTemplate.Has(c.Client.Facts, vmid)
+	return c.Client != nil && c.Client.Facts.Guest(vmid).Template.IsExpected
 }
 
 // checkAsTemplate rejects settings that a template cannot have.

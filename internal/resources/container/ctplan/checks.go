@@ -16,7 +16,6 @@ var checks = guestplan.Checks{
 		guestcheck.ReplacedImages,
 		guestcheck.SharedAddresses,
 		guestcheck.Groups,
-		guestcheck.AnnounceToHARules,
 	},
 	Settings: []guestplan.Check{
 		guestcheck.Texts,
@@ -41,7 +40,7 @@ var checks = guestplan.Checks{
 		guestcheck.NewGuest,
 		checkSource,
 		guestcheck.DroppedBootDisk,
-		recordPlanned,
+		guestcheck.RecordNew,
 		checkWaitHasAddress,
 		guestcheck.Migration(describeMigration),
 		guestcheck.Pool,

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -94,25 +93,4 @@ func checkUnlimitedInSource(ctx context.Context, c *guestplan.Change, f *guestpl
 		}
 	}
 	return true
-}
-
-// recordPlanned records a new container's volumes for the plans of its clones and snapshots.
-func recordPlanned(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
-	if !c.Creates() {
-		return
-	}
-	volumes, sizes := map[string]proxmox.PlannedVolume{}, ctmodel.VolumeValues(c.Config, "size_gib")
-	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
-		volume := proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(storage), firstStorage(c, slot)), Format: "raw"}
-		if isNewVolume(c, slot) && settings.IsKnown(sizes[slot]) {
-			volume.Storage = cmp.Or(volume.Storage, c.Defaults.Storage)
-		}
-		if settings.IsKnown(sizes[slot]) && settings.BytesOf(sizes[slot]) == 0 {
-			volume.Format = proxmox.FormatSubvolume
-		}
-		if volume.Storage != "" && !settings.IsUnknown(storage) {
-			volumes[slot] = volume
-		}
-	}
-	guestcheck.RecordPlanned(c, volumes)
 }

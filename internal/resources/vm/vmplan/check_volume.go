@@ -15,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -56,36 +55,6 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	})
 	guestcheck.RejectSnapshotted(ctx, c, f, moves)
 	guestcheck.RejectUsedElsewhere(ctx, c, f, slices.AppendSeq(slices.Collect(maps.Keys(moves)), maps.Keys(c.NewDisks)))
-}
-
-// recordPlanned records a new VM's disks for the plans of its clones and snapshots.
-func recordPlanned(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
-	if !c.Creates() {
-		return
-	}
-	volumes := map[string]proxmox.PlannedVolume{}
-	if c.Inherited != nil && !vmmodel.IsUnknown(c.Config.Values["disks"]) {
-		for slot := range c.Inherited.Disks() {
-			volumes[slot] = proxmox.PlannedVolume{Storage: storageOfNew(c, slot)}
-		}
-	}
-	eachVolume(c, func(slot string, _ path.Path, volume map[string]attr.Value) {
-		delete(volumes, slot)
-		if volume != nil && guestconfig.DiskSlots.Has(slot) && !vmmodel.IsUnknown(volume["storage"]) && settings.IsNull(volume["attach"]) {
-			volumes[slot] = proxmox.PlannedVolume{Storage: cmp.Or(settings.TextOf(volume["storage"]), storageOfNew(c, slot)), Format: settings.TextOf(volume["format"])}
-		}
-	})
-	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
-		if planned, known := guestcheck.PlannedHeld(c, volid); known {
-			volumes[slot] = planned
-		}
-	}
-	for slot := range c.Config.Disks() {
-		if lun := vmmodel.LUNIn(c.Config, slot); lun != "" {
-			volumes[slot] = proxmox.PlannedVolume{Storage: codec.Disk{Volume: lun}.Storage(), Format: "raw"}
-		}
-	}
-	guestcheck.RecordPlanned(c, volumes)
 }
 
 // devicesAsConfig returns the VM's cached configuration, or else as much of it as the state

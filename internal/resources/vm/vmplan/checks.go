@@ -22,7 +22,6 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			warnOfSecondDrive,
 			guestcheck.SharedAddresses,
 			guestcheck.Groups,
-			guestcheck.AnnounceToHARules,
 		},
 		Settings: []guestplan.Check{
 			checkLinkedStorage,
@@ -51,7 +50,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.NewGuest,
 			v.checkSource,
 			guestcheck.DroppedBootDisk,
-			recordPlanned,
+			guestcheck.RecordNew,
 			checkAddressConfigured,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
@@ -119,7 +118,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		Cluster: []guestplan.Check{
 			guestcheck.NewGuest,
 			checkNewTemplate,
-			recordPlanned,
+			guestcheck.RecordNew,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
 			checkStart,
