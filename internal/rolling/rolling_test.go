@@ -290,14 +290,16 @@ func TestContainersWithAReadyURL(t *testing.T) {
 func TestCallsOfATurnAreLinear(t *testing.T) {
 	t.Parallel()
 	perTurn := func(size int) (count int) {
-		f := newVMs(t, size, nil)
-		before := f.lab.Counters().Snapshot()
-		f.apply(t, 10, moreCores)
-		for route, n := range f.lab.Counters().Snapshot().Sub(before).Requests {
-			if !strings.Contains(route, "/tasks") {
-				count += n
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			f := newVMs(t, size, nil)
+			before := f.lab.Counters().Snapshot()
+			f.apply(t, 10, moreCores)
+			for route, n := range f.lab.Counters().Snapshot().Sub(before).Requests {
+				if !strings.Contains(route, "/tasks") {
+					count += n
+				}
 			}
-		}
+		})
 		return count / size
 	}
 	if few, many := perTurn(3), perTurn(15); many > few+12*7 {

@@ -339,7 +339,7 @@ func TestConfiguredDefaultsAreWritten(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	protocol.Must(t, d.lab.Hand.CreateVM(context.Background(), "pve1", 9500, byhand.Params{"name": "bare", "scsi0": "local-lvm:1", "boot": "order=scsi0"}))
-	protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil, nil))
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil))
 	d.apply(t, config(block{"template": 9500, "cpu": block{"cores": 1}, "tablet": true, "on_boot": false, "disks": block{"scsi0": block{"backup": true}}}))
 	d.has(t, map[string]string{"cores": "1", "tablet": "1", "onboot": "0", "sockets": "", "scsi0": "local-lvm:vm-20000-disk-0,backup=1,size=1G"})
 }

@@ -155,7 +155,7 @@ func TestTemplateWithoutDisks(t *testing.T) {
 		"vmid_range": idRange["vmid_range"], "defaults": block{"storage": "local-lvm"},
 	})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 9500, byhand.Params{"name": "bare"}))
-	protocol.Must(t, lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil, nil))
+	protocol.Must(t, lab.Hand.Task(t.Context(), "POST", "/nodes/pve1/qemu/9500/template", nil))
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
 	d.apply(t, config(block{"template": 9500, "node": "pve2", "disks": block{"scsi1": block{"size_gib": 1}}}))
 	if node := d.State["node"]; node != "pve2" {
