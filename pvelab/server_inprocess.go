@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"net/http/httptrace"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // StartInProcess is [Lab.Start] without listeners. It returns a transport that hands requests to
@@ -31,6 +33,69 @@ func (p inProcess) RoundTrip(req *http.Request) (*http.Response, error) {
 	if e == nil || !p.server.lab.responds(e.node) {
 		return nil, fmt.Errorf("no node responds at %s", req.URL.Host)
 	}
+	return p.deliver(e, req, received)
+}
+
+// Shortcut returns a transport for a started lab, which hands ordinary requests for [Lab.NodeURL] to
+// the node without a connection and its TLS handshake. It returns [http.ErrSkipAltProtocol] where the
+// connection matters: for other hosts, for uploads, for a node that does not respond, and while a
+// [Fault] is injected. Pass it to [http.Transport.RegisterProtocol]. Its requests count as no
+// connection, and with their uncompressed bytes.
+func (l *Lab) Shortcut() http.RoundTripper { return shortcut{inProcess{l.server}} }
+
+type shortcut struct{ inProcess }
+
+// connectTime is about the real time that a connection takes. Without it, a client that polls a fast lab
+// would spend the saved CPU time on more polls.
+const connectTime = time.Millisecond
+
+// RoundTrip implements [http.RoundTripper].
+func (s shortcut) RoundTrip(req *http.Request) (*http.Response, error) {
+	e := s.server.endpointAt(req.URL.Scheme + "://" + req.URL.Host)
+	if e == nil || !e.isUndisturbed() || strings.HasPrefix(req.Header.Get("Content-Type"), "multipart/") {
+		return nil, http.ErrSkipAltProtocol
+	}
+	time.Sleep(connectTime)
+	// The node gets what it would read from a connection.
+	var sent bytes.Buffer
+	if err := req.Write(&sent); err != nil {
+		return nil, err
+	}
+	s.server.lab.counter.bytes(sent.Len(), 0)
+	received, err := http.ReadRequest(bufio.NewReaderSize(&sent, sent.Len()))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := s.deliver(e, req, received)
+	if err == nil {
+		s.server.lab.counter.bytes(0, int(resp.ContentLength))
+	}
+	return resp, err
+}
+
+// endpointAt returns the endpoint that listens at a URL, or nil.
+func (s *server) endpointAt(url string) *endpoint {
+	for node, e := range s.endpoints {
+		if s.url(node) == url {
+			return e
+		}
+	}
+	return nil
+}
+
+// isUndisturbed reports whether a connection would be accepted, and would carry its response.
+func (e *endpoint) isUndisturbed() bool {
+	lab := e.server.lab
+	if restarting, frozen := e.daemons(); restarting || frozen != nil || e.server.ctx.Err() != nil || !lab.responds(e.node) {
+		return false
+	}
+	lab.faults.mu.Lock()
+	defer lab.faults.mu.Unlock()
+	return len(lab.faults.calls) == 0
+}
+
+// deliver hands a node the request that it has received, and returns the response to the client's req.
+func (p inProcess) deliver(e *endpoint, req, received *http.Request) (*http.Response, error) {
 	if err := req.Context().Err(); err != nil {
 		return nil, err
 	}

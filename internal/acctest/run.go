@@ -22,7 +22,7 @@ var Source = provider.Address[strings.Index(provider.Address, "/")+1:]
 // Factories serve the provider from this process to terraform-plugin-testing.
 func Factories() map[string]func() (tfprotov6.ProviderServer, error) {
 	return map[string]func() (tfprotov6.ProviderServer, error){
-		"proxmox": func() (tfprotov6.ProviderServer, error) { return newInProcess(context.Background(), nil), nil },
+		"proxmox": func() (tfprotov6.ProviderServer, error) { return newInProcess(context.Background(), nil, nil), nil },
 	}
 }
 
@@ -35,7 +35,7 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 
 	dir := t.TempDir()
 	workspace, err := cli.New(cli.Options{
-		Dir: dir, CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate, Attach: attach(t, dir),
+		Dir: dir, CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate, Attach: attach(t, dir, target.shortcut),
 		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
 		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
@@ -106,6 +106,11 @@ func Main(m *testing.M) {
 	temporary := ""
 	if os.Getenv("PROXMOX_ENDPOINT") == "" {
 		temporary = isolate()
+		// This applies only to the CLIs and providers that tests start. Other tests keep the cores
+		// busy, so more threads would only add a sixth to their cost.
+		if err := os.Setenv("GOMAXPROCS", "1"); err != nil {
+			panic(err)
+		}
 	}
 
 	provider.TuneGC()

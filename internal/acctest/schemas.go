@@ -3,6 +3,7 @@ package acctest
 import (
 	"context"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/runfacts/notes"
+	pluginserver "terraform-provider-proxmox/internal/server"
+	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
@@ -29,10 +32,12 @@ type inProcess struct {
 	used *usedTypes
 }
 
-func newInProcess(ctx context.Context, used *usedTypes) tfprotov6.ProviderServer {
-	server, _ := provider.Serve(ctx, "test").(rawvalue.Server)
+// newInProcess returns a provider that sends its requests through transport, or the network if that is nil.
+func newInProcess(ctx context.Context, used *usedTypes, transport http.RoundTripper) tfprotov6.ProviderServer {
+	p := provider.New("test")()
+	p.(interface{ SetTransport(http.RoundTripper) }).SetTransport(transport)
 
-	return inProcess{server, used}
+	return inProcess{pluginserver.Serve(messages.WithSchemas(ctx, allSchemas), p), used}
 }
 
 // ConfigureProvider gives the provider the directories that it would have as the workspace's process.

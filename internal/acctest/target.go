@@ -12,6 +12,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,6 +51,8 @@ type Target struct {
 
 	// translator is nil on a lab; see [Target.Translate].
 	translator *strings.Replacer
+	// shortcut is set by [Target.WithoutProxy].
+	shortcut http.RoundTripper
 }
 
 // labSpeed shortens a clone of a few seconds to tens of milliseconds.
@@ -110,10 +113,13 @@ func startLab(t *testing.T, options pvelab.Options) *Target {
 
 	id, secret := lab.Token("full")
 
-	return connectTarget(t, &Target{
+	target := connectTarget(t, &Target{
 		Endpoint: lab.URL(), TokenID: id, TokenSecret: secret,
 		Node: "pve1", Template: 9000, First: 20000, Last: 20999, Lab: lab,
 	}, lab.CAPEM(), options.MaxTLSVersion)
+	target.Hand.TakeShortcut(lab.Shortcut())
+
+	return target
 }
 
 func realNode(t *testing.T) *Target {
@@ -204,6 +210,18 @@ func (target *Target) Narrowed() (inner *Target, outside int) {
 	narrow.Last--
 
 	return &narrow, target.Last
+}
+
+// WithoutProxy returns the target for a test of very many calls that neither counts them nor injects
+// faults. On a lab, the provider of a workspace then takes [pvelab.Lab.Shortcut] instead of two
+// connections for each call, and Proxy is nil.
+func (target *Target) WithoutProxy() *Target {
+	direct := *target
+	if target.Lab != nil {
+		direct.Endpoint, direct.Proxy, direct.shortcut = target.Direct, nil, target.Lab.Shortcut()
+	}
+
+	return &direct
 }
 
 // Provider renders the provider block. extra holds further attributes.

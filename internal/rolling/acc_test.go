@@ -86,7 +86,7 @@ func TestAccFleet(t *testing.T) {
 	for _, parallelism := range []int{1, 10} {
 		t.Run(fmt.Sprint("parallelism=", parallelism), func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t, pvelab.Options{Speed: speed})
+			target := acctest.New(t, pvelab.Options{Speed: speed}).WithoutProxy()
 			workspace := target.Workspace(t)
 			many, ha := rollout{group: "many", first: target.First, size: target.UpTo(25), most: 1}, rollout{group: "ha", first: target.First + 25, size: 4, most: 1, isHighlyAvailable: true}
 			if !target.AllowsHA() {

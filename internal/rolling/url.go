@@ -48,13 +48,15 @@ func (c Checks) get(ctx context.Context, pve *proxmox.Client, config *guestconfi
 	if err != nil {
 		return err
 	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true}
+	if c.transport != nil {
+		transport.RegisterProtocol("http", c.transport)
+		transport.RegisterProtocol("https", c.transport)
+	}
 	client := &http.Client{
 		Timeout:       urlTimeout,
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust, DisableKeepAlives: true},
+		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	if c.transport != nil {
-		client.Transport = c.transport
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, values.InURL(c.URL), nil)
 	if err != nil {

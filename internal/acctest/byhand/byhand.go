@@ -82,6 +82,11 @@ func anonymous(endpoint string, caPEM []byte) (*Hand, error) {
 // SetTransport makes the client send its requests through transport instead of the network.
 func (h *Hand) SetTransport(transport http.RoundTripper) { h.client.Transport = transport }
 
+// TakeShortcut offers each request to a lab's Shortcut before the network. Call it once, on a new client.
+func (h *Hand) TakeShortcut(shortcut http.RoundTripper) {
+	h.client.Transport.(*http.Transport).RegisterProtocol("https", shortcut)
+}
+
 // Params are the parameters of one call, by PVE's names. Booleans are 0 and 1.
 type Params map[string]any
 

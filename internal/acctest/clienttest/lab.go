@@ -30,7 +30,7 @@ func OnLab(t *testing.T, lab *pvelab.Lab, around ...func(http.RoundTripper) http
 	id, secret := lab.Token("full")
 	o := proxmox.Options{
 		Connection: proxmox.Connection{
-			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.FastClock{},
+			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: lab.Shortcut(),
 		},
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
@@ -61,6 +61,7 @@ func HandOf(t *testing.T, lab *pvelab.Lab) *byhand.Hand {
 	id, secret := lab.Token("full")
 	hand, err := byhand.New(lab.URL(), id, secret, lab.CAPEM())
 	pvetest.NoError(t, err)
+	hand.TakeShortcut(lab.Shortcut())
 	return hand
 }
 

@@ -69,6 +69,8 @@ func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, bl
 	Must(t, err)
 	if l.network != nil {
 		hand.SetTransport(l.network)
+	} else {
+		hand.TakeShortcut(l.Shortcut())
 	}
 	l.Hand = hand
 
@@ -92,8 +94,9 @@ func (l *Lab) Another(t testing.TB, p provider.Provider) *Server {
 func (l *Lab) connect(t testing.TB, s *Server) {
 	t.Helper()
 
+	s.lab = l
 	if l.network != nil {
-		p, ok := s.provider.(interface{ SetTransport(http.RoundTripper) })
+		p, ok := s.provider.(divertible)
 		if !ok {
 			t.Fatalf("%T cannot run on the fake clock, because it has no method SetTransport", s.provider)
 		}
@@ -102,6 +105,28 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 	if diagnostics := s.Configure(t, l.config); len(diagnostics) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
 	}
+}
+
+// divertible is a provider whose requests a test can carry.
+type divertible interface{ SetTransport(http.RoundTripper) }
+
+// connectionSettings are the provider's attributes that only a connection puts to the test.
+var connectionSettings = []string{
+	"insecure", "ca_file", "tls_fingerprint", "headers", "client_certificate_file", "client_certificate_pem", "client_key_file", "client_key_pem",
+}
+
+// chooseTransport lets a provider on the real clock take [pvelab.Lab.Shortcut], unless its block has
+// settings of its own for the connection. Connections would be a third of most tests' CPU time.
+func (l *Lab) chooseTransport(of provider.Provider, block Object) {
+	p, ok := of.(divertible)
+	if !ok || l.network != nil {
+		return
+	}
+	if block["ca_pem"] != string(l.CAPEM()) || slices.ContainsFunc(connectionSettings, func(name string) bool { return block[name] != nil }) {
+		p.SetTransport(nil)
+		return
+	}
+	p.SetTransport(l.Shortcut())
 }
 
 // NextRun reconfigures the provider, as the CLI does for each plan and apply, so that it forgets

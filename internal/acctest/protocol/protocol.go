@@ -3,6 +3,7 @@
 package protocol
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/claims"
+	"terraform-provider-proxmox/internal/server/messages"
 )
 
 // Server is a provider under test.
@@ -32,6 +34,8 @@ type Server struct {
 	server   tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
 	block *tfprotov6.DynamicValue
+	// lab is the last lab that the provider was configured for, or nil.
+	lab *Lab
 }
 
 // Diagnostics are the errors and warnings of a response.
@@ -41,8 +45,15 @@ type Diagnostics []*tfprotov6.Diagnostic
 func New(t testing.TB, p provider.Provider) *Server {
 	t.Helper()
 
-	server := server.ServeWithoutDecoys(claims.WithoutConflicts(t.Context()), p)
-	return &Server{Schemas: schemasOf(t, reflect.TypeOf(p), server), Version: "1.15.5", provider: p, server: server}
+	s := &Server{Version: "1.15.5", provider: p}
+	s.serve(claims.WithoutConflicts(t.Context()))
+	s.Schemas = schemasOf(t, reflect.TypeOf(p), s.server)
+	return s
+}
+
+func (s *Server) serve(ctx context.Context) {
+	ctx = messages.WithSchemas(ctx, func() (*tfprotov6.GetProviderSchemaResponse, error) { return s.Schemas, nil })
+	s.server = server.ServeWithoutDecoys(ctx, s.provider)
 }
 
 // known has the schemas by the provider's Go type. Like the CLI, tests ask only the first server.
@@ -83,6 +94,9 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 		return validated.Diagnostics
 	}
 	s.block = config
+	if s.lab != nil {
+		s.lab.chooseTransport(s.provider, block)
+	}
 	return s.configure(t)
 }
 

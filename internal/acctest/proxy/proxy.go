@@ -51,7 +51,7 @@ type Proxy struct {
 }
 
 // Start listens and forwards everything to an endpoint such as https://pve1:8006. An empty caPEM
-// selects the system's root CAs. Clients get at most maxTLSVersion, or the newest version if it is 0.
+// selects the system's root CAs. Both sides get at most maxTLSVersion, or the newest version if it is 0.
 func Start(endpoint string, caPEM []byte, maxTLSVersion uint16) (*Proxy, error) {
 	to, err := url.Parse(endpoint)
 	if err != nil {
@@ -59,6 +59,7 @@ func Start(endpoint string, caPEM []byte, maxTLSVersion uint16) (*Proxy, error) 
 	}
 	p := &Proxy{host: to.Host, conns: map[net.Conn]bool{}}
 	p.trust = &tls.Config{ServerName: to.Hostname(), MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
+	p.trust.MaxVersion = maxTLSVersion // A client that offers TLS 1.3 generates a key for each connection, even if it is not used.
 	p.count.Requests = map[string]int{}
 	if to.Port() == "" {
 		p.host = net.JoinHostPort(to.Hostname(), "443")

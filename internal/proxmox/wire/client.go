@@ -57,7 +57,10 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 	// The layers of a request, innermost first: the path of commands, logging, the limit on requests in flight,
 	// credentials, error conversion, failover, retries.
 	innermost := newTransports(config, requests)
-	innermost.proxy, innermost.instead = proxy, o.Transport
+	innermost.proxy = proxy
+	if o.Transport != nil {
+		innermost.divert(o.Transport)
+	}
 	var chain http.RoundTripper = execTransport{innermost}
 	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}

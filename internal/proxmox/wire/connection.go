@@ -71,6 +71,7 @@ type Connection struct {
 	// nil.
 	WrapTransport func(http.RoundTripper) http.RoundTripper
 	// Transport takes the place of the network, for tests that run without sockets. It may be nil.
+	// It leaves a request to the network by returning [http.ErrSkipAltProtocol].
 	Transport http.RoundTripper
 
 	Clock Clock

@@ -48,8 +48,6 @@ var (
 type transports struct {
 	pool, read, write *http.Transport
 	proxy             reverseProxy
-	// instead replaces all three, unless it is nil.
-	instead http.RoundTripper
 	// timeout is bodyTimeout, except in tests.
 	timeout time.Duration
 }
@@ -71,6 +69,13 @@ func newTransports(config *tls.Config, requests int) *transports {
 	w.read.DisableKeepAlives = true
 	w.write.DisableKeepAlives = true
 	return w
+}
+
+// divert offers each request to a test's transport first: see [Connection.Transport].
+func (w *transports) divert(to http.RoundTripper) {
+	for _, each := range []*http.Transport{w.pool, w.read, w.write} {
+		each.RegisterProtocol("https", to)
+	}
 }
 
 // forRequest returns the transport for a request.
@@ -98,11 +103,7 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer cancel()
 	sent := req.WithContext(ctx)
 	w.proxy.rewrite(sent)
-	next := w.instead
-	if next == nil {
-		next = w.forRequest(req)
-	}
-	resp, err := next.RoundTrip(sent)
+	resp, err := w.forRequest(req).RoundTrip(sent)
 	if err != nil {
 		return nil, err
 	}

@@ -36,12 +36,23 @@ func WithoutDestroyHint(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noDestroyKey{}, true)
 }
 
+type schemasKey struct{}
+
+// WithSchemas returns the context for [Wrap] in a process that serves the provider many times, as tests
+// do. Its servers then call schemas, instead of each building all schemas again.
+func WithSchemas(ctx context.Context, schemas func() (*tfprotov6.GetProviderSchemaResponse, error)) context.Context {
+	return context.WithValue(ctx, schemasKey{}, schemas)
+}
+
 // Wrap returns a server with edited diagnostics.
 func Wrap(ctx context.Context, inner rawvalue.Server, hasRefreshed func() bool) rawvalue.Server {
-	mayDestroy := ctx.Value(noDestroyKey{}) == nil
-	return &server{Server: inner, hasRefreshed: hasRefreshed, mayDestroy: mayDestroy, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
-		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
-	})}
+	schemas, isShared := ctx.Value(schemasKey{}).(func() (*tfprotov6.GetProviderSchemaResponse, error))
+	if !isShared {
+		schemas = sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+			return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
+		})
+	}
+	return &server{Server: inner, hasRefreshed: hasRefreshed, mayDestroy: ctx.Value(noDestroyKey{}) == nil, schemas: schemas}
 }
 
 // ConfigureProvider sanitizes the response's diagnostics.
