@@ -38,8 +38,9 @@ uninstall: ## Remove what make install has installed, with all its versions of t
 demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
 	$(FLAGS) scripts/with-cli.sh go run ./internal/suites/live -demo
 
-# go vet runs by itself, in .ci/run.
-GO_TEST  := $(FLAGS) go test -vet=off -timeout $(TIMEOUT)
+# go vet runs by itself, in .ci/run. TEST_BINARIES is a directory in which one run keeps its test
+# binaries for the next.
+GO_TEST  := $(FLAGS) go test -vet=off -timeout $(TIMEOUT) $(if $(TEST_BINARIES),-toolexec="'$(CURDIR)/scripts/link-once.sh'")
 ACC_TEST := TF_ACC=1 $(FLAGS) scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
 
 # The packages that take longest start first, so that none runs alone at the end.
@@ -57,6 +58,14 @@ test test-all:
 	suite=$$(scripts/suite.sh $@ $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)) && \
 		$(ACC_TEST) $(PACKAGES_AT_ONCE) -parallel 4 $$suite $(TESTFLAGS)
 
+# BASE is the revision to compare with. After CHECK_SECONDS no more tests start.
+BASE          ?= main
+CHECK_SECONDS ?= 240
+
+.PHONY: check
+check: ## Run go vet, the linters and the tests that your changes can affect, for about five minutes
+	@$(FLAGS) scripts/check.sh '$(BASE)' $(CHECK_SECONDS)
+
 # each runs all the given targets, and fails at the end if any of them failed.
 define each
 @failed=; for target in $(1); do $(MAKE) --no-print-directory $$target || failed="$$failed $$target"; done; \
@@ -64,7 +73,7 @@ define each
 endef
 
 # The provider connects anew for most calls, and the lab takes no post-quantum key.
-test test-all unit race: export GODEBUG ?= tlsmlkem=0
+test test-all check unit race: export GODEBUG ?= tlsmlkem=0
 
 # Many tests mostly wait for the lab or a timer, so eight run at once.
 .PHONY: unit
@@ -142,17 +151,19 @@ RACE_PKG ?= $(addprefix ./internal/,rolling engine/... fencing resources/firewal
 	$(addprefix ./internal/,resources/network keycheck runfacts/...)
 
 # The arithmetic of TLS, compression and regular expressions is many times slower under the race detector,
-# so those packages of the standard library are built without it.
-RACE_FLAGS := -race $(foreach package,crypto/internal/fips140/... compress/flate regexp/...,'-gcflags=$(package)=-dwarf=false -race=false')
+# so those packages of the standard library are built without it. Leaving out the plugin framework too
+# causes false reports. checkptr checks uses of the package unsafe, which only libraries have.
+RACE_FLAGS := -race '-gcflags=all=-dwarf=false -d=checkptr=0' \
+	$(foreach package,crypto/internal/fips140/... compress/flate regexp/...,'-gcflags=$(package)=-dwarf=false -d=checkptr=0 -race=false')
 race: export GORACE ?= atexit_sleep_ms=0
 # The skipped tests measure costs in one goroutine.
 .PHONY: race
 race: ## Run the unit tests of the concurrent packages under the race detector (needs cgo)
-	TF_ACC= CGO_ENABLED=1 $(GO_TEST) $(RACE_FLAGS) -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
+	TF_ACC= CGO_ENABLED=1 $(GO_TEST) $(RACE_FLAGS) -count=1 -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
 
 .PHONY: lint
 lint: ## Check style and the layering of imports
-	$(TOOL) golangci-lint run --allow-serial-runners
+	$(TOOL) golangci-lint run --allow-serial-runners $(PKG)
 
 .PHONY: vuln
 vuln: ## Check for known vulnerabilities in the code that is called (queries the Go vulnerability database)
