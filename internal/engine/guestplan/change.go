@@ -74,11 +74,13 @@ type Change struct {
 
 	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.
 	forgets bool
+	// changes is the result of [Change.Changes] once the plan is filled, and nil before.
+	changes *bool
 	// ownership is the guest's ownership state at the last refresh.
 	ownership string
 	// pending is what the last refresh found beside the devices.
 	pending guests.PendingVolumes
-	// read is the guest's configuration, if the plan has read that itself.
+	// read is the guest's configuration, or nil if the run has not read it.
 	read *guestconfig.Config
 	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.
 	written, unchanged settings.Applied
@@ -92,6 +94,7 @@ type Change struct {
 // copied returns a Change in which nothing that is modified reaches the plan or its decision.
 func (c *Change) copied() *Change {
 	other := *c
+	other.changes = new(c.Changes())
 	other.Config, other.State, other.Plan = c.Config.Clone(), c.State.Clone(), c.Plan.Clone()
 	other.Decided, other.Replaces, other.Known = c.Decided.Clone(), slices.Clone(c.Replaces), slices.Clone(c.Known)
 	return &other
@@ -119,7 +122,12 @@ func (c *Change) IsGone() bool { return c.State.Status() == guests.StatusGone }
 func (c *Change) Creates() bool { return !c.State.Exists() }
 
 // Changes reports whether the plan changes anything.
-func (c *Change) Changes() bool { return c.Creates() || c.forgets || !c.Plan.Equal(c.State) }
+func (c *Change) Changes() bool {
+	if c.changes != nil {
+		return *c.changes
+	}
+	return c.Creates() || c.forgets || !c.Plan.Equal(c.State)
+}
 
 // Unfinished reports whether the guest exists but is not fully provisioned.
 func (c *Change) Unfinished() bool { return c.State.Exists() && !c.State.Provisioned() }

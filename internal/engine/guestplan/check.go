@@ -101,7 +101,7 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 	c.Node = c.checkedNode()
 	f := &Findings{hasFailed: d.Diags.HasError()}
 	f.run(ctx, c, checks.Always)
-	if d.needsCheck() {
+	if c.needsCheck() {
 		f.run(ctx, c, checks.Settings)
 		if c.canCheckCluster(ctx, f) {
 			d.checkNodes(ctx, f, func(c *Change, f *Findings) {

@@ -101,22 +101,23 @@ func (d *Draft) PlanSettings() {
 	d.checkHAPower()
 }
 
-// LoadActual loads the guest's actual settings into Actual, because the state contains only the configured
-// ones. Usually the refresh has just read them. Without a refresh, it makes an API call only for a
-// newly configured setting, which may already be in effect.
+// LoadActual loads the guest's configuration, and for a plan with changes its settings into Actual, because the state
+// contains only the configured ones. Usually the refresh has just read them. Without a refresh, it makes an API call
+// only for a newly configured setting, which may already be in effect, and for a member of a rolling update group.
 func (d *Draft) LoadActual(ctx context.Context) {
-	if d.Client == nil || d.Plan.Equal(d.State) {
+	if d.Client == nil {
 		return
 	}
 	node, vmid := d.State.Node(), d.State.VMID()
-	config, seen := d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
-	if !seen && (d.configuresMore() || guests.RollingFields(d.Plan) != nil) {
-		var err error
-		config, err = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid)
-		seen = err == nil // On error, the checks are left to PVE.
+	d.read, _ = d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
+	if d.Plan.Equal(d.State) {
+		return
 	}
-	if seen {
-		d.read, d.Actual = config, d.Kind.AllSettings(guests.EffectiveValues(config))
+	if d.read == nil && (d.configuresMore() || guests.RollingFields(d.Plan) != nil) {
+		d.read, _ = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid) // After an error, the prediction starts from the state.
+	}
+	if d.read != nil {
+		d.Actual = d.Kind.AllSettings(guests.EffectiveValues(d.read))
 	}
 }
 

@@ -14,13 +14,14 @@ import (
 
 // planPredicted plans the computed attributes that follow from the guest that results.
 func (d *Draft) planPredicted() {
-	if d.Changes() {
+	changes := d.Changes()
+	if changes {
 		d.planPaths()
 	}
 	if !d.reportsUpdate {
 		return
 	}
-	if d.Changes() {
+	if changes {
 		before := d.lastKnown()
 		after := d.predictFrom(before, true)
 		d.planDevices(after)
@@ -33,7 +34,7 @@ func (d *Draft) planPredicted() {
 	if !d.finishes {
 		d.planAddresses()
 	}
-	if d.Changes() && guests.PolicyOf(d.Plan).Group != "" {
+	if changes && guests.PolicyOf(d.Plan).Group != "" {
 		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
 		d.Decided.Disconnects = d.After().Disconnects != predict.No
 	}

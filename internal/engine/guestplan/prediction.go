@@ -84,12 +84,12 @@ func (c *Change) Predicted(at string) attr.Value {
 }
 
 // WasRead reports whether the prediction starts with an existing guest's configuration, and not only with its state.
-func (c *Change) WasRead() bool { return c.config() != nil }
+func (c *Change) WasRead() bool { return c.read != nil }
 
 // Read returns the change of an existing guest with a prediction that starts with its configuration. That
 // takes an API call in a plan without a refresh, such as the one that an apply repeats. After an error it returns c.
 func (c *Change) Read(ctx context.Context) (*Change, error) {
-	if c.Creates() || c.read != nil || c.WasRead() && c.prediction.before == nil {
+	if c.Creates() || c.read != nil {
 		return c, nil
 	}
 	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
@@ -101,27 +101,18 @@ func (c *Change) Read(ctx context.Context) (*Change, error) {
 	return &other, nil
 }
 
-// config returns an existing guest's configuration if this run has read it, or else nil.
-func (c *Change) config() *guestconfig.Config {
-	if c.read != nil || c.Client == nil || c.Creates() {
-		return c.read
-	}
-	config, _ := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID())
-	return config
-}
-
 func (c *Change) start() predict.Guest {
-	switch config := c.config(); {
+	switch {
 	case c.Creates() && c.predictor.Copy(c) == nil:
 		return predict.Empty(c.Kind.Kind)
 	case c.Creates() && (c.Source == nil || c.awaitsSource() || !settings.IsFullyKnown(c.Config.Values[guestschema.DropName])):
 		return predict.Unread(c.Kind.Kind)
 	case c.Creates():
 		return withoutRecords(c.Source, predict.No)
-	case config == nil:
+	case c.read == nil:
 		return c.lastKnown()
 	default:
-		g := withoutRecords(config, c.isUp())
+		g := withoutRecords(c.read, c.isUp())
 		for _, key := range c.State.RebootRequired() {
 			if guestconfig.NetworkSlots.Has(key) { // A failed change may have left the guest without that device.
 				g.Pending[key] = predict.Yes
