@@ -22,7 +22,7 @@ import (
 
 // has is the guest's configuration in PVE.
 var has = map[string]string{
-	"name": "web", "memory": "512", "smbios1": "uuid=0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11", "scsi0": "local-lvm:vm-20001-disk-0,size=4G", "scsi5": "local-lvm:vm-20001-disk-1,size=2G",
+	"name": "web", "memory": "512", "agent": "1", "smbios1": "uuid=0b9a9d5c-5f0e-4c0f-8f55-2f1d6b1c7a11", "scsi0": "local-lvm:vm-20001-disk-0,size=4G", "scsi5": "local-lvm:vm-20001-disk-1,size=2G",
 	"net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0", "ide2": "none,media=cdrom",
 }
 
@@ -52,6 +52,11 @@ type drafting struct {
 func imports(t *testing.T, d *drafting) {
 	guests.PrivateImported.Set(t.Context(), d.req.Private, true, &diag.Diagnostics{})
 	d.State.Put(vmmodel.Kind.AllSettings(has))
+	for _, g := range vmmodel.Kind.Table.Groups {
+		if !g.IsComputed() && settings.IsNull(d.Config.Values[g.Name]) {
+			d.State.SetNullAt(g.Name) // The plan would show it as removed.
+		}
+	}
 	d.State.Values["template"] = types.Int64Value(0)
 }
 
@@ -105,6 +110,7 @@ func devicesBut(changed ...string) o {
 
 func TestDraftChanges(t *testing.T) {
 	t.Parallel()
+	destroysAll := o{"unknown_disks": "destroy"}
 	tests := map[string]struct {
 		config, state o
 		change        func(*testing.T, *drafting)
@@ -118,17 +124,22 @@ func TestDraftChanges(t *testing.T) {
 		},
 		"cores": {
 			config: o{"name": "web", "cpu": o{"cores": 2}},
-			want:   o{"cpu": o{"cores": num("2")}, "reboot_required": "?"},
+			want:   o{"cpu": o{"cores": num("2")}},
+		},
+		"cores of a running guest": {
+			config: o{"name": "web", "cpu": o{"cores": 2}}, state: finished(o{"status": "running", "power": nil}),
+			want: o{"cpu": o{"cores": num("2")}, "reboot_required": "?"},
 		},
 		"a bridge keeps the addresses": {
 			config: o{"name": "web", "network": o{"net0": o{"bridge": "vmbr1"}}},
-			want:   o{"network": o{"net0": o{"bridge": "vmbr1"}}, "devices": devicesBut("net0"), "reboot_required": "?"},
+			want:   o{"network": o{"net0": o{"bridge": "vmbr1"}}, "devices": devicesBut("net0")},
 		},
 		"another MAC address": {
 			config: o{"name": "web", "network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}},
 			want: o{
-				"network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}, "devices": devicesBut("net0"), "reboot_required": "?",
+				"network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}, "devices": devicesBut("net0"),
 				"addresses": o{"net0": o{"mac": "?", "interface": "?", "ipv4": "?", "ipv6": "?"}}, "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
+				"mac_addresses": "?",
 			},
 		},
 		"a local setting changes nothing else": {config: o{"name": "web", "on_wait_timeout": "fail"}, want: o{"on_wait_timeout": "fail"}},
@@ -137,26 +148,28 @@ func TestDraftChanges(t *testing.T) {
 		},
 		"a newly configured existing disk": {
 			config: o{"name": "web", "disks": o{"scsi5": o{"discard": true}}},
-			want:   o{"disks": o{"scsi5": o{"discard": true}}, "devices": devicesBut("scsi5"), "reboot_required": "?"},
+			want:   o{"disks": o{"scsi5": o{"discard": true}}, "devices": devicesBut("scsi5")},
 		},
 		"another template": {
-			config: o{"name": "web", "template": 9001}, want: o{"template": num("9001")}, replace: "template",
+			config: o{"name": "web", "template": 9001, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"template": num("9001")}, replace: "template",
 		},
 		"a linked clone instead": {
-			config: o{"name": "web", "linked_clone": true}, want: o{"linked_clone": true}, replace: "linked_clone",
+			config: o{"name": "web", "linked_clone": true, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"linked_clone": true}, replace: "linked_clone",
 		},
 		"linked_clone = false for a full clone": {config: o{"name": "web", "linked_clone": false}, want: o{"linked_clone": false}},
 		"linked_clone omitted":                  {config: o{"name": "web"}, state: finished(o{"linked_clone": true}), want: o{}},
-		"another vmid":                          {config: o{"name": "web", "vmid": 20002}, want: o{"vmid": num("20002")}, replace: "vmid"},
-		"an unknown template":                   {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}}, want: o{}},
-		"an unknown node":                       {config: o{"name": "web", "node": unknown{}}, want: o{"node": "?", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
-		"power omitted":                         {config: o{"name": "web"}, want: o{}},
-		"a moved guest is migrated back":        {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"}},
+		"another vmid": {
+			config: o{"name": "web", "vmid": 20002, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"vmid": num("20002")}, replace: "vmid",
+		},
+		"an unknown template":            {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}}, want: o{}},
+		"an unknown node":                {config: o{"name": "web", "node": unknown{}}, want: o{"node": "?", "devices": devicesBut("scsi0", "scsi5"), "status": "?"}},
+		"power omitted":                  {config: o{"name": "web"}, want: o{}},
+		"a moved guest is migrated back": {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5"), "status": "?"}},
 		"a moved guest stays on allowed nodes": {
 			config: o{"name": "web", "node": "pve2", "allowed_nodes": []string{"pve1", "pve2"}}, state: finished(o{"allowed_nodes": []string{"pve1", "pve2"}}), want: o{},
 		},
 		"a guest outside allowed_nodes": {
-			config: o{"name": "web", "allowed_nodes": []string{"pve3", "pve2"}}, want: o{"node": "pve2", "allowed_nodes": strings.Replace(list("pve3", "pve2"), "List", "Set", 1), "devices": devicesBut("scsi0", "scsi5", "net0", "ide2"), "status": "?"},
+			config: o{"name": "web", "allowed_nodes": []string{"pve3", "pve2"}}, want: o{"node": "pve2", "allowed_nodes": strings.Replace(list("pve3", "pve2"), "List", "Set", 1), "devices": devicesBut("scsi0", "scsi5"), "status": "?"},
 		},
 		"power is enforced": {
 			config: o{"name": "web", "power": "running", "enforce_power": true}, state: finished(o{"power": "running", "enforce_power": true}),
@@ -190,15 +203,15 @@ func TestDraftChanges(t *testing.T) {
 		"an import changes nothing": {
 			config: o{
 				"name": "web", "template": 9000, "wait_for": "agent", "stop": o{"shutdown_timeout": "5m"}, "reboot": "auto",
-				"disks": o{"scsi0": o{"on_removal": "destroy"}}, "network": o{"net0": o{}},
+				"disks": o{"scsi0": o{"on_removal": "destroy"}, "scsi5": o{}}, "network": o{"net0": o{}},
 			},
 			change: imports,
 			want:   o{},
 		},
 		"the first change after an import records the rest": {
-			config: o{"name": "web", "template": 9000, "reboot": "auto", "on_boot": true},
+			config: o{"name": "web", "template": 9000, "reboot": "auto", "on_boot": true, "disks": o{"scsi0": o{}, "scsi5": o{}}},
 			change: imports,
-			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true},
+			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true, "disks": o{"scsi5": o{"size_gib": nil}}},
 		},
 	}
 	for name, test := range tests {
@@ -262,7 +275,7 @@ func TestDraftRejectsInvalidConfig(t *testing.T) {
 		"combined and separate limits":      {config: o{"name": "web", "disks": o{"scsi0": o{"limits": o{"mbps": 5, "mbps_write": 5}}}}, want: "mbps_write and mbps are mutually exclusive"},
 		"neither mapping nor host":          {config: o{"name": "web", "usb": o{"usb0": o{"usb3": true}}}, want: "Missing mapping or host"},
 		"both mapping and host":             {config: o{"name": "web", "pci": o{"hostpci0": o{"mapping": "gpu", "host": "01:00"}}}, want: "are mutually exclusive"},
-		"more vcpus than cores":             {config: o{"name": "web", "cpu": o{"cores": 2, "vcpus": 3}}, want: "vcpus exceeds"},
+		"more vcpus than cores":             {config: o{"name": "web", "cpu": o{"cores": 2, "sockets": 1, "vcpus": 3}}, want: "vcpus exceeds"},
 		"a balloon larger than the memory":  {config: o{"name": "web", "memory": o{"mib": 512, "balloon_mib": 513}}, want: "balloon_mib exceeds"},
 		"ssd on virtio":                     {config: o{"name": "web", "disks": o{"scsi0": o{}, "virtio1": o{"size_gib": 1, "ssd": true}}}, want: "ssd is not supported on virtio disks"},
 		"iothread on sata":                  {config: o{"name": "web", "disks": o{"scsi0": o{}, "sata1": o{"size_gib": 1, "iothread": true}}}, want: "iothread is not supported on sata disks"},
@@ -325,7 +338,7 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 			if announced != test.want {
 				t.Errorf("the plan announces a restart: %t, want %t", announced, test.want)
 			}
-			if tfbase.TakeDecision[guests.Decision](t.Context(), d.req.Private, &diag.Diagnostics{}).Restarts != test.want {
+			if tfbase.PrivateKey[guests.Decision]("decision").Get(t.Context(), d.req.Private, &diag.Diagnostics{}).Restarts != test.want {
 				t.Errorf("the update would restart the VM: %t, want %t", !test.want, test.want)
 			}
 		})
