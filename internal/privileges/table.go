@@ -128,10 +128,10 @@ var capabilities = []Capability{
 		Needs: []Need{{Path: sourcePath, Privilege: "VM.Clone", Why: "copy another VM's disk"}, needNewDisk, needAddDisk, needAudit},
 	},
 	{
-		Name: "vm.cloud-init", Doc: "Add a cloud-init drive to a VM whose template has none",
+		Name: "vm.cloud-init", Doc: "Add a drive for `cloud_init` to a VM whose template has none, or drop an inherited one",
 		Needs: []Need{
-			{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "add the cloud-init drive"},
-			{Path: guestPath, Privilege: "VM.Config.CDROM", OnlyFor: "cloud_init", Why: "add the cloud-init drive"},
+			{Path: guestPath, Privilege: "VM.Config.Cloudinit", Why: "add or remove the cloud-init drive"},
+			{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "add or remove the cloud-init drive"},
 			needAudit,
 		},
 	},

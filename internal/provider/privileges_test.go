@@ -99,7 +99,7 @@ func TestPlansReportMissingPrivileges(t *testing.T) {
 		"a VM whose template has no cloud-init drive": {
 			"proxmox_vm", "makes",
 			machine(protocol.Object{"template": 9001, "cloud_init": protocol.Object{"user": "ops"}}),
-			[]string{"Cannot add a cloud-init drive", "VM.Config.Cloudinit on /pool/terraform, to add the cloud-init drive (vm.cloud-init)"},
+			[]string{"Cannot add a cloud-init drive", "VM.Config.Cloudinit on /pool/terraform, to add or remove the cloud-init drive (vm.cloud-init)"},
 		},
 		"a VM with its template's hardware": {
 			"proxmox_vm", "makes",

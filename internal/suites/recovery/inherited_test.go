@@ -112,6 +112,7 @@ func TestTokenThatCannotRemoveTheCloudInitDrive(t *testing.T) {
 		settle(t, vm, protocol.Create, config).Planning.WantContains(t, twoDrives, "Grant the token VM.Config.Cloudinit")
 		wantCloudInitDrive(t, lab, true)
 		vm.Run(t, step{})
+		wantRejected(t, vm, step{Config: config.With(t, "drop_inherited", []any{"cloud_init"})}, "VM.Config.Cloudinit")
 
 		roles, _ := do(t, lab, "GET", "/access/roles").([]any)
 		for _, each := range roles {
