@@ -34,6 +34,8 @@ type Server struct {
 	server   tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
 	block *tfprotov6.DynamicValue
+	// withoutDecoys are the schemas of the server that [Server.AddDecoys] wraps.
+	withoutDecoys *tfprotov6.GetProviderSchemaResponse
 	// lab is the last lab that the provider was configured for, or nil.
 	lab *Lab
 }
@@ -48,11 +50,12 @@ func New(t testing.TB, p provider.Provider) *Server {
 	s := &Server{Version: "1.15.5", provider: p}
 	s.serve(claims.WithoutConflicts(t.Context()))
 	s.Schemas = schemasOf(t, reflect.TypeOf(p), s.server)
+	s.withoutDecoys = s.Schemas
 	return s
 }
 
 func (s *Server) serve(ctx context.Context) {
-	ctx = messages.WithSchemas(ctx, func() (*tfprotov6.GetProviderSchemaResponse, error) { return s.Schemas, nil })
+	ctx = messages.WithSchemas(ctx, func() (*tfprotov6.GetProviderSchemaResponse, error) { return s.withoutDecoys, nil })
 	s.server = server.ServeWithoutDecoys(ctx, s.provider)
 }
 
