@@ -58,6 +58,7 @@ func imports(t *testing.T, d *drafting) {
 		}
 	}
 	d.State.Values["template"] = types.Int64Value(0)
+	d.State.Values[settings.AppliedName] = paths().Value([]string{"scsi0", "scsi5"})
 }
 
 // allocate sets a pointer to a type that the framework does not export.
@@ -211,7 +212,7 @@ func TestDraftChanges(t *testing.T) {
 		"the first change after an import records the rest": {
 			config: o{"name": "web", "template": 9000, "reboot": "auto", "on_boot": true, "disks": o{"scsi0": o{}, "scsi5": o{}}},
 			change: imports,
-			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true, "disks": o{"scsi5": o{"size_gib": nil}}},
+			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true, "disks": o{"scsi0": o{"on_removal": "detach"}, "scsi5": o{"on_removal": "detach"}}},
 		},
 	}
 	for name, test := range tests {
