@@ -121,6 +121,9 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 		w.predictSetting(s, key, false)
 		return
 	}
+	if IsUnknown(config) {
+		return // A new device keeps its initial value.
+	}
 	isConfigured := !IsNull(config)
 	if !isConfigured && (!w.Applied.Has(at) || s.Kept) {
 		return
