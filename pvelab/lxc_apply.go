@@ -97,6 +97,8 @@ func (ch *ctChange) plug(key string) (string, error) {
 		return value, ch.plugNIC(key, value)
 	case mountRE.MatchString(key) && g.conf[key] == "":
 		return ch.resolveMount(key, value)
+	case deviceRE.MatchString(key) && g.conf[key] == "" && ch.c.lab.has(deviceHotplug):
+		return value, nil
 	}
 	return "", errSkip
 }
