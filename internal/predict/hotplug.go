@@ -26,6 +26,18 @@ var (
 	liveNICOptions   = []string{"bridge", "firewall", "link_down", "rate", "tag", "trunks"}
 )
 
+// interruptingInContainer are the options of a container's network device whose change takes its bridge, its link or
+// an address away. Proxmox VE only stores the others, except for the rate limit.
+var interruptingInContainer = []string{"name", "hwaddr", "bridge", "tag", "firewall", "link_down", "ip", "ip6", "gw", "gw6"}
+
+// interrupts reports whether a change of an option interrupts the traffic of a running guest's network device.
+func (g Guest) interrupts(property string) bool {
+	if g.Kind == guestconfig.KindContainer {
+		return slices.Contains(interruptingInContainer, property)
+	}
+	return property != "rate" && property != "host-tunnel"
+}
+
 // hotplugs tells whether a running VM has a feature of the hotplug setting.
 func (g Guest) hotplugs(feature string) Fact {
 	features, isKnown := g.Current.Get("hotplug").Plain()
@@ -43,14 +55,17 @@ func (r *run) waits(key string, value Value) Fact {
 	case value.Exists() == Maybe && slotName(key) != key: // An unknown device may be added, changed or removed.
 		return Maybe
 	case r.Kind == guestconfig.KindContainer:
-		return waitsInContainer(key, r.Current.Get(key), value)
+		return r.waitsInContainer(key, r.Current.Get(key), value)
 	}
 	return r.waitsInVM(key, r.Current.Get(key), value)
 }
 
 func slotName(key string) string { return strings.TrimRight(key, "0123456789") }
 
-func waitsInContainer(key string, current, value Value) Fact {
+// plugsDevicesSince is the first major version that passes a new device through to a running container.
+const plugsDevicesSince = 9
+
+func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	switch name := slotName(key); {
 	case slices.Contains(immediateInContainer, key):
 		return No
@@ -59,8 +74,10 @@ func waitsInContainer(key string, current, value Value) Fact {
 	case name == "net":
 		const lastRemovable = len("net9")
 		return Known(value.Exists() == No && len(key) > lastRemovable)
-	case name == "mp", name == "dev":
+	case name == "mp":
 		return current.Exists()
+	case name == "dev":
+		return max(current.Exists(), Known(r.steps.Major < plugsDevicesSince).Unless(r.steps.Major == 0))
 	}
 	return Yes
 }

@@ -27,8 +27,8 @@ type prepared struct {
 	pendingStaged []string
 	// writes are the keys that the apply writes, with their new values.
 	writes map[string]Value
-	// fillsUnknownSlots is set if it may write more.
-	fillsUnknownSlots bool
+	// unknownSlots are the slots in which it may write more.
+	unknownSlots guestconfig.Slots
 }
 
 func prepare(start Guest, steps Steps) *prepared {
@@ -49,11 +49,11 @@ func prepare(start Guest, steps Steps) *prepared {
 	wanted := g.Wanted.Clone()
 	steps.Write(&wanted)
 	for key, value := range wanted.byKey {
-		if !value.IsSame(g.Wanted.Get(key)) {
+		if !value.IsSame(g.Wanted.Get(key)) || !value.IsKnown() && slices.Contains(wanted.written, key) {
 			p.writes[key] = value
 		}
 	}
-	if p.fillsUnknownSlots = len(wanted.opened) > len(g.Wanted.opened); p.fillsUnknownSlots {
+	if p.unknownSlots = wanted.opened[len(g.Wanted.opened):]; len(p.unknownSlots) > 0 {
 		g.Current.Open(wanted.opened)
 		g.Wanted.Open(wanted.opened)
 	}
@@ -126,6 +126,8 @@ type run struct {
 	reordersBoot bool
 	// detached are the unused slots that the steps so far have filled.
 	detached []string
+	// loose are the volumes that may have left their slots.
+	loose []string
 }
 
 func (p *prepared) follow(c course) Result {

@@ -3,6 +3,7 @@ package predict
 import (
 	"slices"
 
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -71,4 +72,18 @@ func (r *run) recreate() {
 		r.set(slot, Value{})
 	}
 	r.detached = nil
+}
+
+// releaseReplaced records what becomes of the volumes in whose slots a reinstall puts others.
+func (r *run) releaseReplaced() {
+	fate := r.Deleted
+	if r.course.keepsOld {
+		fate = r.Unused
+	}
+	for slot, volume := range r.steps.Volumes {
+		old := r.steps.guest.Wanted.Get(slot)
+		if volid := old.Volume(); volume.Replaced != No && r.Owns(slot, old) && !IsUnnamed(volid) && !codec.RequestsVolume(volid) {
+			fate[volid] = max(fate[volid], volume.Replaced)
+		}
+	}
 }

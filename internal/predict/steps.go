@@ -37,6 +37,8 @@ type Steps struct {
 	RebootsFor func(key string) bool
 	// StopsLast tells whether HA shuts it down in the end.
 	StopsLast Fact
+	// Major is the major version of Proxmox VE, or 0 if it is unknown.
+	Major int
 }
 
 // Copy is a clone or a restore.

@@ -15,6 +15,8 @@ type Values struct {
 	isOpen func(key string) bool
 	// opened are the slots that are unknown for another reason: see [Values.Open].
 	opened guestconfig.Slots
+	// written are the keys that were passed to [Values.Write].
+	written []string
 }
 
 // ValuesOf returns a configuration that is fully known.
@@ -47,6 +49,13 @@ func (v Values) lacksKnowledgeOf(key string) bool {
 // Set changes the value of a key. The zero value removes it.
 func (v Values) Set(key string, value Value) { v.byKey[key] = value }
 
+// Write is [Values.Set] for a value that the apply may write. It counts as a change even if it looks like the old
+// value, because two unknown values may differ.
+func (v *Values) Write(key string, value Value) {
+	v.Set(key, value)
+	v.written = append(v.written, key)
+}
+
 // All visits the keys that are set, and those that a change may have set, in no order.
 func (v Values) All() iter.Seq2[string, Value] {
 	return func(yield func(string, Value) bool) {
@@ -76,6 +85,16 @@ func (v Values) KnowsSlots(slots guestconfig.Slots) bool {
 	return !slices.ContainsFunc(slots, isOpen) && !slices.ContainsFunc(v.Keys(slots), func(key string) bool { return v.Get(key).Exists() == Maybe })
 }
 
+// attaches reports whether a drive or mount point is known to have a volume.
+func (v Values) attaches(volid string) bool {
+	for key, value := range v.All() {
+		if guestconfig.IsDrive(key) && value.Volume() == volid {
+			return true
+		}
+	}
+	return false
+}
+
 // Texts returns the known text of each key that is set.
 func (v Values) Texts() map[string]string {
 	texts := make(map[string]string, len(v.byKey))
@@ -89,7 +108,7 @@ func (v Values) Texts() map[string]string {
 
 // Clone returns a copy that can be changed.
 func (v Values) Clone() Values {
-	v.byKey = maps.Clone(v.byKey)
+	v.byKey, v.written = maps.Clone(v.byKey), nil
 	return v
 }
 

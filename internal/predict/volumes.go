@@ -72,12 +72,22 @@ func (r *run) leaveSlot(slot string, value Value) {
 	isIncoming := wanted.Volume() != "" && wanted.Volume() != r.Current.Get(slot).Volume()
 	switch {
 	case !value.knowsVolume() && (r.Owns(slot, wanted) || isContainer && wanted.Exists() != No):
-		r.openUnused()
+		r.mayRelease(slot, wanted)
 	case !isIncoming && destroys:
 		r.Doomed = append(r.Doomed, slot)
 	case isIncoming && !isContainer && wanted.Volume() != value.Volume():
 		r.Wanted.Set(slot, Value{})
 		r.release(slot, wanted, destroys)
+	}
+}
+
+// mayRelease records that an unknown value may push a device's volume out of its slot.
+func (r *run) mayRelease(slot string, device Value) {
+	r.openUnused()
+	volid := device.Volume()
+	r.loose = append(r.loose, volid)
+	if r.Owns(slot, device) && !IsUnnamed(volid) && slices.Contains(r.steps.Destroys, slot) {
+		r.Deleted[volid] = Maybe
 	}
 }
 
@@ -143,6 +153,13 @@ func (r *run) openUnused() {
 
 // finishVolumes gives the volumes their names, storages and sizes. No other step depends on those.
 func (r *run) finishVolumes() {
+	r.Unused = map[string]Fact{}
+	for _, volid := range r.loose {
+		r.Unused[volid] = Maybe
+	}
+	for _, slot := range r.Wanted.Keys(guestconfig.UnusedSlots) {
+		r.Unused[r.Volume(slot)] = Yes.Unless(r.steps.MayAttachDetached)
+	}
 	if r.steps.MayAttachDetached {
 		r.forgetDetached()
 	}
@@ -151,13 +168,12 @@ func (r *run) finishVolumes() {
 			r.set(slot, Unknown)
 		}
 	}
-	r.Outgoing, r.Unused = r.outgoing(), map[string]Fact{}
-	for _, slot := range r.Wanted.Keys(guestconfig.UnusedSlots) {
-		r.Unused[r.Volume(slot)] = Yes
-	}
+	r.Outgoing = r.outgoing()
 	for slot, device := range r.Outgoing.All() {
-		r.Unused[device.Volume()] = Known(!slices.Contains(r.Doomed, slot) && len(guestconfig.SlotsOf(r.Wanted.Texts(), device.Volume())) == 0)
+		isLeft := !slices.Contains(r.Doomed, slot) && !r.Wanted.attaches(device.Volume())
+		r.Unused[device.Volume()] = Known(isLeft).Unless(isLeft && r.steps.MayAttachDetached)
 	}
+	r.releaseReplaced()
 	maps.DeleteFunc(r.Unused, func(volid string, isUnused Fact) bool { return volid == "" || IsUnnamed(volid) || isUnused == No })
 	for _, values := range []Values{r.Current, r.Wanted, r.Outgoing} {
 		for slot, device := range values.All() {
@@ -200,7 +216,7 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 		device = device.withVolume(cmp.Or(storage, Unnamed) + ":" + Unnamed).Without("format")
 	}
 	if v.Format != "" && !device.Knows("format") {
-		device = device.withProperty("format", v.Format)
+		device = device.withVolume(device.Volume() + "." + v.Format).With("format")
 	}
 	if v.Replaced != No || v.HasUnknownSize {
 		device = device.Without("size")

@@ -28,7 +28,12 @@ func (r *run) write() {
 		r.reorderBoot(key, writes[key])
 		r.writeKey(key, writes[key], waits[key])
 	}
-	if r.isUp && r.steps.fillsUnknownSlots {
+	for _, name := range r.steps.unknownSlots {
+		if guestconfig.DiskSlots.Has(name + "0") {
+			r.reorderBoot(name+"0", Unknown)
+		}
+	}
+	if r.isUp && len(r.steps.unknownSlots) > 0 {
 		r.Pending[Whole] = Maybe
 	}
 }
@@ -45,7 +50,8 @@ func (r *run) reorderBoot(key string, value Value) {
 	order, isKnown := r.Wanted.Get(bootKey).Property("order")
 	isListed := slices.Contains(strings.Split(order, ";"), key)
 	drops := value.Exists() != Yes && (isListed || !isKnown)
-	appends := value.IsCDROM() && !value.IsCloudInit() && !isListed
+	mayBeCDROM := value.IsCDROM() || value.Exists() == Maybe && guestconfig.DiskSlots.Has(key)
+	appends := mayBeCDROM && !value.IsCloudInit() && !isListed
 	switch {
 	case !drops && !appends:
 	case !r.isUp:
@@ -67,7 +73,7 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	}
 	r.Wanted.Set(key, value)
 	if r.isUp && guestconfig.NetworkSlots.Has(key) {
-		interrupts := current.differsIn(value, func(property string) bool { return property != "rate" })
+		interrupts := current.differsIn(value, r.interrupts)
 		r.Disconnects = max(r.Disconnects, min(current.Exists(), waits.Not(), max(interrupts, value.Exists().Not())))
 	}
 	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {

@@ -215,6 +215,9 @@ func (v *View) CachedConfig(kind guestconfig.Kind, node string, vmid int) (confi
 	return cached(v, configKey(kind, node, vmid))
 }
 
+// CachedVersion returns the version of PVE if this run has read it.
+func (v *View) CachedVersion() (version Version, seen bool) { return cached(v, versionKey) }
+
 // cached returns a value if it is in the cache.
 func cached[T any](v *View, key viewKey[T]) (value T, seen bool) {
 	v.mu.Lock()

@@ -36,8 +36,19 @@ func (d *Draft) planPredicted() {
 	}
 	if changes && guests.PolicyOf(d.Plan).Group != "" {
 		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
-		d.Decided.Disconnects = d.After().Disconnects != predict.No
+		d.Decided.Disconnects = d.mayDisconnect()
 	}
+}
+
+// mayDisconnect reports whether the update may disconnect a network device if the guest runs. One that is stopped
+// may be started before the apply.
+func (c *Change) mayDisconnect() bool {
+	if c.Creates() || !c.Differs(c.Kind.Network.Name) {
+		return false
+	}
+	start := c.Before()
+	start.Up = predict.Yes
+	return predict.Apply(start, c.steps(start)).Disconnects != predict.No
 }
 
 // planPaths decides which paths the apply writes. It marks the record of applied settings as unknown if the set

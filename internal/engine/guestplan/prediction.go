@@ -45,7 +45,9 @@ type Observation struct {
 	Kind *guests.Kind
 	// IsFromState is set for the prediction that planned values come from.
 	IsFromState bool
-	Result      predict.Result
+	// Creates is set for a new guest.
+	Creates bool
+	Result  predict.Result
 }
 
 type observerKey struct{}
@@ -199,9 +201,14 @@ func (c *Change) predictFrom(start predict.Guest, isFromState bool) predict.Resu
 	if !c.Changes() {
 		return predict.Result{Guest: start}
 	}
-	result := predict.Apply(start, c.steps(start))
+	steps := c.steps(start)
+	if c.Client != nil && !isFromState { // The plan that the apply repeats may not have read it.
+		version, _ := c.Client.View.CachedVersion()
+		steps.Major = version.Major
+	}
+	result := predict.Apply(start, steps)
 	if c.prediction.observe != nil {
-		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Result: result})
+		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Creates: c.Creates(), Result: result})
 	}
 	return result
 }

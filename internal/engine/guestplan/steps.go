@@ -16,7 +16,7 @@ import (
 func (c *Change) steps(start predict.Guest) predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
-		Swap: c.Swap, Write: c.write, Volumes: c.volumeSteps(), MayAttachDetached: c.attachesUnknownVolume(),
+		Swap: c.Swap, Write: c.write, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)
@@ -46,7 +46,7 @@ func (c *Change) write(values *predict.Values) {
 		return
 	}
 	for _, slot := range c.Known { // A holder may have the volumes that the guest lacks.
-		isRemoved := slices.ContainsFunc(c.Removals(), func(r Removal) bool { return r.Slot == slot })
+		isRemoved := slices.ContainsFunc(c.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(slot) && c.Applied.Has(g.PathOf(slot)) })
 		if guests.IsKnownSlot(slot) && !isRemoved && values.Get(slot).Exists() == predict.No {
 			values.Set(slot, predict.NewVolume(""))
 		}
@@ -57,7 +57,7 @@ func (c *Change) write(values *predict.Values) {
 }
 
 // volumeSteps returns where the configured volumes go, and what they grow to.
-func (c *Change) volumeSteps() map[string]predict.Volume {
+func (c *Change) volumeSteps(start predict.Guest) map[string]predict.Volume {
 	volumes := map[string]predict.Volume{}
 	for _, g := range c.Kind.Table.Groups {
 		if g.Volume == nil && g.Device != guests.RootSlot {
@@ -85,6 +85,14 @@ func (c *Change) volumeSteps() map[string]predict.Volume {
 			volumes[slot] = predict.Volume{
 				Storage: settings.TextOf(storage), Format: settings.TextOf(format), Size: settings.BytesOf(size), IsUnlimited: settings.IsKnown(size) && settings.BytesOf(size) == 0,
 				HasUnknownStorage: settings.IsUnknown(storage), HasUnknownFormat: settings.IsUnknown(format), HasUnknownSize: settings.IsUnknown(size),
+			}
+		}
+	}
+	if c.Kind.IsTemplate(c.Plan) && (c.Unfinished() || c.State.Exists() && !c.Kind.IsTemplate(c.State)) {
+		for slot := range start.Wanted.All() { // It becomes a template, whose volumes have other names.
+			if volume := volumes[slot]; guestconfig.IsDrive(slot) {
+				volume.Renamed = true
+				volumes[slot] = volume
 			}
 		}
 	}

@@ -47,11 +47,20 @@ func (s *Slots) keys() guestconfig.Slots {
 	return s.Names
 }
 
+// derivedPlace is a place that has no property of its own.
+type derivedPlace interface {
+	// Inputs returns the properties that the setting follows from.
+	Inputs() []string
+}
+
 // properties returns the names by which a [predict.Value] knows the setting.
 func (s *Setting) properties() []string {
 	names := s.Place.Properties()
 	if names == nil {
 		return []string{predict.Whole}
+	}
+	if derived, isDerived := s.Place.(derivedPlace); isDerived {
+		return derived.Inputs()
 	}
 	if prop, isProp := s.Place.(Prop); isProp && prop.Bare {
 		names = append(names, "")
@@ -78,7 +87,9 @@ func (w *Writer) predictSetting(s *Setting, key string, isKnown bool) {
 	if isInSlot := s.Key == ""; isInSlot && !isKnown && value.Text == "" {
 		value.Text, w.Desired[key] = someDevice, someDevice
 	}
-	w.predicted.Set(key, value)
+	if w.predicted.Set(key, value); !isKnown {
+		w.predicted.Write(key, value)
+	}
 }
 
 // predictUnknownDevices predicts a map or a device whose configuration is unknown as a whole.
@@ -102,7 +113,7 @@ func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
 			value = prior.WithUnknownOptions()
 		}
 	}
-	w.predicted.Set(key, value)
+	w.predicted.Write(key, value)
 }
 
 // Predicted returns the value that a setting has in that of its key, which is unknown if that is.

@@ -77,6 +77,9 @@ func (InBackup) Drop(value string) (string, error) { return value, nil }
 // Properties is empty, because the value is derived.
 func (InBackup) Properties() []string { return []string{} }
 
+// Inputs returns the properties that the value follows from.
+func (InBackup) Inputs() []string { return []string{"volume", "backup"} }
+
 // always is a flag that is true for every existing value.
 type always struct{}
 
@@ -91,6 +94,9 @@ func (always) Drop(value string) (string, error) { return value, nil }
 
 // Properties is empty, because the value is derived.
 func (always) Properties() []string { return []string{} }
+
+// Inputs returns the property that shows that the device exists.
+func (always) Inputs() []string { return []string{"volume"} }
 
 // nulList is how PVE writes environment variables.
 var nulList = settings.ListSpelling{
