@@ -66,6 +66,12 @@ func TestContract(t *testing.T) {
 	group.Wait()
 
 	t.Logf("%d cases: %d fail, %d are listed exceptions", results.cases, results.failed, results.excepted)
+	t.Logf("the lab has judged the predictions of guests:\n%s", predictedParts)
+	for _, shortfall := range predictedParts.Shortfalls() {
+		if !isFiltered {
+			t.Error(shortfall)
+		}
+	}
 	for i := range exceptions {
 		if each := &exceptions[i]; *everything && !isFiltered && results.excused[each] == 0 {
 			t.Errorf("no case needs the exception for %s", each.cases)

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	"terraform-provider-proxmox/internal/acctest/predictions"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -28,9 +30,36 @@ type driver interface {
 type harness struct {
 	lab *protocol.Lab
 	*protocol.Resource
+	isGuest bool
 }
 
-func (h *harness) run(t testing.TB, step protocol.Step) *protocol.Saved { return h.Run(t, step) }
+// run also has the lab judge what the plans predict of a guest.
+func (h *harness) run(t testing.TB, step protocol.Step) *protocol.Saved {
+	if !h.isGuest {
+		return h.Run(t, step)
+	}
+	recorder, start := &predictions.Recorder{}, predictions.Before(t, h.lab.Lab)
+	saved := h.Run(inContext{t, recorder.Within(t.Context())}, step)
+	vmid, exists := h.State["vmid"].(float64)
+	if !exists || saved.Verb == protocol.NoOp || len(saved.Diagnostics().Errors()) != 0 || h.State["provisioned"] == false {
+		return saved
+	}
+	for _, fault := range recorder.Judge(start.Outcome(t, int(vmid)), predictedParts) {
+		t.Error(fault)
+	}
+	return saved
+}
+
+// predictedParts counts the known and unknown parts of the predictions that were judged.
+var predictedParts = &predictions.Tally{}
+
+// inContext is a test whose calls of the provider have another context.
+type inContext struct {
+	testing.TB
+	ctx context.Context
+}
+
+func (t inContext) Context() context.Context { return t.ctx }
 
 func (h *harness) planAgain(t testing.TB, step protocol.Step) *protocol.Saved {
 	h.lab.Restart(t)
@@ -64,7 +93,7 @@ type stand struct {
 }
 
 func overProtocol(t *testing.T, lab *protocol.Lab, kind string) driver {
-	return &harness{lab, lab.Manage(t, kind)}
+	return &harness{lab, lab.Manage(t, kind), slices.Contains([]string{"proxmox_vm", "proxmox_template", "proxmox_container"}, kind)}
 }
 
 // labSpeed lets most tasks end before the provider first polls. A faster lab spends more time in its own loops.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/predictions"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -50,6 +51,8 @@ type plan struct {
 	seen  []pvelab.Volume
 	// circumstances has what the judge knows of each resource beside the plan.
 	circumstances map[string]circumstances
+	// predicted has what the provider predicts of each resource, here and during the apply.
+	predicted map[string]*predictions.Recorder
 
 	// failed has the resources whose apply failed, was killed or did not begin.
 	failed map[string]bool
@@ -121,7 +124,7 @@ func setTempDir(directory string) {
 func (w *world) plan(config configuration, s step) *plan {
 	server := w.startProvider(w.transport, s.OtherToken)
 	p := &plan{config: config, changes: map[string]*protocol.Saved{}, prior: state{}, seen: w.lab.Volumes(), failed: map[string]bool{}}
-	p.circumstances, p.createsFirst = map[string]circumstances{}, w.history.CreateFirst
+	p.circumstances, p.predicted, p.createsFirst = map[string]circumstances{}, map[string]*predictions.Recorder{}, w.history.CreateFirst
 	for address := range config {
 		p.prior[address] = instance{Resource: server.Manage(w.t, typeOf(address))}
 	}
@@ -138,10 +141,12 @@ func (w *world) plan(config configuration, s step) *plan {
 			continue
 		}
 		each := p.prior[address]
-		p.circumstances[address] = circumstances{config[address], w.inForce[address], each.Tainted, w.now.isMidReinstall(each.State)}
+		p.circumstances[address] = circumstances{config[address], w.inForce[address], each.Tainted, w.now.isMidReinstall(each.State), w.history.Source}
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })
-		p.changes[address] = each.Save(w.t, protocol.Step{Config: block, Refined: w.refined(p, address), Replace: s.Replace == address, NoRefresh: s.NoRefresh, CreateFirst: p.createsFirst})
+		p.predicted[address] = &predictions.Recorder{}
+		t := w.t.within(p.predicted[address].Within(w.t.ctx))
+		p.changes[address] = each.Save(t, protocol.Step{Config: block, Refined: w.refined(p, address), Replace: s.Replace == address, NoRefresh: s.NoRefresh, CreateFirst: p.createsFirst})
 		if neverRead := isGuest(address) && get(each.State, "devices") == nil; !s.NoRefresh || neverRead {
 			each.seen = p.seen
 		}
@@ -271,7 +276,7 @@ func (a *walk) visit(n node, delay time.Duration) {
 	var ok bool
 	change := a.plan.changes[n.address]
 	printed := len(change.Applying)
-	t := a.t.within(context.WithValue(a.network.alive, addressKey{}, n.address))
+	t := a.t.within(context.WithValue(a.plan.predicted[n.address].Within(a.network.alive), addressKey{}, n.address))
 	if n.destroy {
 		ok = change.ApplyDestroy(t)
 	} else {

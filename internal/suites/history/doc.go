@@ -20,6 +20,10 @@
 //   - No unmanaged guest is touched, no guest is lost or doubled, and no secret is printed.
 //   - In the end a user who follows the advice in the errors converges, and a destroy leaves nothing.
 //
+// Beside that, the lab judges what the plans predict of each guest: see package predictions. That applies to each
+// successful apply without drift or faults, and the fixed seeds fail if too many parts are left unknown. The last
+// seeds clone or restore their guests from a source with unusual values.
+//
 // A provider that refuses everything loses no data. So a regression test says how each of its runs ends,
 // and the fixed seeds must reach each guard and a minimum of successful updates: see guards_test.go.
 //

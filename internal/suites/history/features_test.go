@@ -113,6 +113,9 @@ func existence(e *editor) (edits []edit) {
 	if !e.isVM() {
 		edits = e.set("", object{"hostname": e.name(), "template": archives[0], "root_volume": object{"size_gib": 1}})
 	}
+	if e.history.Source.Type == typeOf(e.address) {
+		edits = e.set("", copyOfSource(e))
+	}
 	maybe := func(p float64, path string, value any) {
 		if e.chance(p) {
 			edits = append(edits, e.set(path, value)...)

@@ -30,7 +30,8 @@ type generator struct {
 // silent agent, and -replace.
 type chances struct{ drift, meddle, danger, silence, replace float64 }
 
-// generate returns a history's settings, and the source of its steps. Every second seed has a theme, and a few more.
+// generate returns a history's settings, and the source of its steps. Every second seed has a theme, and a few
+// more. The last ones of each [fixedSeeds] have a [source] instead.
 func generate(seed uint64, version string) (history, func(*world) (step, bool)) {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 48))}
 	h := history{Version: version, Storage: pick(g, storages...), Log: g.chance(0.05)}
@@ -40,6 +41,8 @@ func generate(seed uint64, version string) (history, func(*world) (step, bool)) 
 	g.length, g.second = 4+g.IntN(5), pick(g, storages...)
 	g.troubles = []troubleKind{pick(g, troubleKinds...), pick(g, troubleKinds...), pick(g, troubleKinds...)}
 	switch rare, isRare := rareThemes[seed%rarePeriod]; {
+	case (seed-1)%fixedSeeds >= fixedSeeds-inheritingSeeds:
+		g.inherit(&h)
 	case isRare:
 		g.follow(rare, &h)
 	case seed%2 == 0:

@@ -14,6 +14,8 @@ type history struct {
 	Version string
 	// Storage and Pool are the provider's defaults.
 	Storage, Pool string
+	// Source is what the guests are copied from, unless it is zero.
+	Source source
 	// CreateFirst gives all resources create_before_destroy. They must be guests without references.
 	CreateFirst bool
 	// Log is TF_LOG=trace.
@@ -167,6 +169,9 @@ func (h history) simpler() []history {
 			c.Steps[i].Edits = slices.Concat(c.Steps[i-1].Edits, c.Steps[i].Edits)
 			c.Steps = without(c.Steps, i-1)
 		})
+	}
+	for i := range h.Source.Values {
+		add(func(c *history) { c.Source.Values = without(c.Source.Values, i) })
 	}
 	add(func(c *history) { c.Pool = "" })
 	add(func(c *history) { c.Log = false })

@@ -34,7 +34,7 @@ func (s said) asksForReinstall() bool {
 
 // knows reports whether a slot comes from the guest's source or from its configuration.
 func (s said) knows(slot string) bool {
-	isFromSource := slot == "scsi0" || slot == "rootfs" || s.had("restore_from", nil) && diskSlot.MatchString(slot)
+	isFromSource := slot == "scsi0" || slot == "rootfs" || s.source.has(slot) || s.had("restore_from", nil) && diskSlot.MatchString(slot)
 	return isFromSource || s.had(s.attributeOf(slot), nil)
 }
 
@@ -55,7 +55,7 @@ func (s said) givesUp(slot string) bool {
 	case isContainer:
 		return isConfigured || s.knows(slot) || get(s.block, unknownDisks) == "destroy"
 	}
-	return slot == "scsi0" || strings.HasPrefix(attribute, "disks.") && isConfigured && get(s.block, attribute+".attach") == nil
+	return slot == "scsi0" || s.source.has(slot) || strings.HasPrefix(attribute, "disks.") && isConfigured && get(s.block, attribute+".attach") == nil
 }
 
 // forgetConsent ends the consent of earlier runs for the disks that are in use. For a detached disk it

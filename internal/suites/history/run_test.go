@@ -8,10 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"terraform-provider-proxmox/internal/acctest/predictions"
 )
 
-// fixedSeeds is the number of histories that CI runs.
-const fixedSeeds = 500
+// fixedSeeds is the number of histories that CI runs, and inheritingSeeds that of those with a [source].
+const fixedSeeds, inheritingSeeds = 530, 30
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
@@ -40,6 +42,7 @@ func TestHistories(t *testing.T) {
 		count /= 10
 	}
 	counted, kinds := counts{killedInMove: 0, migrationSource: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
+	predictedParts = &predictions.Tally{}
 	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h, next := generate(seed, versionOf(seed))
@@ -59,6 +62,9 @@ func TestHistories(t *testing.T) {
 	}
 	if first == 1 && counted["histories"] >= fixedSeeds {
 		checkReach(t, counted)
+		for _, shortfall := range predictedParts.Shortfalls() {
+			t.Error(shortfall)
+		}
 	}
 	for _, kind := range keys(kinds) {
 		t.Errorf("%d histories: %s", kinds[kind], kind)
@@ -67,6 +73,7 @@ func TestHistories(t *testing.T) {
 	for _, name := range keys(counted) {
 		summary += fmt.Sprintf("\n%6d %s", counted[name], name)
 	}
+	summary += "\n" + predictedParts.String()
 	t.Log(summary)
 	// Without -v, go test hides the log of a test that passes.
 	if file := os.Getenv("HISTORY_COUNTS"); file != "" {

@@ -27,6 +27,8 @@ type circumstances struct {
 	inForce []object
 
 	wasTainted, isMidReinstall bool
+	// source is the history's.
+	source source
 }
 
 func (p *plan) said(address string) said {
@@ -49,7 +51,7 @@ func (s said) warns(about *regexp.Regexp) bool {
 
 var (
 	aboutReinstall = regexp.MustCompile(`(is|may be|is being) reinstalled|(unfinished|back from a) reinstall`)
-	aboutRestart   = regexp.MustCompile(`may be restarted|be stopped while`)
+	aboutRestart   = regexp.MustCompile(`(may|will) be restarted|be stopped while`)
 	aboutHA        = regexp.MustCompile(`HA manager changes the guest's power state`)
 )
 

@@ -166,8 +166,8 @@ func (t *truth) describe(g *guest) string {
 	return line
 }
 
-// isFixture reports whether a VMID is that of one of the lab's own templates.
-func isFixture(vmid int) bool { return vmid == 9000 || vmid == 9001 }
+// isFixture reports whether a VMID is that of one of the lab's own templates, or of the history's.
+func isFixture(vmid int) bool { return vmid == 9000 || vmid == 9001 || vmid == sourceVMID }
 
 type params = map[string]string
 

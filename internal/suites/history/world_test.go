@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-log/tflogtest"
 
+	"terraform-provider-proxmox/internal/acctest/predictions"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -193,6 +194,9 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 	do("PUT", "/access/acl", params{"path": "/", "users": "other@pve", "roles": "Administrator"})
 	w.tokens[0].id, w.tokens[0].secret = lab.Token("full")
 	w.tokens[1].id, w.tokens[1].secret = "other@pve!ci", do("POST", "/access/users/other@pve/token/ci", params{"privsep": "0"})["value"]
+	if h.Source.Type != "" {
+		w.addSource()
+	}
 	w.now = w.look()
 	w.byHand(func() {
 		do("POST", "/nodes/pve1/qemu", params{
@@ -235,6 +239,7 @@ func (w *world) take(s step) (*plan, outcome) {
 	m := &meddler{network: r.network, act: s.During, values: w.state.values(s.During.On)}
 	r.forgetConsent()
 	r.noteConsent()
+	start := predictions.Before(w.t, w.lab)
 	w.apply(p, s, m)
 	setTempDir(machine)
 	r.network.end()
@@ -248,6 +253,7 @@ func (w *world) take(s step) (*plan, outcome) {
 		w.miss("%+v finds no moment", s.During)
 	}
 	r.judge()
+	r.checkPredictions(start)
 	r.noteBlocks()
 	r.useDisks()
 

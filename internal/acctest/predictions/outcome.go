@@ -1,0 +1,195 @@
+package predictions
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// Start is the lab before an apply.
+type Start struct {
+	lab     *pvelab.Lab
+	time    time.Time
+	volumes []pvelab.Volume
+	// nodes has the node of each guest.
+	nodes map[int]string
+	// powerChanges and disconnects are the lengths of the lab's records.
+	powerChanges, disconnects int
+}
+
+// Before reads the lab before an apply.
+func Before(t testing.TB, lab *pvelab.Lab) *Start {
+	t.Helper()
+	s := &Start{lab: lab, time: lab.Clock().Now(), volumes: lab.Volumes(), nodes: map[int]string{}, powerChanges: len(lab.PowerChanges()), disconnects: len(lab.Disconnects())}
+	for _, each := range s.list(t, "/cluster/resources", map[string]string{"type": "vm"}) {
+		vmid, _ := strconv.Atoi(each["vmid"])
+		s.nodes[vmid] = each["node"]
+	}
+	return s
+}
+
+// Outcome is a guest in the lab after an apply, and what has happened to it.
+type Outcome struct {
+	vmid int
+	node string
+	isUp bool
+	// current and wanted lack the provider's own records. pending are the keys in which PVE lists a change.
+	current, wanted map[string]string
+	pending         []string
+	// outgoing has the guest's own devices that leave their slots at the next start.
+	outgoing map[string]string
+	// had are the IDs that the guest's volumes with data had before the apply. deleted and unused have volumes by those IDs.
+	had             []string
+	deleted, unused map[string]bool
+
+	wentDown, cameBack, wasRebooted, wasDisconnected bool
+}
+
+// Outcome reads a guest after the apply.
+func (s *Start) Outcome(t testing.TB, vmid int) *Outcome {
+	t.Helper()
+	o := &Outcome{vmid: vmid, current: map[string]string{}, wanted: map[string]string{}, outgoing: map[string]string{}}
+	var path string
+	for _, each := range s.list(t, "/cluster/resources", map[string]string{"type": "vm"}) {
+		if each["vmid"] == strconv.Itoa(vmid) {
+			o.node, path = each["node"], fmt.Sprintf("/nodes/%s/%s/%d", each["node"], each["type"], vmid)
+		}
+	}
+	if path == "" {
+		t.Errorf("the lab has no guest %d", vmid)
+		return o
+	}
+	doomed := o.readValues(s.list(t, path+"/pending", nil))
+	o.pending = append(o.pending, s.lab.LostNICs(vmid)...) // The guest gets such a device back at its next start.
+	o.readVolumes(s, doomed)
+	o.readEvents(s)
+	if o.wentDown {
+		tasks := s.list(t, "/nodes/"+o.node+"/tasks", map[string]string{"vmid": strconv.Itoa(vmid), "since": strconv.FormatInt(s.time.Unix(), 10)})
+		o.wasRebooted = slices.ContainsFunc(tasks, func(task map[string]string) bool { return strings.HasSuffix(task["type"], "reboot") })
+	}
+	return o
+}
+
+// readValues reads PVE's list of current and pending values, and returns the slots whose removal deletes their volumes.
+func (o *Outcome) readValues(entries []map[string]string) (doomed []string) {
+	for _, entry := range entries {
+		key := entry["key"]
+		pending, changes := entry["pending"]
+		o.current[key], o.wanted[key] = entry["value"], entry["value"]
+		if changes || entry["delete"] != "" {
+			o.wanted[key], o.pending = pending, append(o.pending, key)
+		}
+		if entry["delete"] == "2" {
+			doomed = append(doomed, key)
+		}
+	}
+	for _, values := range []map[string]string{o.current, o.wanted} {
+		values["description"] = records.SplitDescription(values["description"])
+		values["tags"], _ = records.SplitTags(values["tags"])
+	}
+	return doomed
+}
+
+// readVolumes reads which volumes are outgoing, unused or deleted.
+func (o *Outcome) readVolumes(s *Start, doomed []string) {
+	now := s.lab.Volumes()
+	volumeIn := func(device string) pvelab.Volume {
+		volid := predict.Value{Text: device}.Volume()
+		i := slices.IndexFunc(now, func(v pvelab.Volume) bool { return v.ID == volid && (v.Node == "" || v.Node == o.node) })
+		if i < 0 || strings.Contains(device, "media=cdrom") {
+			return pvelab.Volume{}
+		}
+		return now[i]
+	}
+	isUnused, isAttached := map[pvelab.Volume]bool{}, map[pvelab.Volume]bool{}
+	for key, device := range o.current {
+		switch v := volumeIn(device); {
+		case guestconfig.UnusedSlots.Has(key):
+			isUnused[v] = true
+		case guestconfig.IsDrive(key) && v.VMID == o.vmid && v != volumeIn(o.wanted[key]):
+			o.outgoing[key], isUnused[v] = device, !slices.Contains(doomed, key)
+		}
+		if guestconfig.IsDrive(key) {
+			isAttached[volumeIn(o.wanted[key])] = true
+		}
+	}
+	o.deleted, o.unused = map[string]bool{}, map[string]bool{}
+	for _, was := range s.volumes {
+		if was.Content != "images" || was.Node != "" && was.Node != s.nodes[o.vmid] {
+			continue
+		}
+		is, exists := s.follow(was, now)
+		o.deleted[was.ID], o.unused[was.ID] = !exists, exists && isUnused[is] && !isAttached[is]
+		if (was.VMID == o.vmid || o.unused[was.ID]) && !strings.Contains(was.ID, "cloudinit") { // A cloud-init drive has no data.
+			o.had = append(o.had, was.ID)
+		}
+	}
+	for key, volid := range o.current { // PVE also lists a volume that does not exist.
+		if guestconfig.UnusedSlots.Has(key) && volumeIn(volid).ID == "" {
+			o.deleted[volid], o.unused[volid] = false, true
+		}
+	}
+}
+
+// follow returns what has become of a volume. A move or a migration renames it, so it is found by its contents.
+// Those are not unique: a restore and a move that could not delete its source leave two copies.
+func (s *Start) follow(was pvelab.Volume, now []pvelab.Volume) (is pvelab.Volume, exists bool) {
+	isSame := func(a, b pvelab.Volume) bool {
+		return a.ID == b.ID && a.Node == b.Node && a.Contents.Disk == b.Contents.Disk
+	}
+	for _, v := range now {
+		switch {
+		case isSame(v, was):
+			return v, true
+		case v.Contents.Disk == was.Contents.Disk && !slices.ContainsFunc(s.volumes, func(old pvelab.Volume) bool { return isSame(old, v) }):
+			is, exists = v, true
+		}
+	}
+	return is, exists
+}
+
+func (o *Outcome) readEvents(s *Start) {
+	for i, change := range s.lab.PowerChanges() {
+		if change.VMID != o.vmid {
+			continue
+		}
+		if o.isUp = change.Running; i >= s.powerChanges {
+			o.wentDown = o.wentDown || !change.Running
+		}
+	}
+	o.cameBack = o.wentDown && o.isUp
+	o.wasDisconnected = slices.ContainsFunc(s.lab.Disconnects()[s.disconnects:], func(d pvelab.Disconnect) bool { return d.VMID == o.vmid })
+}
+
+// list returns the fields of the objects that an API path lists.
+func (s *Start) list(t testing.TB, path string, params map[string]string) (all []map[string]string) {
+	t.Helper()
+	data, err := s.lab.Do(http.MethodGet, path, params)
+	if err != nil {
+		t.Errorf("the lab cannot be read: %v", err)
+	}
+	entries, _ := data.([]any)
+	for _, entry := range entries {
+		fields, _ := entry.(map[string]any)
+		texts := make(map[string]string, len(fields))
+		for name, value := range fields {
+			switch v := value.(type) {
+			case string:
+				texts[name] = v
+			case float64:
+				texts[name] = strconv.FormatFloat(v, 'f', -1, 64)
+			}
+		}
+		all = append(all, texts)
+	}
+	return all
+}
