@@ -14,7 +14,7 @@ var mutants = []mutant{
 	}, otherwise: test{"proxmox", "TestGateChecksTheOwnerOfAVolume"}},
 	{name: "plan-and-gate-ignore-volume-owner", edits: []edit{
 		{"proxmox/gate_volume.go", "if owner != vmid", "OLD && !PLANTED"},
-		{"engine/guests/check_volume.go", "if !codec.IsForeign(volid, vmid)", "OLD || PLANTED"},
+		{"engine/guestcheck/volumes.go", "if !codec.IsForeign(volid, vmid)", "OLD || PLANTED"},
 	}},
 	{name: "gate-permits-any-deletion", edits: []edit{
 		{"proxmox/gate_deletion.go", "if !list.Covers(slot, device)", "OLD && !PLANTED"},
@@ -39,36 +39,36 @@ var mutants = []mutant{
 		{"engine/guests/expected.go", "slices.Contains(slots, slot)", "OLD && !PLANTED"},
 	}},
 	{name: "sizes-are-not-compared", edits: []edit{
-		{"engine/guests/expected.go", "case e.destroys, e.deletes.Has(", "case PLANTED: return true\nOLD"},
+		{"engine/guests/expected.go", "case e.Destroys, e.Deletes.Has(", "case PLANTED: return true\nOLD"},
 	}},
 	{name: "destroy-is-not-compared", edits: []edit{
 		{"engine/guests/expected.go", "if isLost", "OLD && !PLANTED"},
 	}},
 	{name: "power-is-not-compared", edits: []edit{
-		{"engine/guests/drift.go", "string(power) != needed", "OLD && !PLANTED"},
+		{"engine/guestapply/drift.go", "string(power) != needed", "OLD && !PLANTED"},
 	}},
 	{name: "tags-are-not-compared", edits: []edit{
-		{"engine/guests/drift.go", "case len(added) == 0", "OLD, PLANTED"},
+		{"engine/guestapply/drift.go", "case len(added) == 0", "OLD, PLANTED"},
 	}},
 	{name: "plan-is-compared-only-once", edits: []edit{
-		{"engine/guests/drift.go", "return a.checkPower(ctx)", "if PLANTED { a.journal.Compare = nil }\nOLD"},
+		{"engine/guestapply/drift.go", "return a.checkPower(ctx)", "if PLANTED { a.journal.Compare = nil }\nOLD"},
 	}},
 
 	// Updates.
 	{name: "every-update-is-refused", edits: []edit{
-		{"engine/guests/plan_frame.go", "planner.CheckSettings()", `OLD; if d.updatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
+		{"engine/guestplan/check.go", "f.run(ctx, c, checks.Settings)", `OLD; if d.UpdatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
 	}},
 	{name: "deletions-are-not-announced", edits: []edit{
-		{"engine/guests/plan_removals.go", "if len(deletions) == 0", "OLD || PLANTED"},
+		{"engine/guestcheck/restart.go", "if len(deletions) == 0", "OLD || PLANTED"},
 	}},
 	{name: "on-removal-is-ignored", edits: []edit{
-		{"engine/guests/plan_removals.go", "guestschema.DestroysOnRemoval(prior)", "OLD || PLANTED"},
+		{"engine/guestplan/removals.go", "guestschema.DestroysOnRemoval(prior)", "OLD || PLANTED"},
 	}},
 	{name: "reboot-never-is-ignored", edits: []edit{
-		{"engine/guests/plan_restart.go", "if !isAllowed", "OLD && !PLANTED"},
+		{"engine/guestplan/steps.go", "return isAllowed &&", "return (isAllowed || PLANTED) &&"},
 	}},
 	{name: "failed-update-forgets-its-additions", edits: []edit{
-		{"engine/guests/apply_failed.go", "if len(a.writes()) > 0", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "if len(a.writes()) > 0", "OLD && !PLANTED"},
 	}},
 	{name: "move-ignores-pending-options", edits: []edit{
 		{"lifecycle/move.go", "if hasPendingOptions(own.Config(), slot)", "OLD && !PLANTED"},
@@ -91,30 +91,30 @@ var mutants = []mutant{
 			OLD`},
 	}},
 	{name: "old-disks-are-not-kept", edits: []edit{
-		{"resources/vm/reinstall_old_disks.go", "return guests.KeepOldDisks", "if !PLANTED { OLD }"},
+		{"resources/vm/vmplan/reinstall_old_disks.go", "return guests.KeepOldDisks", "if !PLANTED { OLD }"},
 	}},
 	{name: "container-ignores-keep", edits: []edit{
-		{"resources/container/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+		{"resources/container/ctmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
 	}},
 	{name: "vm-ignores-keep", edits: []edit{
-		{"resources/vm/reinstall_plan.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
 	}},
 
 	// Destroys.
 	{name: "destroy-ignores-unknown-disks", edits: []edit{
-		{"engine/guests/destroy.go", "detaching); len(disks) > 0", "OLD && !PLANTED"},
+		{"engine/guests/unknown_disks.go", "detaching); len(disks) > 0", "OLD && !PLANTED"},
 	}},
 	{name: "old-guest-goes-before-its-successor-is-ready", edits: []edit{
-		{"engine/guests/apply_successor.go", "if len(unready) == 0", "OLD || PLANTED"},
+		{"engine/guestapply/successor.go", "if len(unready) == 0", "OLD || PLANTED"},
 	}},
 	{name: "destroy-skips-leftovers", edits: []edit{
 		{"lifecycle/destroy_result.go", "if err := t.freeOrphans(", "if !d.found.isEmpty() && PLANTED { return nil }; OLD"},
 	}},
 	{name: "destroy-deletes-all-with-the-vmid", edits: []edit{
-		{"engine/guests/destroy.go", `onDestroy(d.State, "unreferenced_disks")`, "OLD || PLANTED"},
+		{"engine/guestapply/destroy.go", `guests.OnDestroy(d.State, "unreferenced_disks")`, "OLD || PLANTED"},
 	}},
 	{name: "other-users-of-a-volume-are-ignored", edits: []edit{
-		{"engine/guests/foreign_uses.go", "kept = append(kept, use.String())", "if !PLANTED { OLD }"},
+		{"engine/guests/refusals.go", "kept = append(kept, use.String())", "if !PLANTED { OLD }"},
 	}},
 
 	// Snapshots of a proxmox_volume.
@@ -131,6 +131,17 @@ var mutants = []mutant{
 		{"lifecycle/volumes/snapshot_volumes.go", "if attached {", "if attached || PLANTED {"},
 	}},
 
+	// The prediction.
+	{name: "prediction-ignores-hotplug", edits: []edit{
+		{"predict/hotplug.go", `if features == "" || features == "1"`, "OLD || PLANTED"},
+	}},
+	{name: "prediction-restores-what-the-backup-omits", edits: []edit{
+		{"predict/volumes.go", "case c.Restores && !isIncluded && source.Kind == guestconfig.KindVM", "OLD && !PLANTED"},
+	}},
+	{name: "prediction-keeps-the-mac-of-the-source", edits: []edit{
+		{"predict/volumes.go", "case guestconfig.NetworkSlots.Has(key)", "OLD && !PLANTED"},
+	}},
+
 	// Rolling updates.
 	{name: "turn-ends-before-readiness", edits: []edit{
 		{"rolling/turn.go", "return m.poll(ctx)", "if PLANTED { return nil }; OLD"},
@@ -139,7 +150,7 @@ var mutants = []mutant{
 		{"rolling/errors.go", "turns+len(obstacles) < maxUnavailable", "(OLD || turns+len(obstacles) == maxUnavailable && PLANTED)"},
 	}},
 	{name: "replug-takes-no-turn", edits: []edit{
-		{"engine/guests/decision.go", "d.disconnects()", "OLD && !PLANTED"},
+		{"engine/guestplan/predicted.go", "d.mayDisconnect()", "OLD && !PLANTED"},
 	}},
 	{name: "stopped-member-is-overlooked", edits: []edit{
 		{"rolling/survey.go", "case other.unreadable:", "case other.stopped && PLANTED:\nOLD"},
