@@ -73,7 +73,8 @@ func copyOfSource(e *editor) object {
 	if !e.isVM() {
 		block = object{"hostname": e.name(), "clone_from": sourceVMID}
 	}
-	if e.chance(0.6) {
+	omitsDisk := slices.ContainsFunc(e.history.Source.Values, func(each string) bool { return strings.Contains(each, "backup=0") })
+	if e.chance(0.6) && !omitsDisk { // Only a restore tells that disk from others.
 		return block
 	}
 	backup := e.now.lastBackup(&guest{vmid: sourceVMID, kind: kindOf(typeOf(e.address))})

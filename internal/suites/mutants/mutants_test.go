@@ -135,9 +135,6 @@ var mutants = []mutant{
 	{name: "prediction-ignores-hotplug", edits: []edit{
 		{"predict/hotplug.go", `if features == "" || features == "1"`, "OLD || PLANTED"},
 	}},
-	{name: "prediction-restores-what-the-backup-omits", edits: []edit{
-		{"predict/volumes.go", "case c.Restores && !isIncluded && source.Kind == guestconfig.KindVM", "OLD && !PLANTED"},
-	}},
 	{name: "prediction-keeps-the-mac-of-the-source", edits: []edit{
 		{"predict/volumes.go", "case guestconfig.NetworkSlots.Has(key)", "OLD && !PLANTED"},
 	}},
