@@ -57,6 +57,8 @@ func imports(t *testing.T, d *drafting) {
 			d.State.SetNullAt(g.Name) // The plan would show it as removed.
 		}
 	}
+	vmmodel.ClearHeld(d.State, "scsi0")
+	vmmodel.ClearHeld(d.State, "scsi5")
 	d.State.Values["template"] = types.Int64Value(0)
 	d.State.Values[settings.AppliedName] = paths().Value([]string{"scsi0", "scsi5"})
 }
