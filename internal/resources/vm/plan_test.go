@@ -214,7 +214,7 @@ func TestDraftChanges(t *testing.T) {
 		"the first change after an import records the rest": {
 			config: o{"name": "web", "template": 9000, "reboot": "auto", "on_boot": true, "disks": o{"scsi0": o{}, "scsi5": o{}}},
 			change: imports,
-			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true, "disks": o{"scsi0": o{"on_removal": "detach"}, "scsi5": o{"on_removal": "detach"}}},
+			want:   o{"template": num("9000"), "reboot": "auto", "on_boot": true},
 		},
 	}
 	for name, test := range tests {
