@@ -77,7 +77,7 @@ func (ch *ctChange) unplug(key string) error {
 	switch {
 	case hotplugged(key) || key == "swap" || key == "cpulimit" || key == "cpuunits":
 		return nil
-	case guestconf.IsNet(key):
+	case guestconf.IsNet(key) && len(key) == len("net0"): // A device in a slot with two digits stays until the next start.
 		ch.c.lab.disconnect(ch.g, key)
 		return nil
 	case guestconf.UnusedRE.MatchString(key):

@@ -122,8 +122,6 @@ type run struct {
 	// needBoot has the keys that call for a reboot without being pending. The running guest may refuse to give up
 	// a device.
 	needBoot map[string]Fact
-	// reordersBoot is set if Proxmox VE may have changed the boot order by itself, which calls for no reboot.
-	reordersBoot bool
 	// detached are the unused slots that the steps so far have filled.
 	detached []string
 	// loose are the volumes that may have left their slots.
@@ -184,9 +182,7 @@ func (r *run) start() {
 func (r *run) rebootIfPending() {
 	r.Reboots, r.Waited = r.steps.AwaitsBoot, r.needBoot
 	for key, isPending := range r.Pending {
-		if key != bootKey || !r.reordersBoot {
-			r.Waited[key] = max(r.Waited[key], isPending)
-		}
+		r.Waited[key] = max(r.Waited[key], isPending)
 	}
 	for _, waits := range r.Waited {
 		r.Reboots = max(r.Reboots, waits)

@@ -58,9 +58,6 @@ func (r *run) reorderBoot(key string, value Value) {
 		r.set(bootKey, Unknown)
 	default:
 		r.Wanted.Set(bootKey, Unknown)
-		if r.Pending[bootKey] == No {
-			r.reordersBoot = true
-		}
 		r.Pending[bootKey] = Maybe
 	}
 }

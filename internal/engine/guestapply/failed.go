@@ -73,7 +73,7 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
 		a.leaveUnmanaged(failed, before, after)
 	}
 	a.saveVolumes(failed, before, after)
-	guests.SavePendingVolumes(ctx, a.Private, after, a.Diags)
+	guests.SavePending(ctx, a.Private, after, a.Diags)
 	a.savePassword(failed, after)
 	a.saveGroups(failed, before, after)
 	a.saveServices(ctx, failed)

@@ -140,7 +140,8 @@ func staticAddresses(g predict.Guest, d settings.Document, slot string) []netip.
 	value := g.Wanted.Get(slot)
 	if g.Kind == guestconfig.KindVM {
 		value = g.Wanted.Get("ipconfig" + strings.TrimPrefix(slot, "net"))
-		if value.Text == "" || g.CloudInitDrive() == "" && g.Wanted.KnowsSlots(guestconfig.DiskSlots) {
+		snippet, _ := g.Wanted.Get("cicustom").Property("network") // It replaces the generated network configuration.
+		if value.Text == "" || snippet != "" || g.CloudInitDrive() == "" && g.Wanted.KnowsSlots(guestconfig.DiskSlots) {
 			return nil
 		}
 	}

@@ -47,6 +47,8 @@ func warnOfReboot(c *guestplan.Change, f *guestplan.Findings, cloudInit []string
 		why = " (changing: " + strings.Join(names, ", ") + ")"
 	case len(pending) > 0:
 		why = " (pending: " + strings.Join(pending, ", ") + ")"
+	case after.Waited["boot"] != predict.No:
+		why = " (changing: the boot order, which Proxmox VE adapts to the devices)"
 	}
 	if after.Reboots == predict.Yes {
 		f.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("The %s will be restarted", c.Kind),
@@ -73,7 +75,8 @@ func warnOfPending(c *guestplan.Change, f *guestplan.Findings, cloudInit []strin
 	waiting := slices.DeleteFunc(c.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !c.Kind.IsCloudInitKey(key) })
 	isListed := len(listed)+len(cloudInit)+len(waiting) > 0
 	// A failed change may have left the guest without that network device, which every plan reports.
-	if len(added) == 0 && !slices.ContainsFunc(waiting, guestconfig.NetworkSlots.Has) {
+	lacksNIC := slices.ContainsFunc(waiting, func(key string) bool { return guestconfig.NetworkSlots.Has(key) && after.Pending[key] == predict.Yes })
+	if len(added) == 0 && !lacksNIC {
 		return
 	}
 	for _, name := range added {

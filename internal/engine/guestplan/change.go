@@ -80,6 +80,8 @@ type Change struct {
 	ownership string
 	// pending is what the last refresh found beside the devices.
 	pending guests.PendingVolumes
+	// hotplugInputs is the value of [guests.PrivateHotplugInputs], or nil in the state of an earlier release.
+	hotplugInputs map[string]string
 	// read is the guest's configuration, or nil if the run has not read it.
 	read *guestconfig.Config
 	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.

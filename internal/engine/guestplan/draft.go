@@ -60,6 +60,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.ownership = guests.PrivateOwnership.Get(ctx, req.Private, d.Diags)
 	d.Jobs = guests.PrivateJobs.Get(ctx, req.Private, d.Diags)
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
+	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil

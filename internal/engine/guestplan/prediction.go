@@ -148,7 +148,14 @@ func (c *Change) lastKnown() predict.Guest {
 	devices := guests.DevicesIn(c.State)
 	g := predict.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node(), Up: c.isUp(), Pending: map[string]predict.Fact{}, Doomed: c.pending.Deleted}
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !c.Kind.IsDevice(key) })
+	pending := slices.DeleteFunc(c.State.RebootRequired(), c.Kind.IsCloudInitKey)
+	isRecorded := func(key string) bool { return c.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
 	if c.State.Provisioned() { // Otherwise the state has what was planned.
+		for _, key := range guests.HotplugInputs {
+			if isRecorded(key) && !slices.Contains(pending, key) {
+				g.Wanted.Set(key, predict.Value{Text: c.hotplugInputs[key]})
+			}
+		}
 		state := c.State.Clone()
 		for _, group := range c.Kind.Table.Groups {
 			if devices != nil && group.InDevices && (group.Slots != nil || group.Device != "") {
@@ -166,9 +173,11 @@ func (c *Change) lastKnown() predict.Guest {
 	}
 
 	g.Current = g.Wanted.Clone()
-	for _, key := range slices.DeleteFunc(c.State.RebootRequired(), c.Kind.IsCloudInitKey) {
+	for _, key := range pending {
 		g.Pending[key] = predict.Yes
 		switch wanted := g.Wanted.Get(key); {
+		case isRecorded(key):
+			g.Current.Set(key, predict.Value{Text: c.hotplugInputs[key]})
 		case slices.Contains(c.pending.Incoming, key):
 			g.Current.Set(key, predict.Value{})
 		case guestconfig.IsDrive(key) && wanted.Exists() == predict.Yes:
@@ -187,9 +196,6 @@ func (c *Change) lastKnown() predict.Guest {
 		slot := "mp" + strconv.Itoa(firstSpareMount+i)
 		g.Current.Set(slot, predict.Value{Text: volid})
 		g.Pending[slot] = predict.Yes
-	}
-	if _, isKnown := g.Current.Get("hotplug").Plain(); c.Kind.Kind == guestconfig.KindVM && (c.pending.Hotplug != "" || !isKnown) {
-		g.Current.Set("hotplug", predict.Value{Text: c.pending.Hotplug})
 	}
 	return g
 }

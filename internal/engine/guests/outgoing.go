@@ -29,11 +29,25 @@ type PendingVolumes struct {
 	Incoming []string `json:"incoming,omitempty"`
 	// Foreign are the IDs of other guests' volumes that a container unmounts, and then lists as unused.
 	Foreign []string `json:"foreign,omitempty"`
-	// Hotplug is a VM's current hotplug setting, which decides what stays pending. It is "" for PVE's default.
-	Hotplug string `json:"hotplug,omitempty"`
 }
 
-func SavePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+// PrivateHotplugInputs contains the current values of the [HotplugInputs] that the guest has. With them, the plan that
+// an apply repeats without a refresh decides on a restart like the first one, also if the values are inherited.
+const PrivateHotplugInputs tfbase.PrivateKey[map[string]string] = "hotplug_inputs"
+
+// HotplugInputs are the keys whose old values most often decide whether a change stays pending.
+var HotplugInputs = []string{"agent", "balloon", "boot", "cores", "features", "hotplug", "machine", "memory", "ostype", "sockets", "vcpus"}
+
+// SavePending writes [PrivateHotplugInputs] and [PrivatePendingVolumes].
+func SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+	inputs := map[string]string{}
+	for _, key := range HotplugInputs {
+		if value := config.Get(key); value != "" {
+			inputs[key] = value
+		}
+	}
+	PrivateHotplugInputs.Set(ctx, to, inputs, diags)
+
 	var incoming, foreign []string
 	for _, slot := range config.PendingKeys() {
 		if guestconfig.IsDrive(slot) && IsIncoming(config, slot) {
@@ -43,11 +57,11 @@ func SavePendingVolumes(ctx context.Context, to tfbase.PrivateWriter, config *gu
 			foreign = append(foreign, volid)
 		}
 	}
-	if len(incoming) == 0 && len(foreign) == 0 && config.Get("hotplug") == "" && len(config.PendingDestroy) == 0 {
+	if len(incoming) == 0 && len(foreign) == 0 && len(config.PendingDestroy) == 0 {
 		PrivatePendingVolumes.Drop(ctx, to, diags)
 		return
 	}
-	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign, Hotplug: config.Get("hotplug")}, diags)
+	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
 }
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.

@@ -176,6 +176,11 @@ func TestClonesInheritOneAddress(t *testing.T) {
 		if a, b := configOf(t, lab, "vm", 20010)["ipconfig0"], configOf(t, lab, "vm", 20011)["ipconfig0"]; a != b {
 			t.Errorf("the clones have %q and %q", a, b)
 		}
+
+		do(t, lab, "PUT", "/nodes/pve1/qemu/9000/config", "cicustom", "network=local:snippets/network.yaml")
+		lab.Restart(t)
+		first.Save(t, step{Config: cloneWith(nil)})
+		wantWithout(t, lab.Manage(t, "proxmox_vm").Save(t, step{Config: cloneWith(object{"name": "c", "vmid": 20012})}).Planning, sameAddress)
 	})
 }
 
@@ -220,6 +225,58 @@ func TestPlanTellsARestartFromNone(t *testing.T) {
 		shown, wasRestarted := change("memory.mib", 4096)
 		if shown.Single(t, "The VM will be restarted", "memory"); !wasRestarted {
 			t.Error("more memory does not restart the VM")
+		}
+	})
+}
+
+// Each case changes a running clone with reboot = "auto", and ends with an empty plan.
+func TestRestartFollowsInheritedValues(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		inherits []string
+		change   object
+		want     string
+	}{
+		"hot-plugged memory":    {inherits: []string{"hotplug", "memory", "numa", "1", "memory", "2048"}, change: object{"memory": object{"mib": 4096}}},
+		"a balloon":             {inherits: []string{"memory", "2048"}, change: object{"memory": object{"balloon_mib": 1024}}},
+		"the inherited cores":   {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 2}}},
+		"an option of agent":    {inherits: []string{"agent", "1"}, change: object{"agent": object{"fstrim_cloned_disks": true}}},
+		"other cores":           {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 3}}, want: "will be restarted"},
+		"a drive that can boot": {inherits: []string{"boot", "order=scsi0"}, change: object{"cdrom": object{"scsi4": object{"volume_id": "none"}}}, want: "the boot order"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onLab(t, func(t *testing.T, lab *protocol.Lab) {
+				do(t, lab, "PUT", "/nodes/pve1/qemu/9000/config", test.inherits...)
+				config := cloneWith(object{"reboot": "auto"})
+				vm := create(t, lab, "vm", config)
+				maps.Copy(config, test.change)
+				if saved := settle(t, vm, protocol.Update, config); test.want != "" {
+					saved.Planning.Single(t, test.want)
+				} else if shown := saved.Diagnostics(); len(shown) > 0 {
+					t.Error(shown)
+				}
+			})
+		})
+	}
+}
+
+func TestContainerKeepsNet10UntilItsNextStart(t *testing.T) {
+	onLab(t, func(t *testing.T, lab *protocol.Lab) {
+		config := containerOn("local-lvm").With(t, "power", "running")
+		ct := create(t, lab, "container", config.With(t, `network["net10"]`, object{"name": "eth10", "bridge": "vmbr0"}))
+		ct.Run(t, step{Config: config}).Planning.WantContains(t, "pending until")
+		ct.State.Want(t, object{"reboot_required": []any{"net10"}})
+	})
+}
+
+func TestPendingNetworkChangeThatIsTakenBackIsSilent(t *testing.T) {
+	onLab(t, func(t *testing.T, lab *protocol.Lab) {
+		do(t, lab, "PUT", "/nodes/pve1/qemu/9000/config", "hotplug", "disk")
+		config := cloneWith(object{"network": object{"net0": object{"bridge": "vmbr0"}}})
+		vm := create(t, lab, "vm", config)
+		vm.Run(t, step{Config: config.With(t, `network["net0"].mtu`, 1400)}).Planning.WantContains(t, "pending until")
+		if shown := settle(t, vm, protocol.Update, config).Diagnostics(); len(shown) > 0 {
+			t.Error(shown)
 		}
 	})
 }
