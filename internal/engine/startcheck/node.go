@@ -58,7 +58,7 @@ func aboveBridgeMTU(g *guest) string {
 	if most == 0 || mtu <= most {
 		return ""
 	}
-	return fmt.Sprintf("mtu is %d, but the bridge %s on node %s has %c. Set mtu to at most %[4]d, or raise the MTU in the bridge's configuration first. "+
+	return fmt.Sprintf("mtu is %d, but the bridge %s on node %s has %d. Set mtu to at most %[4]d, or raise the MTU in the bridge's configuration first. "+
 		"If the same apply does that, add the bridge's proxmox_network_interface to depends_on.", mtu, bridge, g.Node.name, most)
 }
 

@@ -122,7 +122,7 @@ func TestNewMACGetsALease(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
 	v.change(t, running)
-	v.change(t, o{"network": o{"net0": device(secondMAC)}}).WantContains(t, "will be restarted")
+	v.change(t, o{"network": o{"net0": device(secondMAC)}}).WantContains(t, "may be restarted")
 	if v.State["ipv4_address"] == nil {
 		t.Error("the guest has no address")
 	}

@@ -52,6 +52,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.DroppedBootDisk,
 			guestcheck.RecordNew,
 			checkAddressConfigured,
+			checkHeld,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
 			checkDiskRemovals,
@@ -69,7 +70,6 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.Services,
 			guestcheck.Bridges,
 			checkLUNs,
-			checkHeld,
 		},
 		Node: []guestplan.Check{
 			guestcheck.Storages,
