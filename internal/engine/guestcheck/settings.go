@@ -152,6 +152,7 @@ func DroppedBootDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 }
 
+// KeptSettings warns of removed settings whose values the guest keeps.
 func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return

@@ -117,6 +117,7 @@ func (c *Change) inherit(source *guestconfig.Config) {
 // slot is empty. A new guest has none.
 func (c *Change) Device(slot string) string { return settings.TextOf(c.State.Devices()[slot]) }
 
+// IsGone reports whether the guest no longer exists, but has left something to clean up.
 func (c *Change) IsGone() bool { return c.State.Status() == guests.StatusGone }
 
 // Creates reports whether the plan creates a guest. A replacement is planned twice: first against

@@ -24,6 +24,7 @@ func (e *ChangedError) Error() string {
 	return "it has changed since the plan: " + strings.Join(e.Changes, "; ")
 }
 
+// Report adds the error for an action that it prevents.
 func (e *ChangedError) Report(action string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot "+action+": it has changed since the plan",
 		losses.Bullets(e.Changes)+"\n\nPlan again, without -refresh=false, and check that the new plan does what you want. "+
@@ -53,6 +54,7 @@ func (e *ChangedError) othersIn(err error) error {
 	return errors.Join(others...)
 }
 
+// NewChangedError returns a [ChangedError], or nil if there are no changes.
 func NewChangedError(changes []string) error {
 	if len(changes) == 0 {
 		return nil

@@ -65,6 +65,7 @@ type PendingCloudInit struct {
 	Addresses map[string]string `json:"addresses,omitempty"`
 }
 
+// Save writes the changes to the private state, or removes the key if there are none.
 func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if len(p.Keys) == 0 {
 		PrivateCloudInit.Drop(ctx, to, diags)

@@ -52,6 +52,7 @@ func (k *Kind) Dropped(config settings.Document, values map[string]string) []str
 	return keys
 }
 
+// CheckBootDiskStays fails if a new guest would lose the disk that it boots from.
 func CheckBootDiskStays(config settings.Document, source *guestconfig.Config, dropped []string) error {
 	if boot, found := source.BootDisk(); found && slices.Contains(dropped, boot) && settings.IsNull(config.Values["boot_order"]) {
 		return fmt.Errorf("the source boots from %s: remove it from %s, or set boot_order to another device", boot, guestschema.DropName)

@@ -93,6 +93,7 @@ func (k *Kind) Describe(state settings.Document) string {
 // checks that against the configuration from before the request. So an update turns protection off in
 // a request of its own, then deletes volumes, and turns it on in the main write.
 
+// ProtectionName is the attribute, and PVE's key, that protects a guest and its volumes from removal.
 const ProtectionName = "protection"
 
 // DeviceIn returns what a document has for the device in a slot, or nil.

@@ -25,6 +25,7 @@ import (
 // IsLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
 func IsLeftover(known string) bool { return strings.Contains(known, ":") }
 
+// LeftoversIn returns the leftovers among the known volumes.
 func LeftoversIn(known []string) []string {
 	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !IsLeftover(each) })
 }

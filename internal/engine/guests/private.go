@@ -84,6 +84,7 @@ func saveIdentityOf(ctx context.Context, to tfbase.PrivateWriter, config *guestc
 	SaveFallbackIdentity(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
 
+// SaveFallbackIdentity writes what identifies a guest that loses its marker.
 func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	known := fallbackIdentity{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
 	if known.SMBIOSUUID != "" || known.MACs != "" {

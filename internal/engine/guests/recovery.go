@@ -44,6 +44,7 @@ func ExplainNeededGuest(vmid int) string {
 		"Or set create_before_destroy, which restores the backup while the old guest exists", vmid))
 }
 
+// ExplainLostPrivilege says that a privilege which the restore needs ends with the old guest.
 func ExplainLostPrivilege(privilege string, vmid int, remedy string) string {
 	return fmt.Sprintf("The API token has %s on /vms/%d only through the guest's pool or its own ACL entries, and both end with the guest. Nothing was destroyed.\n\n"+
 		"%s. Or grant %[1]s on /vms with propagation, which applies to every guest.", privilege, vmid, remedy)
@@ -67,9 +68,11 @@ func ReadBackup(ctx context.Context, client *proxmox.Client, node, volid string)
 	return config, err
 }
 
+// UncheckedRestoreRemedy is the way out if a guest would be destroyed before its backup can be checked.
 const UncheckedRestoreRemedy = "Set restore_from, and node or allowed_nodes, to values that are known in the plan, or first apply what they depend on with -target. " +
 	"Or set create_before_destroy without vmid, which restores the backup while the old guest exists"
 
+// StoragesPath is the prefix of a storage's ACL path.
 const StoragesPath = "/storage/"
 
 // IsRestored reports whether a guest was or will be restored from a backup.

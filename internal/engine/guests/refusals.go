@@ -100,6 +100,7 @@ func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected 
 	return kept
 }
 
+// DetachFirst is the way out if another guest uses a volume that would be deleted.
 const DetachFirst = "Detach the volume from the other guest, or destroy that guest, in a separate apply first. " +
 	"To keep the data, reassign the volume in Proxmox VE (Reassign Owner)."
 

@@ -19,6 +19,7 @@ func ReplacedNotesOf(data *tfbase.ProviderData) ReplacedNotes {
 
 func (n ReplacedNotes) fact(guest string) string { return n.endpoint + " " + guest }
 
+// Add notes that a plan replaces a guest.
 func (n ReplacedNotes) Add(guest string) {
 	fact := n.fact(guest)
 	_, _ = n.store.Add(notes.Replaced, fact), n.store.Add(notes.Replaced, n.store.InCommand(fact)) // Without them, the apply warns.

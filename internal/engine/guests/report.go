@@ -102,6 +102,7 @@ func (k *Kind) Inherit(state settings.Document, config *guestconfig.Config, isOp
 	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettings(EffectiveValues(config)), isOpen))
 }
 
+// HasUnknownEntry reports whether a value is unknown, or is a map with an unknown entry.
 func HasUnknownEntry(value attr.Value) bool {
 	for _, entry := range settings.Entries(value) {
 		if entry.IsUnknown() {

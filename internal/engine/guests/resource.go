@@ -31,6 +31,7 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 	}}
 }
 
+// Defaults returns the provider's defaults, which are empty until it is configured.
 func (r *Resource) Defaults() tfbase.Defaults {
 	if r.Data == nil {
 		return tfbase.Defaults{}

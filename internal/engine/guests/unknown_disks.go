@@ -88,6 +88,7 @@ func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) 
 	return unknown
 }
 
+// IsDetached reports whether a slot is that of an unused disk.
 func IsDetached(slot string) bool { return guestconfig.UnusedSlots.Has(slot) }
 
 // VolumeSlots returns the sorted slots whose volumes are destroyed with the guest.

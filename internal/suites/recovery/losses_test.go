@@ -67,7 +67,7 @@ func TestRecoveryWarnsOnlyOfWhatItDoesNotRestore(t *testing.T) {
 			guest.Tainted = how == "tainted"
 			lab.Restart(t)
 			saved := guest.Save(t, step{Config: config, Replace: how == "-replace"})
-			shown := append(saved.Planning, other.Save(t, step{Config: otherConfig}).Planning...) // A later plan shows the deferred warnings.
+			shown := slices.Concat(saved.Planning, other.Save(t, step{Config: otherConfig}).Planning) // A later plan shows the deferred warnings.
 			shown.Single(t, notRestored, lost+": local-lvm:")
 			wantWithout(t, shown, kept+":", "firewall")
 

@@ -22,6 +22,7 @@ func KeptSlots(d settings.Document) []string {
 	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
+// WithConfigured adds the configured and the kept mount points to the known slots.
 func WithConfigured(known []string, config, plan settings.Document) []string {
 	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.MountPoints()))
 	return append(slots, KeptSlots(plan)...)
@@ -32,6 +33,7 @@ func IsFromImage(key string) bool {
 	return strings.HasPrefix(key, "lxc.init.") || key == "lxc.signal.halt"
 }
 
+// RawRemedy is the way out if a reinstall would lose lxc.* lines.
 func RawRemedy(vmid int) string {
 	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
 		"and add them again before the container starts", vmid)

@@ -191,6 +191,7 @@ var startupGroup = guestschema.StartupGroup("container", "")
 
 var stopGroup = guestschema.StopGroup("container", "the container")
 
+// ReinstallGroup is the reinstall attribute.
 var ReinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
 	Doc: "Rebuilds the container under the same VMID when `template` changes: a new root volume is unpacked from the template, the mount points " +
@@ -208,5 +209,6 @@ var ReinstallGroup = &settings.Group{
 	},
 }
 
+// DestroyGroup is the on_destroy attribute.
 var DestroyGroup = guestschema.OnDestroyGroup("container", "destroyed, replaced or reinstalled",
 	"Volumes that this configuration did not create, such as `unused0` or a mount point added manually")

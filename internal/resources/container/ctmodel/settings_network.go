@@ -21,6 +21,7 @@ const (
 	methodAuto   = "auto"
 )
 
+// NetworkGroup is the network attribute.
 var NetworkGroup = &settings.Group{
 	Name: "network", Slots: settings.Numbered("net"), Live: settings.Immediate, InDevices: true,
 	Doc: "The network interfaces, by slot (`net0` …). They can be added, changed and removed while the container runs.",

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
+// RootSlot is PVE's key of the root volume.
 const RootSlot = "rootfs"
 
 // RawLine is how PVE stores paths, commands and variables in a container's configuration.
@@ -25,6 +26,7 @@ const RawLine = settings.OneLine | settings.Bytes
 // OtherVolumes are the slots of all volumes except the root volume, including detached ones.
 var OtherVolumes = guestconfig.Slots{"mp", "unused"}
 
+// RootGroup is the root_volume attribute.
 var RootGroup = &settings.Group{
 	Name: "root_volume", Device: RootSlot, NeverRemoved: true, InDevices: true,
 	Doc: "The root volume (`rootfs`). It is unpacked from the template, is always backed up, and can grow.",
@@ -40,6 +42,7 @@ var RootGroup = &settings.Group{
 	}, volumeSettings...),
 }
 
+// MountGroup is the mount_points attribute.
 var MountGroup = &settings.Group{
 	Name: "mount_points", Slots: settings.Numbered("mp"), Arrange: arrangeMount, Live: settings.MostlyImmediate, InDevices: true, Volume: IsVolume,
 	Doc: "The mount points, by slot (`mp0` …): new volumes with `storage` and `size_gib`, existing ones by `volume`, or bind mounts and devices " +
@@ -117,6 +120,7 @@ var volumeSettings = []settings.Setting{
 	},
 }
 
+// DeviceGroup is the passthrough attribute.
 var DeviceGroup = &settings.Group{
 	Name: "passthrough", Slots: settings.Numbered("dev"), Live: settings.MostlyImmediate, InDevices: true,
 	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password.",
@@ -144,6 +148,7 @@ var DeviceGroup = &settings.Group{
 // IsVolume reports whether a mount point is a volume, not a bind mount or device.
 func IsVolume(value string) bool { return codec.ParseMount(value).IsVolume() }
 
+// IsHostPath reports whether a mount point's volume is a directory or device of the node.
 func IsHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
 // arrangeMount plans in_backup. If backup is not configured, it may have been changed manually, so

@@ -17,8 +17,10 @@ import (
 // AsTemplate is the attribute that converts a container to a template.
 const AsTemplate = "as_template"
 
+// IsTemplate reports whether a container is to be a template.
 func IsTemplate(d settings.Document) bool { return settings.IsTrue(d.Values[AsTemplate]) }
 
+// IsLinked reports whether a container is a linked clone. A restored one never is.
 func IsLinked(d settings.Document) bool {
 	return settings.IsTrue(d.Values["linked_clone"]) && !guests.IsRestored(d)
 }

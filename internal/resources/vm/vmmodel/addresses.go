@@ -95,7 +95,7 @@ func AddressesByMAC(values map[string]string, given map[string]guestnet.Addressi
 // addressInputs returns the values that a network device's addresses depend on, apart from cloud-init's.
 func addressInputs(d settings.Document, slot string) []attr.Value {
 	agent := d.Values[vmsettings.AgentGroup.Name]
-	if !IsUnknown(agent) {
+	if !settings.IsUnknown(agent) {
 		agent = settings.Fields(agent)["enabled"]
 	}
 	return []attr.Value{settings.Fields(d.Network()[slot])["mac_address"], agent}

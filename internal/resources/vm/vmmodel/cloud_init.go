@@ -25,6 +25,7 @@ var CloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
 // value. Both are empty for a VM without the drive.
 type DriveLocation struct{ Slot, Storage string }
 
+// DriveLocationIn returns the configured location of the cloud-init drive.
 func DriveLocationIn(d settings.Document) DriveLocation {
 	cloudInit := settings.Fields(d.Values[vmsettings.CloudInitGroup.Name])
 	return DriveLocation{settings.TextOf(cloudInit[vmsettings.DriveSlotName]), settings.TextOf(cloudInit[vmsettings.DriveStorageName])}
@@ -84,6 +85,7 @@ const PrivateImportedPassword tfbase.PrivateKey[bool] = "imported_password"
 // not.
 const EffectiveName = "cloud_init_effective"
 
+// EffectiveGroup is the cloud_init_effective attribute.
 var EffectiveGroup = vmsettings.CloudInitGroup.Effective()
 
 // EffectiveIn returns cloud_init_effective for the values of a VM's configuration.
@@ -93,12 +95,12 @@ func EffectiveIn(values map[string]string) attr.Value {
 
 // Windows needs its cloud-init password as it is. PVE stores a hash unless the OS type that is in
 // effect before the request is Windows.
-
 const (
 	OsTypeKey   = "ostype"
 	PasswordKey = "cipassword"
 )
 
+// ErrPasswordHashed is the error for a password that Windows could not use.
 var ErrPasswordHashed = errors.New("the VM is running with an os_type that is not Windows, so Proxmox VE would store a hash of the password, " +
 	`which Windows cannot use. Set power = "stopped" for this apply, or restart the VM with the new os_type first`)
 

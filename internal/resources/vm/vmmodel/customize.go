@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/seedconfig"
 )
 
+// ErrNoCustomizeSlot is the error for a template that has no free slot for its seed.
 var ErrNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, so there is none for the seed of customize: free one, or set cloud_init." + vmsettings.DriveSlotName)
 
 // scsiDriveSlots are far from the slots in which clones add their disks.
@@ -48,6 +49,7 @@ func CustomizeSlot(d settings.Document) string {
 	return ""
 }
 
+// CustomizeName is the attribute that boots a new template once.
 const CustomizeName = "customize"
 
 // CustomizeOf decodes the customize attribute. It returns false if that is null or unknown.

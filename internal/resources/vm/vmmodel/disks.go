@@ -71,12 +71,13 @@ func BootStorage(config *guestconfig.Config) string {
 // ImageOf returns import_from of a disk. It is unknown if the disk is, and nil if there is none.
 func ImageOf(d settings.Document, slot string) attr.Value {
 	disk := d.Disks()[slot]
-	if IsUnknown(d.Values["disks"]) || IsUnknown(disk) {
+	if settings.IsUnknown(d.Values["disks"]) || settings.IsUnknown(disk) {
 		return types.StringUnknown()
 	}
 	return settings.Fields(disk)["import_from"]
 }
 
+// LUNInUseRemedy is the way out if another guest uses a LUN.
 const LUNInUseRemedy = "Two VMs on one LUN corrupt its data. Detach it there first, in a separate apply. If the guests coordinate their access, set shared = true on the disk"
 
 // LUNIn returns the LUN of a slot, or "" if it has none or that is unknown.

@@ -31,6 +31,7 @@ func HeldVolumes(d settings.Document) map[string]string {
 	return volumes
 }
 
+// HeldAt returns the path of the attribute that attaches a proxmox_volume to a slot.
 func HeldAt(slot string) path.Path {
 	return settings.At(vmsettings.DisksGroup.Name).AtMapKey(slot).AtName(vmsettings.HeldName)
 }
@@ -83,6 +84,7 @@ func CheckMovedHeld(state settings.Document, held []string, device func(slot str
 	return errors.Join(moved...)
 }
 
+// MovedError is the error for a slot that has the VM's own disk in place of its proxmox_volume.
 func MovedError(slot, device string) error {
 	return fmt.Errorf("the data of the proxmox_volume in %s was moved to %s, or restored there from a backup. That disk belongs to the VM and would be destroyed with it.\n\n%s",
 		slot, codec.VolumeIn(device), KeepingAdvice(slot, device))

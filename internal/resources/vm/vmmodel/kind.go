@@ -4,16 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
-
-func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
 // Kind describes how VMs differ from containers.
 var Kind = &guests.Kind{

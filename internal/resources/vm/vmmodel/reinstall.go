@@ -86,12 +86,13 @@ func SourceDigest(plan settings.Document) string {
 	return records.VMSource(plan.Integer("template"), settings.TextOf(TriggerOf(plan)), KeptDisks(plan), ConfiguredImages(plan))
 }
 
+// RollsBack reports whether reinstall.rollback is set.
 func RollsBack(d settings.Document) bool {
 	return settings.IsTrue(d.Reinstall()["rollback"])
 }
 
-// copyRoute is how the temporary clone of a template on another node gets to a VM's node.
-type copyRoute struct {
+// CopyRoute is how the temporary clone of a template on another node gets to a VM's node.
+type CopyRoute struct {
 	CloneRoute
 	// Linked is set if the clone shares the template's disks, so that only the reinstall copies them.
 	Linked bool
@@ -101,15 +102,15 @@ type copyRoute struct {
 
 // FindCopyRoute returns the route to a node, or why there is none. A template on shared storage is
 // cloned there, and any other as a new VM on the storage of vm's system disk would be.
-func FindCopyRoute(ctx context.Context, client *proxmox.Client, template, vm *guestconfig.Config, node string) (copyRoute, error) {
+func FindCopyRoute(ctx context.Context, client *proxmox.Client, template, vm *guestconfig.Config, node string) (CopyRoute, error) {
 	if direct, err := FindCloneRoute(ctx, client, template, node, ""); err == nil && direct.Local == "" {
 		isFull := func(volid string) bool {
 			return !codec.Disk{Volume: volid}.IsBase() && !codec.Disk{Volume: volid}.IsCloudInit()
 		}
-		return copyRoute{CloneRoute: direct, Linked: !slices.ContainsFunc(slices.Collect(maps.Values(template.Volumes())), isFull)}, nil
+		return CopyRoute{CloneRoute: direct, Linked: !slices.ContainsFunc(slices.Collect(maps.Values(template.Volumes())), isFull)}, nil
 	}
 	way, err := FindCloneRoute(ctx, client, template, node, BootStorage(vm))
-	return copyRoute{CloneRoute: way, Landing: BootStorage(vm)}, err
+	return CopyRoute{CloneRoute: way, Landing: BootStorage(vm)}, err
 }
 
 // ReinstallationName is the attribute that reports what a reinstall does to each disk.
@@ -122,10 +123,12 @@ const (
 	DiskCopied   = "copied"
 )
 
+// KeptDisks returns the slots in reinstall.keep.
 func KeptDisks(d settings.Document) []string {
 	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
+// TriggerOf returns reinstall.trigger.
 func TriggerOf(d settings.Document) attr.Value {
 	return d.Reinstall()["trigger"]
 }
@@ -166,6 +169,7 @@ type ReinstallDecision struct {
 	Saved      ReinstallPrivate
 }
 
+// LoadReinstalls returns what the private state has of an unfinished reinstall.
 func LoadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) ReinstallDecision {
 	saved, unfinished := PrivateReinstall.Lookup(ctx, private, diags)
 	return ReinstallDecision{Saved: saved, Unfinished: unfinished}
@@ -187,7 +191,7 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 		r.compare(config.Values["template"], state.Values["template"])
 	}
 	if had := TriggerOf(state); had != nil {
-		r.Possible = r.Possible || IsUnknown(config.Values[vmsettings.ReinstallGroup.Name])
+		r.Possible = r.Possible || settings.IsUnknown(config.Values[vmsettings.ReinstallGroup.Name])
 		r.compare(TriggerOf(config), had)
 	}
 	r.compareImages(config, state)

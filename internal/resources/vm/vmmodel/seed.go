@@ -40,10 +40,12 @@ type SeedPrivate struct {
 	Outdated []SeedImage `json:"outdated,omitempty"`
 }
 
+// IsEmpty reports whether there is nothing to save.
 func (n SeedPrivate) IsEmpty() bool {
 	return n.Node == "" && n.CTime == 0 && !n.Given && !n.CurrentFormat && n.LostDigest == "" && len(n.Outdated) == 0
 }
 
+// SeedImage is a seed's image on a node.
 type SeedImage struct {
 	Node  string `json:"node"`
 	VolID string `json:"volid"`
@@ -80,6 +82,7 @@ func SeedValue(ctx context.Context, d settings.Document, m SeedModel, diags *dia
 	return value
 }
 
+// MediumIn returns the medium in a CD-ROM drive's value.
 func MediumIn(drive string) string {
 	volume, _ := vmsettings.Medium{}.Get(drive)
 	return volume

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
+// ErrNoGuest is the error for a template's VMID that no guest has.
 var ErrNoGuest = errors.New("there is no guest")
 
 var errTemplateNotFound = errors.New("template is 0, which stands for a template that was not found, and can neither create nor reinstall a VM: " +

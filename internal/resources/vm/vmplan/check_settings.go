@@ -12,7 +12,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -52,7 +51,7 @@ func checkLimits(f *guestplan.Findings, at path.Path, limits map[string]attr.Val
 }
 
 func checkLimitRequires(f *guestplan.Findings, at path.Path, limits map[string]attr.Value, name, needed string) {
-	if !isZero(limits[name]) && isZero(limits[needed]) && !vmmodel.IsUnknown(limits[needed]) {
+	if !isZero(limits[name]) && isZero(limits[needed]) && !settings.IsUnknown(limits[needed]) {
 		f.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too.")
 	}
 }

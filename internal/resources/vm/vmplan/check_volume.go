@@ -77,7 +77,7 @@ func devicesAsConfig(c *guestplan.Change) *guestconfig.Config {
 // volume specifies none.
 func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volume map[string]attr.Value, otherwise string) {
 	format := settings.TextOf(volume["format"])
-	if format == "" || vmmodel.IsUnknown(volume["storage"]) {
+	if format == "" || settings.IsUnknown(volume["storage"]) {
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)

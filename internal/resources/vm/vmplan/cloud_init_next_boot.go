@@ -23,7 +23,7 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	warnSharedSeedMACs(ctx, c, f)
 	boot := seedconfig.NextBoot{Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), KeepHostKeys: seedconfig.KeepHostKeys}
 	switch {
-	case vmmodel.IsUnknown(c.Plan.Values["seed"]):
+	case settings.IsUnknown(c.Plan.Values["seed"]):
 		boot.Instance = seedconfig.MaybeNewInstance
 	case vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State):
 		change := v.seedChange(ctx, c, f)

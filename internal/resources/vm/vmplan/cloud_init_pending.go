@@ -56,7 +56,7 @@ func (v *vmFacts) changesPassword(c *guestplan.Change) bool {
 func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	planned, ok := vmmodel.SeedOf(ctx, d.Plan.Values["seed"], d.Diags)
 	if !ok {
-		return vmmodel.IsUnknown(d.Plan.Values["seed"])
+		return settings.IsUnknown(d.Plan.Values["seed"])
 	}
 	prior, had := vmmodel.SeedOf(ctx, d.State.Values["seed"], d.Diags)
 	otherID := settings.IsKnown(planned.InstanceID) && !planned.InstanceID.Equal(prior.InstanceID)

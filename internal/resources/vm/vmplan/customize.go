@@ -85,7 +85,7 @@ func checkCustomize(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		wanted.Model("").CheckResolver(ctx, c.Client, c.Node, at, &f.Diagnostics)
 	}
 	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, c.HasUnknown)
-	knowsDrive := !vmmodel.IsUnknown(c.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(c.Config)
+	knowsDrive := !settings.IsUnknown(c.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(c.Config)
 	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(c.Config) == "" {
 		f.AddAttributeError(at, "The seed needs a drive", vmmodel.ErrNoCustomizeSlot.Error())
 	}

@@ -28,7 +28,7 @@ func checkCertificates(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	disk := vm.Wanted(efi.Device)
 	current, _ := vmsettings.CertificatesProp.Get(disk)
 	keys, _ := settings.Prop{Name: "pre-enrolled-keys"}.Get(disk)
-	hasKeys := keys == "1" || settings.IsTrue(given["pre_enrolled_keys"]) || vmmodel.IsUnknown(given["pre_enrolled_keys"])
+	hasKeys := keys == "1" || settings.IsTrue(given["pre_enrolled_keys"]) || settings.IsUnknown(given["pre_enrolled_keys"])
 	isAttached := disk != "" && codec.VolumeIn(disk) == codec.VolumeIn(vm.Get(efi.Device))
 	switch known := settings.IsKnown(wanted); {
 	case known && settings.TextOf(wanted) == current:

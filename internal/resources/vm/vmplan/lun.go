@@ -98,7 +98,7 @@ func checkNoStorageOn(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 // checkLUNUsers rejects a LUN that another disk has or gets, unless the disk is shared.
 func checkLUNUsers(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string, shared attr.Value) {
 	switch {
-	case vmmodel.IsUnknown(shared), vmmodel.IsUnknown(c.Plan.Values["name"]):
+	case settings.IsUnknown(shared), settings.IsUnknown(c.Plan.Values["name"]):
 		return
 	case settings.IsTrue(shared):
 		tfbase.ClaimLUN(c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)

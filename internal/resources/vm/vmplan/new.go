@@ -46,12 +46,12 @@ func (v *vmFacts) checkNew(ctx context.Context, c *guestplan.Change, f *guestpla
 	volumes := 0
 	eachVolume(c, func(_ string, at path.Path, volume map[string]attr.Value) {
 		volumes++
-		if settings.IsNull(volume["storage"]) && targetStorage(c) == "" && !vmmodel.IsUnknown(c.Config.Values["storage"]) {
+		if settings.IsNull(volume["storage"]) && targetStorage(c) == "" && !settings.IsUnknown(c.Config.Values["storage"]) {
 			f.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
 		}
 	})
 	if !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]) && targetStorage(c) == "" && volumes == 0 && settings.IsNull(settings.Fields(c.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
-		!vmmodel.IsUnknown(c.Config.Values["storage"]) && !c.HasUnknown("disks") {
+		!settings.IsUnknown(c.Config.Values["storage"]) && !c.HasUnknown("disks") {
 		f.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
 	}
 	v.checkSystem(c, f)

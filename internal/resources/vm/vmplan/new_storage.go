@@ -24,7 +24,7 @@ func storageRuleOf(c *guestplan.Change) vmmodel.StorageRule {
 // template's storage or is not known.
 func targetStorage(c *guestplan.Change) string {
 	switch {
-	case vmmodel.IsUnknown(c.Plan.Values["storage"]):
+	case settings.IsUnknown(c.Plan.Values["storage"]):
 		return ""
 	case inherits(c.Plan):
 		return storageRuleOf(c).OfClone()
@@ -37,7 +37,7 @@ func targetStorage(c *guestplan.Change) string {
 func storageOfNew(c *guestplan.Change, slot string) string {
 	rule, vm, copiedTo := storageRuleOf(c), c.Inherited, targetStorage(c)
 	switch {
-	case vmmodel.IsUnknown(c.Plan.Values["storage"]):
+	case settings.IsUnknown(c.Plan.Values["storage"]):
 		return ""
 	case !c.Creates():
 		vm, copiedTo = devicesAsConfig(c), ""
@@ -46,7 +46,7 @@ func storageOfNew(c *guestplan.Change, slot string) string {
 	case vm.Volumes()[slot] != "":
 		return cmp.Or(copiedTo, codec.Disk{Volume: vm.Volumes()[slot]}.Storage())
 	}
-	if vmmodel.IsUnknown(rule.OfBootDisk(vm)) {
+	if settings.IsUnknown(rule.OfBootDisk(vm)) {
 		return c.Config.Text("storage")
 	}
 	return rule.OfNew(vm, copiedTo)

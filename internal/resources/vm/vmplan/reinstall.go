@@ -156,9 +156,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 		return len(d.NewDisks) > 0
 	}
-	d.sourcesKnown = !vmmodel.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !vmmodel.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
+	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
 		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && !slices.Contains(vmmodel.KeptDisks(d.Plan), "") &&
-		!vmmodel.IsUnknown(d.Plan.Reinstall()["keep"])
+		!settings.IsUnknown(d.Plan.Reinstall()["keep"])
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	if d.FinishesTemplate(d.reinstallFrom) {
 		d.reinstallFrom, d.sourcesKnown, err = nil, false, nil

@@ -106,7 +106,7 @@ func hasDriveAt(ctx context.Context, c *guestplan.Change, wanted vmmodel.DriveLo
 // The source images of an imported template are not known.
 func recreatesVolumes(c *guestplan.Change, g *settings.Group) bool {
 	planned, prior, actual := g.Devices(c.Plan.Values[g.Name]), g.Devices(c.State.Values[g.Name]), g.Devices(settings.Fields(c.Actual)[g.Name])
-	if vmmodel.IsUnknown(c.Plan.Values[g.Name]) {
+	if settings.IsUnknown(c.Plan.Values[g.Name]) {
 		return false
 	}
 	for slot, element := range planned {
@@ -119,7 +119,7 @@ func recreatesVolumes(c *guestplan.Change, g *settings.Group) bool {
 		for _, s := range g.Settings {
 			want := settings.Fields(element)[s.Name]
 			isMet := settings.IsSame(want, settings.Fields(prior[slot])[s.Name]) || settings.IsSame(want, settings.Fields(actual[slot])[s.Name])
-			if isFixed(c, &s) && !vmmodel.IsUnknown(want) && !isMet {
+			if isFixed(c, &s) && !settings.IsUnknown(want) && !isMet {
 				return true
 			}
 		}
@@ -151,7 +151,7 @@ func (d *vmDraft) keepUndecidedVolumes() {
 		for slot, element := range g.Devices(d.Config.Values[g.Name]) {
 			at := g.PathOf(slot)
 			for _, s := range g.Settings {
-				if vmmodel.IsUnknown(settings.Fields(element)[s.Name]) && isFixed(d.Change, &s) {
+				if settings.IsUnknown(settings.Fields(element)[s.Name]) && isFixed(d.Change, &s) {
 					d.Plan.KeepPrior(at.AtName(s.Name), d.State)
 					d.WarnUndecided(at.AtName(s.Name))
 				}
