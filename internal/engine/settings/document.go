@@ -136,10 +136,10 @@ func (d Document) Object() attr.Value {
 // IsFullyKnown reports whether the document contains no unknown value.
 func (d Document) IsFullyKnown() bool { return IsFullyKnown(d.Object()) }
 
-// IsFullyKnown reports whether a value contains no unknown value.
+// IsFullyKnown reports whether a value, which may be nil, contains no unknown value.
 func IsFullyKnown(value attr.Value) bool {
-	if value.IsNull() || value.IsUnknown() {
-		return value.IsNull()
+	if IsNull(value) || value.IsUnknown() {
+		return IsNull(value)
 	}
 	all := members(value)
 	if all == nil {
