@@ -52,7 +52,7 @@ func (r *run) waits(key string, value Value) Fact {
 	switch {
 	case !r.isUp:
 		return No
-	case value.Exists() == Maybe && slotName(key) != key: // An unknown device may be added, changed or removed.
+	case value.Exists() == Maybe && slotName(key) != key && slotName(key) != "ipconfig": // An unknown device may be added, changed or removed.
 		return Maybe
 	case r.Kind == guestconfig.KindContainer:
 		return r.waitsInContainer(key, r.Current.Get(key), value)

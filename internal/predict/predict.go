@@ -48,7 +48,11 @@ func prepare(start Guest, steps Steps) *prepared {
 	}
 	wanted := g.Wanted.Clone()
 	steps.Write(&wanted)
+	g.pinMachine(&wanted)
 	for key, value := range wanted.byKey {
+		if old := g.Wanted.Get(key).Volume(); guestconfig.IsDrive(key) && old != "" && value.Volume() != "" && value.Volume() != old {
+			value = value.Without("size") // Proxmox VE reads it from the other volume.
+		}
 		if !value.IsSame(g.Wanted.Get(key)) || !value.IsKnown() && slices.Contains(wanted.written, key) {
 			p.writes[key] = value
 		}

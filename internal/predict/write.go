@@ -38,6 +38,21 @@ func (r *run) write() {
 	}
 }
 
+// pinMachine follows Proxmox VE, which gives a VM a machine type with a version when it gets a Windows OS type.
+// A type without a version stands for each of its versions.
+func (g Guest) pinMachine(wanted *Values) {
+	system, machine := wanted.Get("ostype"), wanted.Get("machine")
+	if g.Kind != guestconfig.KindVM || machine.Exists() != No {
+		return
+	}
+	switch _, isKnown := system.Plain(); {
+	case !isKnown && slices.Contains(wanted.written, "ostype"):
+		wanted.Set("machine", Unknown)
+	case strings.HasPrefix(system.Text, "w") && !system.IsSame(g.Wanted.Get("ostype")):
+		wanted.Set("machine", Value{Text: "pc"})
+	}
+}
+
 const bootKey = "boot"
 
 // reorderBoot follows Proxmox VE, which takes a removed device out of a VM's boot order, and appends a CD-ROM

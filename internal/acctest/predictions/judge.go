@@ -47,7 +47,7 @@ func (r *Recorder) Judge(outcome *Outcome, tally *Tally) (faults []Fault) {
 	// A replacement is first planned as an update of the old guest, which is never applied.
 	creates := slices.ContainsFunc(r.seen, func(o guestplan.Observation) bool { return o.Creates })
 	for _, o := range r.seen {
-		if o.Creates != creates {
+		if o.Creates != creates || o.IsForCandidate && o.Result.Node != "" && o.Result.Node != outcome.node {
 			continue
 		}
 		c := &comparison{Observation: o, lab: outcome, tally: tally}

@@ -42,6 +42,7 @@ func (c *Change) on(node attr.Value) *Change {
 	other := c.copied()
 	other.Config.Values["node"], other.Plan.Values["node"] = node, node
 	other.Node, other.prediction = other.checkedNode(), c.prediction.reset()
+	other.prediction.isForCandidate = true
 	return other
 }
 

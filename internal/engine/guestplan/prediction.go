@@ -35,10 +35,14 @@ type prediction struct {
 	after  *predict.Result
 	// observe is the function of [WithObserver], or nil.
 	observe func(Observation)
+	// isForCandidate is set if the node is only one of those among which the apply chooses.
+	isForCandidate bool
 }
 
 // reset returns an empty prediction, for other inputs.
-func (p *prediction) reset() *prediction { return &prediction{observe: p.observe} }
+func (p *prediction) reset() *prediction {
+	return &prediction{observe: p.observe, isForCandidate: p.isForCandidate}
+}
 
 // Observation is one prediction of a plan with changes.
 type Observation struct {
@@ -47,7 +51,9 @@ type Observation struct {
 	IsFromState bool
 	// Creates is set for a new guest.
 	Creates bool
-	Result  predict.Result
+	// IsForCandidate is set if it holds only if the apply chooses its node.
+	IsForCandidate bool
+	Result         predict.Result
 }
 
 type observerKey struct{}
@@ -163,7 +169,11 @@ func (c *Change) lastKnown() predict.Guest {
 			}
 		}
 		new(settings.Writer).Predict(c.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
-			return c.predictor.NewDevice(c, group, slot)
+			device := c.predictor.NewDevice(c, group, slot)
+			if predict.IsUnnamed(device.Volume()) { // The volume exists, so it need not be where a new one would go.
+				return predict.NewVolume(settings.TextOf(settings.Field(c.Kind.DeviceIn(c.State, slot), "storage")))
+			}
+			return device
 		})
 	}
 	for slot, device := range devices {
@@ -214,7 +224,7 @@ func (c *Change) predictFrom(start predict.Guest, isFromState bool) predict.Resu
 	}
 	result := predict.Apply(start, steps)
 	if c.prediction.observe != nil {
-		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Creates: c.Creates(), Result: result})
+		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Creates: c.Creates(), IsForCandidate: c.prediction.isForCandidate, Result: result})
 	}
 	return result
 }

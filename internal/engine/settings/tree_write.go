@@ -78,7 +78,7 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 		w.predictUnknownDevice(g, at, key)
 		return
 	}
-	if w.Desired[key] == "" && w.Unchanged.Has(at) {
+	if w.Desired[key] == "" && w.Unchanged.Has(at) && (w.predicted == nil || IsFullyKnown(config)) {
 		return // It was removed since the plan.
 	}
 	if w.Desired[key] == "" && w.Create != nil {
