@@ -67,11 +67,12 @@ func isSpareMount(key string) bool {
 	return guestconfig.MountSlots.Has(key) && !guestconfig.MountSlots.Accepts(key)
 }
 
+// isSame compares a predicted value with the actual one, as a refresh compares a configured one.
 func isSame(row *settings.Setting, a, b attr.Value) bool {
 	if a.IsNull() || b.IsNull() {
 		return a.IsNull() == b.IsNull()
 	}
-	return a.Equal(b) || row.Form.Same(a, b)
+	return a.Equal(b) || settings.Satisfies(row.Form, b, a)
 }
 
 // compareVolume compares the volume of a device. One that is not named yet is compared by its storage.
