@@ -61,6 +61,11 @@ func prepare(start Guest, steps Steps) *prepared {
 		g.Current.Open(wanted.opened)
 		g.Wanted.Open(wanted.opened)
 	}
+	for key := range g.Pending { // An unknown map may take back the removal of a device.
+		if _, isWritten := p.writes[key]; !isWritten && p.unknownSlots.Has(key) {
+			p.writes[key] = Unknown
+		}
+	}
 	return p
 }
 

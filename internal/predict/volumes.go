@@ -70,6 +70,9 @@ func (r *run) leaveSlot(slot string, value Value) {
 	destroys := value.Exists() == No && slices.Contains(r.steps.Destroys, slot) && (!isContainer || !r.isUp)
 	r.Doomed = slices.DeleteFunc(r.Doomed, func(each string) bool { return each == slot })
 	isIncoming := wanted.Volume() != "" && wanted.Volume() != r.Current.Get(slot).Volume()
+	if current := r.Current.Get(slot); !value.knowsVolume() && current.Volume() != wanted.Volume() && r.Owns(slot, current) {
+		r.mayRelease(slot, current)
+	}
 	switch {
 	case !value.knowsVolume() && (r.Owns(slot, wanted) || isContainer && wanted.Exists() != No):
 		r.mayRelease(slot, wanted)
@@ -172,6 +175,11 @@ func (r *run) finishVolumes() {
 	for slot, device := range r.Outgoing.All() {
 		isLeft := !slices.Contains(r.Doomed, slot) && !r.Wanted.attaches(device.Volume())
 		r.Unused[device.Volume()] = Known(isLeft).Unless(isLeft && r.steps.MayAttachDetached)
+	}
+	for slot := range r.Pending {
+		if guestconfig.IsDrive(slot) && r.Wanted.Get(slot).Exists() == Maybe { // It may have been plugged in or pulled out.
+			r.Current.Set(slot, Unknown)
+		}
 	}
 	r.releaseReplaced()
 	maps.DeleteFunc(r.Unused, func(volid string, isUnused Fact) bool { return volid == "" || IsUnnamed(volid) || isUnused == No })
