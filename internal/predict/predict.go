@@ -23,8 +23,8 @@ type prepared struct {
 	Steps
 	guest  Guest
 	copied []string
-	// pendingStaged are the staged disks of a reinstall that were never attached.
-	pendingStaged []string
+	// staged are the new disks of an unfinished reinstall, and pendingStaged those of them that were never attached.
+	staged, pendingStaged []string
 	// writes are the keys that the apply writes, with their new values.
 	writes map[string]Value
 	// unknownSlots are the slots in which it may write more.

@@ -16,8 +16,12 @@ func (p *prepared) discardStaged() {
 		}
 	}
 	for _, slot := range p.Swap.Staged {
-		if volid := g.Volume(slot); volid != g.Current.Get(slot).Volume() {
+		volid := g.Volume(slot)
+		if volid != g.Current.Get(slot).Volume() {
 			p.pendingStaged = append(p.pendingStaged, volid)
+		}
+		if volid != "" {
+			p.staged = append(p.staged, volid)
 		}
 		g.set(slot, Value{})
 	}
@@ -32,6 +36,9 @@ func (r *run) swapDisks() (old []string) {
 			slots = append(slots, r.detach(Unnamed+":"+Unnamed))
 		}
 		return slots
+	}
+	for _, volid := range r.steps.staged {
+		r.Deleted[volid] = Maybe // It is swapped in, or discarded.
 	}
 	if !c.reuses {
 		old = detach(len(r.steps.pendingStaged))

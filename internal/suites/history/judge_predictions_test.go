@@ -1,6 +1,8 @@
 package history
 
 import (
+	"slices"
+
 	"terraform-provider-proxmox/internal/acctest/predictions"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
@@ -21,9 +23,20 @@ func (r *run) checkPredictions(start *predictions.Start) {
 		if !isGuest(address) || g == nil || r.plan.is(protocol.NoOp)(address) || r.plan.failed[address] || values["provisioned"] == false {
 			continue
 		}
+		if r.deletesSnapshotOf(g.vmid) {
+			continue
+		}
 		r.counts[judgedGuests]++
 		for _, fault := range r.plan.predicted[address].Judge(start.Outcome(r.t, g.vmid), predictedParts) {
 			r.fail(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
 		}
 	}
+}
+
+// deletesSnapshotOf reports whether the run deletes a snapshot of a guest. Proxmox VE then lists the volumes that only
+// the snapshot had as unused, which the guest's own plan cannot know.
+func (r *run) deletesSnapshotOf(vmid int) bool {
+	return slices.ContainsFunc(keys(r.plan.changes), func(address string) bool {
+		return typeOf(address) == "proxmox_snapshot" && r.plan.destroys(address) && number(r.plan.changes[address].Before, "vmid") == vmid
+	})
 }
