@@ -207,3 +207,11 @@ func (v Value) WithUnknownOptions() Value {
 
 // knowsVolume reports whether it is known which volume a slot has, if any.
 func (v Value) knowsVolume() bool { return v.Exists() == No || v.Volume() != "" }
+
+// Format returns the format of a drive's volume, or "" if it is not known.
+func (v Value) Format() string {
+	if volid := v.Volume(); volid != "" && (!IsUnnamed(volid) || v.Knows("format")) {
+		return codec.Disk{Volume: volid}.VolumeFormat()
+	}
+	return ""
+}

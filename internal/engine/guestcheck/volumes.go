@@ -83,10 +83,10 @@ func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (prox
 		return c.Data.Volumes().CreatedAlike()
 	case guestconfig.IsMount(slot) && size != "" && guestconfig.SizeIn(device.Text) == 0:
 		volume.Format = proxmox.FormatSubvolume
-	case guestconfig.IsMount(slot), !predict.IsUnnamed(device.Volume()):
+	case guestconfig.IsMount(slot):
 		volume.Format = codec.Disk{Volume: device.Volume()}.VolumeFormat()
 	default:
-		volume.Format, _ = device.Property("format")
+		volume.Format = device.Format()
 	}
 	return volume, volume.Storage != ""
 }

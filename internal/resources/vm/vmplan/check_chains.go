@@ -1,13 +1,12 @@
 package vmplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/predict"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -39,14 +38,5 @@ func warnOfChainsOnOldMachine(ctx context.Context, c *guestplan.Change, f *guest
 // likelyFormat returns the format of a disk after the apply, or "" for its storage's default. A copy keeps the format
 // of its original where it can.
 func likelyFormat(c *guestplan.Change, slot string) string {
-	disk := c.After().Wanted.Get(slot)
-	if format, _ := disk.Property("format"); format != "" {
-		return format
-	}
-	for _, volid := range []string{disk.Volume(), c.Before().Volume(slot)} {
-		if volid != "" && !predict.IsUnnamed(volid) {
-			return codec.Disk{Volume: volid}.VolumeFormat()
-		}
-	}
-	return ""
+	return cmp.Or(c.After().Wanted.Get(slot).Format(), c.Before().Wanted.Get(slot).Format())
 }
