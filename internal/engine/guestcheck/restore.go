@@ -74,15 +74,15 @@ func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
 	}
 	for _, slot := range c.After().Copied {
 		if name := guests.ExistingVolumeAttribute(c.Kind.DeviceIn(c.Config, slot)); name != "" {
-			noun := "proxmox_volume"
+			noun, device := "proxmox_volume", "disk"
 			if name == "lun" {
 				noun = "LUN"
 			} else if c.Kind.Kind == guestconfig.KindContainer {
-				noun = "mounted volume"
+				noun, device = "mounted volume", "mount point"
 			}
 			diags.AddAttributeWarning(here, "A "+noun+" is not restored from the backup",
 				fmt.Sprintf("%s of %s gets the %s with its current data. The copy from the backup stays as an unused disk, which is deleted with the %s. "+
-					"To use that copy instead, remove the %s attribute of %[1]s before you apply.", slot, who, noun, c.Kind, name))
+					"To use that copy instead, remove the %s's %s attribute before you apply.", slot, who, noun, c.Kind, device, name))
 		}
 	}
 }
