@@ -17,7 +17,7 @@ func (p *prepared) discardStaged() {
 	}
 	for _, slot := range p.Swap.Staged {
 		volid := g.Volume(slot)
-		if volid != g.Current.Get(slot).Volume() {
+		if volid != g.Current.Get(slot).Volume() && slices.Contains(p.Swap.Discarded, slot) {
 			p.pendingStaged = append(p.pendingStaged, volid)
 		}
 		if volid != "" {
@@ -40,7 +40,7 @@ func (r *run) swapDisks() (old []string) {
 	for _, volid := range r.steps.staged {
 		r.Deleted[volid] = Maybe // It is swapped in, or discarded.
 	}
-	if !c.reuses {
+	if !c.reuses && !c.stops { // A stop attaches them.
 		old = detach(len(r.steps.pendingStaged))
 	}
 	old = append(old, r.unusedSlotsOf(swap.Old...)...)

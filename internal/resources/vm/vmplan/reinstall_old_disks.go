@@ -164,7 +164,10 @@ func (d *vmDraft) planSwap() {
 		switch {
 		case vmreinstall.IsStaged(d.Device(slot)):
 			swap.Staged = append(swap.Staged, slot)
-			swap.Reuses = max(swap.Reuses, predict.Known(d.usesStagedDisk(d.Change, slot)).Unless(isOpen))
+			swap.Reuses = predict.No.Unless(isOpen)
+			if !d.usesStagedDisk(d.Change, slot) {
+				swap.Discarded = append(swap.Discarded, slot)
+			}
 		case isOpen && guestconfig.DiskSlots.Has(slot):
 			swap.Most++
 		case r.ReplacesDisks(d.Plan) && settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
