@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -220,7 +221,7 @@ func killReinstall(t *testing.T, to killPoint, stopped bool) string {
 		pvetest.NoError(t, err)
 		return ""
 	}
-	if where := holderOf(t, lab, before["mp0"]); where == "" {
+	if !isInAContainer(lab, before["mp0"]) {
 		t.Errorf("killed at %s: no container has the kept volume", k.call)
 	}
 	c := clienttest.OnLab(t, lab)
@@ -234,15 +235,15 @@ func killReinstall(t *testing.T, to killPoint, stopped bool) string {
 	return k.call
 }
 
-// holderOf returns the managed container that has a volume with these contents.
-func holderOf(t *testing.T, lab *pvelab.Lab, content string) string {
-	t.Helper()
-	for vmid := 20000; vmid < 20010; vmid++ {
-		for slot, id := range lab.Contents(vmid) {
-			if id == content {
-				return fmt.Sprintf("%s of %d", slot, vmid)
+// isInAContainer reports whether a managed container has a volume with these contents. The last task of a killed run
+// may still move the volume to a container that was read before, so each container is read twice.
+func isInAContainer(lab *pvelab.Lab, content string) bool {
+	for range 2 {
+		for vmid := 20000; vmid < 20010; vmid++ {
+			if slices.Contains(slices.Collect(maps.Values(lab.Contents(vmid))), content) {
+				return true
 			}
 		}
 	}
-	return ""
+	return false
 }
