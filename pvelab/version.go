@@ -57,7 +57,8 @@ const (
 	nicsWithoutBridge = feature(pve92)
 	// unplugsEarly: a guest that is still booting releases SCSI disks.
 	unplugsEarly = feature(pve92)
-	// deviceHotplug: a running container gets a device that is passed through in an empty slot.
+	// deviceHotplug: a running container gets a device that is passed through in an empty slot
+	// (vmconfig_hotplug_pending since pve-container 6.0.4).
 	deviceHotplug = feature(pve90)
 	// uniqueNewTags: the tags of a new VM are sorted and deduplicated.
 	uniqueNewTags = feature(pve92)

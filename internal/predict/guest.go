@@ -131,14 +131,8 @@ func (g Guest) set(key string, value Value) {
 
 // refersTo reports whether a current or pending value has a volume.
 func (g Guest) refersTo(volid string) bool {
-	for _, values := range []Values{g.Current, g.Wanted} {
-		for key, value := range values.All() {
-			if (guestconfig.IsDrive(key) || guestconfig.UnusedSlots.Has(key)) && value.Volume() == volid {
-				return true
-			}
-		}
-	}
-	return false
+	isSlot := func(key string) bool { return guestconfig.IsDrive(key) || guestconfig.UnusedSlots.Has(key) }
+	return g.Current.hasVolume(volid, isSlot) || g.Wanted.hasVolume(volid, isSlot)
 }
 
 // CloudInitDrive returns the slot of Proxmox VE's own cloud-init drive after the next start, or "" if none is known.

@@ -47,12 +47,20 @@ func (g Guest) hotplugs(feature string) Fact {
 	return Known(slices.Contains(codec.SplitAny(features, ",; "), feature)).Unless(!isKnown)
 }
 
+// isImmediate reports whether each change of a key takes effect at once in a running guest.
+func (g Guest) isImmediate(key string) bool {
+	if g.Kind == guestconfig.KindContainer {
+		return slices.Contains(immediateInContainer, key)
+	}
+	return slices.Contains(immediateInVM, key) || slotName(key) == "ipconfig"
+}
+
 // waits tells whether a write that differs from a key's current value stays pending.
 func (r *run) waits(key string, value Value) Fact {
 	switch {
-	case !r.isUp:
+	case !r.isUp, r.isImmediate(key):
 		return No
-	case value.Exists() == Maybe && slotName(key) != key && slotName(key) != "ipconfig": // An unknown device may be added, changed or removed.
+	case value.Exists() == Maybe && slotName(key) != key: // An unknown device may be added, changed or removed.
 		return Maybe
 	case r.Kind == guestconfig.KindContainer:
 		return r.waitsInContainer(key, r.Current.Get(key), value)
@@ -65,10 +73,9 @@ func slotName(key string) string { return strings.TrimRight(key, "0123456789") }
 // plugsDevicesSince is the first major version that passes a new device through to a running container.
 const plugsDevicesSince = 9
 
+// waitsInContainer follows vmconfig_hotplug_pending of pve-container, which unplugs only the interfaces net0 to net9.
 func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	switch name := slotName(key); {
-	case slices.Contains(immediateInContainer, key):
-		return No
 	case key == "memory":
 		return value.Exists().Not()
 	case name == "net":
@@ -82,10 +89,9 @@ func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	return Yes
 }
 
+// waitsInVM follows vmconfig_hotplug_pending of qemu-server.
 func (r *run) waitsInVM(key string, current, value Value) Fact {
 	switch name := slotName(key); {
-	case slices.Contains(immediateInVM, key), name == "ipconfig":
-		return No
 	case key == "hotplug":
 		was, knowsOld := current.Plain()
 		is, knowsNew := value.Plain()

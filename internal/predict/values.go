@@ -85,10 +85,10 @@ func (v Values) KnowsSlots(slots guestconfig.Slots) bool {
 	return !slices.ContainsFunc(slots, isOpen) && !slices.ContainsFunc(v.Keys(slots), func(key string) bool { return v.Get(key).Exists() == Maybe })
 }
 
-// attaches reports whether a drive or mount point is known to have a volume.
-func (v Values) attaches(volid string) bool {
+// hasVolume reports whether one of the slots that isSlot selects is known to have a volume.
+func (v Values) hasVolume(volid string, isSlot func(key string) bool) bool {
 	for key, value := range v.All() {
-		if guestconfig.IsDrive(key) && value.Volume() == volid {
+		if isSlot(key) && value.Volume() == volid {
 			return true
 		}
 	}

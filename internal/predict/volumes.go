@@ -173,7 +173,7 @@ func (r *run) finishVolumes() {
 	}
 	r.Outgoing = r.outgoing()
 	for slot, device := range r.Outgoing.All() {
-		isLeft := !slices.Contains(r.Doomed, slot) && !r.Wanted.attaches(device.Volume())
+		isLeft := !slices.Contains(r.Doomed, slot) && !r.Wanted.hasVolume(device.Volume(), guestconfig.IsDrive)
 		r.Unused[device.Volume()] = Known(isLeft).Unless(isLeft && r.steps.MayAttachDetached)
 	}
 	for slot := range r.Pending {
