@@ -24,10 +24,9 @@ var (
 	errAuthFailed = errors.New("Authentication failed!")
 	errCSRF       = errors.New("Permission denied - invalid csrf token")
 
-	uploadRE  = regexp.MustCompile(`^/nodes/[^/]+/storage/([^/]+)/upload$`)
-	tokenIDRE = regexp.MustCompile(`^([^\s:/]+@[A-Za-z][A-Za-z0-9.\-_]+)!([A-Za-z][A-Za-z0-9.\-_]+)$`)
-	ticketRE  = regexp.MustCompile(`^PVE:([^:]+):([0-9A-F]{8})::(\S+)$`)
-	csrfRE    = regexp.MustCompile(`^([0-9A-F]{8}):(\S+)$`)
+	uploadRE = regexp.MustCompile(`^/nodes/[^/]+/storage/([^/]+)/upload$`)
+	ticketRE = regexp.MustCompile(`^PVE:([^:]+):([0-9A-F]{8})::(\S+)$`)
+	csrfRE   = regexp.MustCompile(`^([0-9A-F]{8}):(\S+)$`)
 )
 
 // ticketKey signs tickets and CSRF prevention tokens.
@@ -145,13 +144,13 @@ func (l *Lab) authenticateToken(value string) (principal, error) {
 	return principal{user: user, token: id}, nil
 }
 
-// splitTokenID splits user@realm!name.
+// splitTokenID splits user@realm!name. A user's name may have an exclamation mark, and a realm has none.
 func splitTokenID(id string) (user, name string, ok bool) {
-	m := tokenIDRE.FindStringSubmatch(id)
-	if m == nil {
+	mark := strings.LastIndexByte(id, '!')
+	if mark <= strings.LastIndexByte(id, '@') {
 		return "", "", false
 	}
-	return m[1], m[2], true
+	return id[:mark], id[mark+1:], true
 }
 
 // authValue extracts "key=value" or "key value" from a header, as pveproxy does.

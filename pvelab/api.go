@@ -386,13 +386,3 @@ func failure(err error) *response {
 	}
 	return resp
 }
-
-func encode(body any) []byte {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(body); err != nil {
-		return []byte(`{"data":null,"message":"` + err.Error() + `"}`)
-	}
-	return bytes.TrimRight(b.Bytes(), "\n")
-}

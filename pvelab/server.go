@@ -28,6 +28,8 @@ type server struct {
 	ctx       context.Context //nolint:containedctx // ends when the lab closes.
 	stop      context.CancelFunc
 	wg        sync.WaitGroup
+	// idle hands a job to a goroutine that has finished its last one.
+	idle chan func()
 }
 
 // endpoint is the API of one node.
@@ -54,7 +56,7 @@ func newServer(l *Lab) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen address: %w", err)
 	}
-	s := &server{lab: l, ca: ca, endpoints: map[string]*endpoint{}}
+	s := &server{lab: l, ca: ca, endpoints: map[string]*endpoint{}, idle: make(chan func())}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	for i, n := range l.opts.Nodes {
 		cert, err := ca.Issue(n, host, int64(i)+2)

@@ -104,7 +104,7 @@ func (p inProcess) deliver(e *endpoint, req, received *http.Request) (*http.Resp
 	}
 	// As over a connection, the call goes on if its client gives up.
 	responded := make(chan *response, 1)
-	p.server.wg.Go(func() {
+	p.server.work(func() {
 		resp := e.respond(received)
 		if resp.delay > 0 && p.server.lab.clock.Sleep(p.server.ctx, resp.delay) != nil {
 			resp = &response{fate: fateDrop}
@@ -116,6 +116,24 @@ func (p inProcess) deliver(e *endpoint, req, received *http.Request) (*http.Resp
 		return resp.to(req, p.server.lab.clock)
 	case <-req.Context().Done():
 		return nil, req.Context().Err()
+	}
+}
+
+// work runs a job in the background. It reuses goroutines, because growing a new one's stack costs as much as a simple call.
+func (s *server) work(job func()) {
+	select {
+	case s.idle <- job:
+	default:
+		s.wg.Go(func() {
+			for {
+				job()
+				select {
+				case job = <-s.idle:
+				case <-s.ctx.Done():
+					return
+				}
+			}
+		})
 	}
 }
 

@@ -20,6 +20,6 @@ done
 # The id starts with a hash of all of the linker's inputs and flags.
 kept=$TEST_BINARIES/${id%%/*}
 [ ! -e "$kept" ] || exec cp "$kept" "$output"
-GOMAXPROCS=1 "$@" # Tests keep the other cores busy.
+GOGC=off GOMAXPROCS=1 "$@" # Tests keep the other cores busy, and a collection would free little.
 cp "$output" "$kept.$$"
 mv "$kept.$$" "$kept"

@@ -55,12 +55,17 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 		vm.NewTemplate,
 		func() resource.Resource { return vm.New() },
 		func() resource.Resource { return volume.New() },
-		packed.Of(func() packed.Resource { return container.New() }),
-		packed.Of(func() packed.Resource { return firewall.New() }),
-		packed.Of(func() packed.Resource { return vm.New() }),
-		packed.Of(func() packed.Resource { return vm.NewTemplate().(packed.Resource) }),
+		packedContainer, packedFirewall, packedVM, packedTemplate,
 	)
 }
+
+// The packed variants cache their schemas, so the providers of one test process share them.
+var (
+	packedContainer = packed.Of(func() packed.Resource { return container.New() })
+	packedFirewall  = packed.Of(func() packed.Resource { return firewall.New() })
+	packedVM        = packed.Of(func() packed.Resource { return vm.New() })
+	packedTemplate  = packed.Of(func() packed.Resource { return vm.NewTemplate().(packed.Resource) })
+)
 
 // DataSources returns the data source constructors.
 func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataSource {

@@ -110,8 +110,8 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 // divertible is a provider whose requests a test can carry.
 type divertible interface{ SetTransport(http.RoundTripper) }
 
-// connectionSettings are the provider's attributes that only a connection puts to the test.
-var connectionSettings = []string{
+// ConnectionSettings are the provider's attributes that only a connection puts to the test.
+var ConnectionSettings = []string{
 	"insecure", "ca_file", "tls_fingerprint", "headers", "client_certificate_file", "client_certificate_pem", "client_key_file", "client_key_pem",
 }
 
@@ -122,7 +122,7 @@ func (l *Lab) chooseTransport(of provider.Provider, block Object) {
 	if !ok || l.network != nil {
 		return
 	}
-	if block["ca_pem"] != string(l.CAPEM()) || slices.ContainsFunc(connectionSettings, func(name string) bool { return block[name] != nil }) {
+	if block["ca_pem"] != string(l.CAPEM()) || slices.ContainsFunc(ConnectionSettings, func(name string) bool { return block[name] != nil }) {
 		p.SetTransport(nil)
 		return
 	}

@@ -4,6 +4,7 @@ package protocol
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"reflect"
 	"slices"
@@ -81,6 +82,9 @@ func schemasOf(t testing.TB, of reflect.Type, server tfprotov6.ProviderServer) *
 	return known.schemas[of]
 }
 
+// validBlocks has the digests of the provider blocks that are valid. Validation is slow, and depends only on the block.
+var validBlocks sync.Map
+
 // Configure validates a provider block and, if it is valid, configures the provider, as the CLI
 // does.
 func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
@@ -91,10 +95,14 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 	}
 
 	config := encode(t, s.Schemas.Provider.ValueType(), block)
-	validated, err := s.server.ValidateProviderConfig(t.Context(), &tfprotov6.ValidateProviderConfigRequest{Config: config})
-	Must(t, err)
-	if len(validated.Diagnostics) != 0 {
-		return validated.Diagnostics
+	digest := sha256.Sum256(config.MsgPack)
+	if _, isValid := validBlocks.Load(digest); !isValid {
+		validated, err := s.server.ValidateProviderConfig(t.Context(), &tfprotov6.ValidateProviderConfigRequest{Config: config})
+		Must(t, err)
+		if len(validated.Diagnostics) != 0 {
+			return validated.Diagnostics
+		}
+		validBlocks.Store(digest, true)
 	}
 	s.block = config
 	if s.lab != nil {

@@ -1,12 +1,16 @@
 package protocol
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // Resource is a resource as the CLI manages it: planned, applied and refreshed with a stored state.
@@ -171,6 +175,10 @@ func (p *Plan) Changes(t testing.TB) []string {
 	return names
 }
 
+// ErrKilled drops the responses to applies, if a test's context ends with this cause. Like the CLI, the resource
+// then keeps its state, and loses its private state.
+var ErrKilled = errors.New("the provider was killed")
+
 // Apply applies the plan, unless it is empty. The resource keeps the resulting state, even after
 // errors.
 func (p *Plan) Apply(t testing.TB) Diagnostics {
@@ -185,6 +193,12 @@ func (p *Plan) Apply(t testing.TB) Diagnostics {
 		PlannedPrivate: p.private, PlannedIdentity: p.identity,
 	})
 	Must(t, err)
+	if errors.Is(context.Cause(t.Context()), ErrKilled) {
+		applied = &tfprotov6.ApplyResourceChangeResponse{
+			NewState: dynamic(t, r.state), NewIdentity: r.identity,
+			Diagnostics: Diagnostics{{Severity: tfprotov6.DiagnosticSeverityError, Summary: "Plugin did not respond"}},
+		}
+	}
 	r.keep(t, applied.NewState, applied.Private, applied.NewIdentity)
 	if !r.state.IsFullyKnown() {
 		t.Errorf("invalid result: the state has unknown values: %v", r.State)
@@ -262,7 +276,7 @@ func (r *Resource) decode(t testing.TB, from *tfprotov6.DynamicValue) tftypes.Va
 func dynamic(t testing.TB, from tftypes.Value) *tfprotov6.DynamicValue {
 	t.Helper()
 
-	encoded, err := tfprotov6.NewDynamicValue(from.Type(), from)
+	encoded, err := rawvalue.Marshal(from)
 	Must(t, err)
 	return &encoded
 }

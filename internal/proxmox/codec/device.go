@@ -45,7 +45,9 @@ func (d Disk) IsCDROM() bool {
 
 // IsCloudInit reports whether the drive is the one that PVE generates for
 // cloud-init.
-func (d Disk) IsCloudInit() bool { return cloudInitVolume.MatchString(d.Volume) }
+func (d Disk) IsCloudInit() bool {
+	return strings.Contains(d.Volume, "cloudinit") && cloudInitVolume.MatchString(d.Volume)
+}
 
 // IsBase reports whether the volume is a template's base volume, which linked clones can use.
 func (d Disk) IsBase() bool { return baseVolume.MatchString(d.Volume) }

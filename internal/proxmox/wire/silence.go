@@ -170,7 +170,7 @@ const nodesPath = "/nodes/"
 
 // targetPattern matches the targets that can fail independently: a node, and each storage and guest on
 // it.
-var targetPattern = regexp.MustCompile(`^(` + nodesPath + `([^/]+))(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
+var targetPattern = regexp.MustCompile(`^(` + nodesPath + `[^/]+)(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
 
 // targetsOf lists the targets that a call depends on, outermost first.
 func targetsOf(path string) []string {
@@ -183,10 +183,12 @@ func targetsOf(path string) []string {
 
 // nodeOf returns a target's node, or "" for the endpoints.
 func nodeOf(place string) string {
-	if found := targetPattern.FindStringSubmatch(place); found != nil {
-		return found[2]
+	below, isOnNode := strings.CutPrefix(place, nodesPath)
+	if !isOnNode {
+		return ""
 	}
-	return ""
+	node, _, _ := strings.Cut(below, "/")
+	return node
 }
 
 // unresponsiveTarget returns the target that did not respond. If PVE's proxy connected but got no

@@ -5,9 +5,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
-// TestEncodingMatchesTheLibrary checks that the plugin library reads what marshal writes, and that
+// TestEncodingMatchesTheLibrary checks that the plugin library reads what Marshal writes, and that
 // decode reads what the library writes. The list and the set have the same encoding.
 func TestEncodingMatchesTheLibrary(t *testing.T) {
 	t.Parallel()
@@ -24,12 +26,12 @@ func TestEncodingMatchesTheLibrary(t *testing.T) {
 	} {
 		for _, dynamic := range []tftypes.Value{of(tftypes.DynamicPseudoType, nil), of(tftypes.String, nil), of(disk, tftypes.UnknownValue), sized} {
 			want := of(typ, members{"disks": slots, "list": of(list, items), "set": of(set, items), "dynamic": dynamic})
-			content, err := marshal(want)
+			content, err := rawvalue.Marshal(want)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got, err := content.Unmarshal(typ); err != nil || got.String() != want.String() {
-				t.Errorf("marshal wrote %s (%v), want %s", got, err, want)
+				t.Errorf("Marshal wrote %s (%v), want %s", got, err, want)
 			}
 			if content, err = tfprotov6.NewDynamicValue(typ, want); err != nil {
 				t.Fatal(err)

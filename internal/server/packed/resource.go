@@ -30,6 +30,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
 // suffix is appended to a resource's name to form its variant's name.
@@ -205,7 +207,7 @@ func pack(unpacked, old tfsdk.State, diags *diag.Diagnostics) tfsdk.State {
 	if unpacked.Raw.IsNull() {
 		return tfsdk.State{Schema: old.Schema, Raw: tftypes.NewValue(packedType, nil)}
 	}
-	content, err := marshal(unpacked.Raw)
+	content, err := rawvalue.Marshal(unpacked.Raw)
 	if err != nil {
 		diags.AddError("Cannot encode the resource's data", "This is a bug in the provider: "+err.Error())
 		return old

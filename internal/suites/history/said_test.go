@@ -177,6 +177,9 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 				continue
 			}
 			for _, warning := range change.Planning.Warnings() {
+				if !names(warning.Detail, v) {
+					continue
+				}
 				for _, sentence := range sentenceEnd.Split(warning.Detail, -1) {
 					switch {
 					case !names(sentence, v), strings.Contains(sentence, "pvesm free"): // That is advice to the user.

@@ -109,8 +109,10 @@ func (t *truth) in(g *guest, slot string) pvelab.Volume {
 
 func (t *truth) isAttached(v pvelab.Volume) bool {
 	for _, g := range t.guests {
-		if slices.ContainsFunc(g.disks(), func(slot string) bool { return t.in(g, slot) == v }) {
-			return true
+		for slot, setting := range g.config {
+			if volumeIn(setting) == v.ID && isDisk(slot, setting) && t.in(g, slot) == v {
+				return true
+			}
 		}
 	}
 	return false

@@ -1,17 +1,19 @@
-package packed
+package rawvalue
 
 import (
 	"bytes"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// marshal is like [tfprotov6.NewDynamicValue], which sorts the attributes of each object and builds
-// two paths for each, even if it is null, as most of a guest's are.
-func marshal(value tftypes.Value) (tfprotov6.DynamicValue, error) {
+// Marshal is like [tfprotov6.NewDynamicValue], which builds two paths for each attribute of each object, even
+// if it is null, as most of a guest's are.
+func Marshal(value tftypes.Value) (tfprotov6.DynamicValue, error) {
 	var encoded bytes.Buffer
 	err := marshalValue(msgpack.NewEncoder(&encoded), value.Type(), value)
 	return tfprotov6.DynamicValue{MsgPack: encoded.Bytes()}, err
@@ -42,9 +44,11 @@ func marshalMembers(to *msgpack.Encoder, value tftypes.Value, typeOf func(name s
 		return err
 	}
 	_ = to.EncodeMapLen(len(members)) // Writing to a buffer never fails.
-	for name, member := range members {
+	names := slices.AppendSeq(make([]string, 0, len(members)), maps.Keys(members))
+	slices.Sort(names)
+	for _, name := range names {
 		_ = to.EncodeString(name)
-		if err := marshalValue(to, typeOf(name), member); err != nil {
+		if err := marshalValue(to, typeOf(name), members[name]); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
