@@ -44,11 +44,12 @@ GO_TEST  := $(FLAGS) go test -vet=off -timeout $(TIMEOUT) $(if $(TEST_BINARIES),
 ACC_TEST := TF_ACC=1 $(FLAGS) scripts/with-cli.sh scripts/with-provider.sh $(GO_TEST) -count=1
 
 # The packages that take longest start first, so that none runs alone at the end.
-LONGEST := $(addprefix ./internal/,resources/vm rolling suites/history resources/container suites/contract resources/firewall suites/manual) ./pvelab
+LONGEST := $(addprefix ./internal/,suites/history resources/vm suites/releases suites/contract rolling resources/firewall suites/manual suites/remedies) \
+	$(addprefix ./internal/,resources/container resources/access suites/course resources/seediso resources/image resources/fenceaction) ./pvelab
 
-# Tests wait much for the lab, so there is one package more than there are cores. A real node gets
+# Tests wait much for the lab, so there are two packages more than there are cores. A real node gets
 # fewer tests at once.
-PACKAGES_AT_ONCE = $(if $(PROXMOX_ENDPOINT),,-p $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
+PACKAGES_AT_ONCE = $(if $(PROXMOX_ENDPOINT),,-p $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
 # Each test is in exactly one of the two suites: see scripts/suite.sh.
 .PHONY: test test-all
@@ -90,7 +91,7 @@ ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.
 # A test waits for the lab half of its time: four at once keep two cores busy.
 .PHONY: acc
 acc: ## Run the acceptance tests with a real CLI, on the lab or on PROXMOX_ENDPOINT
-	$(ACC_TEST) -parallel 4 -run '$(ACC_RUN)' $(TESTFLAGS) $(ACC_PKG)
+	TEST_ALWAYS_CLI=1 $(ACC_TEST) $(PACKAGES_AT_ONCE) -parallel 4 -run '$(ACC_RUN)' $(TESTFLAGS) $(ACC_PKG)
 
 .PHONY: acc-short
 acc-short: ## Run the acceptance tests without the long ones
@@ -103,7 +104,7 @@ CHAOS_SECONDS ?= 90
 
 .PHONY: chaos
 chaos: ## Run all fault and kill tests, then histories from fresh seeds
-	TF_ACC=1 $(FLAGS) scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
+	TF_ACC=1 TEST_ALWAYS_CLI=1 $(FLAGS) scripts/with-cli.sh go test -count=1 -timeout 20m -parallel 4 -run '(?i:kill|lost|interrupt|crash|broken)|Fault|_faults' $(TESTFLAGS) $(PKG)
 	failed=0; for pve in 9.2 8.4; do \
 		$(FLAGS) go test -count=1 -timeout 60m -v ./internal/suites/history -run TestHistories -pve=$$pve -seed=$(CHAOS_SEED) -duration=$(CHAOS_SECONDS)s || failed=1; \
 	done; exit $$failed
@@ -159,7 +160,7 @@ race: export GORACE ?= atexit_sleep_ms=0
 # The skipped tests measure costs in one goroutine.
 .PHONY: race
 race: ## Run the unit tests of the concurrent packages under the race detector (needs cgo)
-	TF_ACC= CGO_ENABLED=1 $(GO_TEST) $(RACE_FLAGS) -count=1 -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
+	TF_ACC= CGO_ENABLED=1 $(GO_TEST) $(RACE_FLAGS) $(PACKAGES_AT_ONCE) -count=1 -short -parallel 4 -skip '^Test(Allocations|CostIsLinear)$$' $(TESTFLAGS) $(RACE_PKG)
 
 .PHONY: lint
 lint: ## Check style and the layering of imports

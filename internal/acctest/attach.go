@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -22,7 +21,7 @@ import (
 // TF_REATTACH_PROVIDERS. A CLI connects whenever it would otherwise start a process: for each
 // provider block, in each phase of a command. So every connection gets its own provider, which
 // shares no cache with the others.
-func attach(t *testing.T, workspace string, transport http.RoundTripper) string {
+func (target *Target) attach(t *testing.T, workspace string) string {
 	t.Helper()
 	used := &usedTypes{dir: workspace, names: map[string]bool{}}
 	dir, err := os.MkdirTemp("", "") // Socket paths must be short.
@@ -39,7 +38,7 @@ func attach(t *testing.T, workspace string, transport http.RoundTripper) string 
 			if err != nil {
 				return
 			}
-			go serve(t, connection, used, transport)
+			go target.serve(t, connection, used)
 		}
 	}()
 
@@ -54,12 +53,12 @@ func attach(t *testing.T, workspace string, transport http.RoundTripper) string 
 }
 
 // serve serves a provider until the CLI disconnects.
-func serve(t *testing.T, connection net.Conn, used *usedTypes, transport http.RoundTripper) {
+func (target *Target) serve(t *testing.T, connection net.Conn, used *usedTypes) {
 	server := grpc.NewServer(grpc.MaxRecvMsgSize(256<<20), grpc.MaxSendMsgSize(256<<20)) // The same limits as in tf6server.
 	plugin := &tf6server.GRPCProviderPlugin{
 		Name:         provider.Address,
 		Opts:         []tf6server.ServeOpt{tf6server.WithLoggingSink(t)},
-		GRPCProvider: func() tfprotov6.ProviderServer { return newInProcess(t.Context(), used, transport) },
+		GRPCProvider: func() tfprotov6.ProviderServer { return target.newInProcess(t.Context(), used) },
 	}
 	if err := plugin.GRPCServer(nil, server); err != nil {
 		t.Errorf("serving the provider: %v", err)

@@ -13,35 +13,48 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/nocli"
 	"terraform-provider-proxmox/internal/provider"
 )
 
 // Source is the provider's address as configurations write it, without a host.
 var Source = provider.Address[strings.Index(provider.Address, "/")+1:]
 
-// Factories serve the provider from this process to terraform-plugin-testing.
-func Factories() map[string]func() (tfprotov6.ProviderServer, error) {
+// Factories serve the provider from this process to terraform-plugin-testing, with only the given types.
+func (target *Target) Factories(t *testing.T, types ...string) map[string]func() (tfprotov6.ProviderServer, error) {
+	used := &usedTypes{dir: t.TempDir(), names: map[string]bool{}}
+	for _, name := range types {
+		used.names[name] = true
+	}
+	Must(t, os.Mkdir(cli.TempDirOf(used.dir), 0o700))
+
 	return map[string]func() (tfprotov6.ProviderServer, error){
-		"proxmox": func() (tfprotov6.ProviderServer, error) { return newInProcess(context.Background(), nil, nil), nil },
+		"proxmox": func() (tfprotov6.ProviderServer, error) { return target.newInProcess(context.Background(), used), nil },
 	}
 }
 
 // Workspace returns a directory in which the real CLI runs the provider. Use it for what
-// [Factories] cannot test, such as signals, kills, logs and the call count of one command. The
+// [Target.Factories] cannot test, such as signals, kills, logs and the call count of one command. The
 // provider runs as a separate process if a command is started in order to be stopped, or if the
 // test has set its environment.
 func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 	t.Helper()
 
 	dir := t.TempDir()
-	workspace, err := cli.New(cli.Options{
-		Dir: dir, CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate, Attach: attach(t, dir, target.shortcut),
+	options := cli.Options{
+		Dir: dir, CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate,
 		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
 		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
 
 		SavedPlansTravel: true,
-	})
+	}
+	if target.skipsCLI {
+		options.Substitute = nocli.New(t, dir, target.shortcut)
+	} else {
+		options.Attach = target.attach(t, dir)
+	}
+	workspace, err := cli.New(options)
 	Must(t, err)
 
 	return workspace

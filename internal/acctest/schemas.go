@@ -1,17 +1,20 @@
 package acctest
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	pluginserver "terraform-provider-proxmox/internal/server"
@@ -28,30 +31,35 @@ var allSchemas = sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, e
 // building and decoding all of them would be a tenth of its cost.
 type inProcess struct {
 	rawvalue.Server
-	// used limits the schemas, unless it is nil.
-	used *usedTypes
+	target *Target
+	// used limits the schemas.
+	used         *usedTypes
+	setTransport func(http.RoundTripper)
 }
 
-// newInProcess returns a provider that sends its requests through transport, or the network if that is nil.
-func newInProcess(ctx context.Context, used *usedTypes, transport http.RoundTripper) tfprotov6.ProviderServer {
+func (target *Target) newInProcess(ctx context.Context, used *usedTypes) tfprotov6.ProviderServer {
 	p := provider.New("test")()
-	p.(interface{ SetTransport(http.RoundTripper) }).SetTransport(transport)
 
-	return inProcess{pluginserver.Serve(messages.WithSchemas(ctx, allSchemas), p), used}
+	return inProcess{pluginserver.Serve(messages.WithSchemas(ctx, allSchemas), p), target, used, p.(interface{ SetTransport(http.RoundTripper) }).SetTransport}
 }
 
-// ConfigureProvider gives the provider the directories that it would have as the workspace's process.
+// ConfigureProvider gives the provider the directories that it would have as the workspace's process. It takes the
+// target's shortcut, unless its block has settings of its own for the connection.
 func (p inProcess) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
-	if p.used != nil {
-		ctx = notes.WithStore(ctx, notes.Store{TempDir: cli.TempDirOf(p.used.dir), DataDir: filepath.Join(p.used.dir, ".terraform")})
+	block := rawvalue.Of(req.Config).Members()
+	isOwn := func(name string) bool { return name != "ca_file" && !rawvalue.Find(block, name).IsNull() }
+	if bytes.HasSuffix(rawvalue.Find(block, "ca_file"), []byte(p.target.CAFile)) && !slices.ContainsFunc(protocol.ConnectionSettings, isOwn) {
+		p.setTransport(p.target.shortcut)
 	}
+	ctx = notes.WithStore(ctx, notes.Store{TempDir: cli.TempDirOf(p.used.dir), DataDir: filepath.Join(p.used.dir, ".terraform")})
+
 	return p.Server.ConfigureProvider(ctx, req)
 }
 
 // GetProviderSchema implements tfprotov6.ProviderServer.
 func (p inProcess) GetProviderSchema(context.Context, *tfprotov6.GetProviderSchemaRequest) (*tfprotov6.GetProviderSchemaResponse, error) {
 	all, err := allSchemas()
-	if err != nil || p.used == nil {
+	if err != nil {
 		return all, err
 	}
 	names, err := p.used.read()

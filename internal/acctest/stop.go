@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // StopAt runs a CLI command and stops it at one of the provider's calls, after PVE has processed
@@ -20,11 +21,15 @@ import (
 func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fault, stop func(*cli.Process) error, args ...string) (output string, stopped bool) {
 	t.Helper()
 	running, ended := make(chan *cli.Process, 1), make(chan struct{})
+	at.Drop = pvelab.DropAfter
 	at.Then = func() {
-		if err := stop(<-running); err != nil {
+		process := <-running
+		if err := stop(process); err != nil {
 			t.Errorf("stopping the CLI: %v", err)
 		}
-		<-ended
+		if !process.IsSubstituted() { // A provider in this process ends only after its call.
+			<-ended
+		}
 	}
 	fault := target.Proxy.Inject(at)
 	defer fault.Remove()

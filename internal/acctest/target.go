@@ -51,8 +51,10 @@ type Target struct {
 
 	// translator is nil on a lab; see [Target.Translate].
 	translator *strings.Replacer
-	// shortcut is set by [Target.WithoutProxy].
+	// shortcut carries the calls of a provider in the test's process, unless it is nil.
 	shortcut http.RoundTripper
+	// skipsCLI is set by [Target.WithoutCLI].
+	skipsCLI bool
 }
 
 // labSpeed shortens a clone of a few seconds to tens of milliseconds.
@@ -118,6 +120,7 @@ func startLab(t *testing.T, options pvelab.Options) *Target {
 		Node: "pve1", Template: 9000, First: 20000, Last: 20999, Lab: lab,
 	}, lab.CAPEM(), options.MaxTLSVersion)
 	target.Hand.TakeShortcut(lab.Shortcut())
+	target.shortcut = target.Proxy.Shortcut(lab.Shortcut())
 
 	return target
 }
@@ -212,16 +215,22 @@ func (target *Target) Narrowed() (inner *Target, outside int) {
 	return &narrow, target.Last
 }
 
-// WithoutProxy returns the target for a test of very many calls that neither counts them nor injects
-// faults. On a lab, the provider of a workspace then takes [pvelab.Lab.Shortcut] instead of two
-// connections for each call, and Proxy is nil.
-func (target *Target) WithoutProxy() *Target {
-	direct := *target
-	if target.Lab != nil {
-		direct.Endpoint, direct.Proxy, direct.shortcut = target.Direct, nil, target.Lab.Shortcut()
-	}
+// WithConnections returns the target for a test that counts connections or bytes. Otherwise, a provider in the
+// test's process takes [proxy.Proxy.Shortcut] to a lab.
+func (target *Target) WithConnections() *Target {
+	connected := *target
+	connected.shortcut = nil
 
-	return &direct
+	return &connected
+}
+
+// WithoutCLI returns the target for a test of very many commands whose subject is not the CLI. Its workspaces use the
+// package nocli, except on a real node or with TEST_ALWAYS_CLI=1.
+func (target *Target) WithoutCLI() *Target {
+	quick := *target
+	quick.skipsCLI = target.Lab != nil && os.Getenv("TEST_ALWAYS_CLI") != "1"
+
+	return &quick
 }
 
 // Provider renders the provider block. extra holds further attributes.

@@ -86,7 +86,7 @@ func TestAccFleet(t *testing.T) {
 	for _, parallelism := range []int{1, 10} {
 		t.Run(fmt.Sprint("parallelism=", parallelism), func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t, pvelab.Options{Speed: speed}).WithoutProxy()
+			target := acctest.New(t, pvelab.Options{Speed: speed})
 			workspace := target.Workspace(t)
 			many, ha := rollout{group: "many", first: target.First, size: target.UpTo(25), most: 1}, rollout{group: "ha", first: target.First + 25, size: 4, most: 1, isHighlyAvailable: true}
 			if !target.AllowsHA() {
@@ -119,7 +119,7 @@ func TestAccFleet_killed(t *testing.T) {
 	for name, next := range map[string]func(*rollout){"reboot": func(r *rollout) { r.memory++ }, "reinstall": func(r *rollout) { r.generation++ }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t, pvelab.Options{Speed: speed})
+			target := acctest.New(t, pvelab.Options{Speed: speed}).WithoutCLI()
 			workspace, group := target.Workspace(t), rollout{group: "web", first: target.First, size: 2, most: 1}
 			write(t, target, workspace, group)
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -27,6 +27,26 @@ type Resource struct {
 	Identity map[string]any
 }
 
+// StateFile is the form in which a [State] is stored.
+type StateFile struct {
+	State
+	Resources []StoredResource
+}
+
+// StoredResource is a resource block of a [StateFile].
+type StoredResource struct {
+	Module, Mode, Type, Name string
+	Instances                []StoredInstance
+}
+
+// StoredInstance is one instance of a [StoredResource].
+type StoredInstance struct {
+	Key        any            `json:"index_key"`
+	Status     string         `json:"status"`
+	Attributes map[string]any `json:"attributes"`
+	Identity   map[string]any `json:"identity"`
+}
+
 // State reads the workspace's state file directly, without running the CLI.
 func (w *Workspace) State() (State, error) {
 	raw, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
@@ -37,18 +57,7 @@ func (w *Workspace) State() (State, error) {
 	if err != nil {
 		return State{}, err
 	}
-	var file struct {
-		State
-		Resources []struct {
-			Module, Mode, Type, Name string
-			Instances                []struct {
-				Key        any            `json:"index_key"`
-				Status     string         `json:"status"`
-				Attributes map[string]any `json:"attributes"`
-				Identity   map[string]any `json:"identity"`
-			}
-		}
-	}
+	var file StateFile
 	if err := json.Unmarshal(raw, &file); err != nil {
 		return State{}, fmt.Errorf("parsing the state: %w", err)
 	}

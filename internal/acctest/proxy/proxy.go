@@ -198,6 +198,10 @@ func newSide(conn net.Conn) *side {
 	return s
 }
 
+func apiPath(request *http.Request) string {
+	return strings.TrimPrefix(strings.TrimPrefix(request.URL.Path, "/api2/json"), "/api2/extjs")
+}
+
 // exchange forwards one request and its response, subject to faults.
 func (p *Proxy) exchange(client, pve *side) error {
 	client.raw.Reset()
@@ -241,7 +245,7 @@ func (p *Proxy) exchange(client, pve *side) error {
 		return pve.raw.Bytes(), err
 	}
 
-	path := strings.TrimPrefix(strings.TrimPrefix(request.URL.Path, "/api2/json"), "/api2/extjs")
+	path := apiPath(request)
 	p.counted(request.Method, path)
 	begun := time.Now()
 	response, err := p.matchFault(request.Method, path).through(pass)

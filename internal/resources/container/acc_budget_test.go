@@ -33,7 +33,7 @@ resource "proxmox_container" "many" {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-parallelism=20")
 
 	count := target.Proxy.During(func() { acctest.MustRun(t, workspace, "plan", "-detailed-exitcode") })
-	t.Logf("%d calls, %d connections: %v", count.Total, count.Connections, count.Requests)
+	t.Logf("%d calls: %v", count.Total, count.Requests)
 	if count.Total > number+6 {
 		t.Errorf("the refresh took %d calls, more than %d", count.Total, number+6)
 	}

@@ -107,7 +107,7 @@ func TestAccContainer_killedCreating(t *testing.T) {
 // migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
 	acctest.Long(t, "clones a container once for every mutating call of a create")
-	target, original := newTarget(t, pvelab.Options{Speed: fast}).Narrowed()
+	target, original := newTarget(t, pvelab.Options{Speed: fast}).WithoutCLI().Narrowed()
 	target.NeedNodes(t, 2)
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
 		"vmid": original, "hostname": "original", "ostemplate": target.Translate(oldTemplate), "unprivileged": 1, "rootfs": target.Translate("local-lvm:1"),
@@ -141,7 +141,7 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 // running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.Long(t, "moves a volume once for every mutating call of a move")
-	target := newTarget(t, pvelab.Options{Speed: fast})
+	target := newTarget(t, pvelab.Options{Speed: fast}).WithoutCLI()
 	if target.Translate("local-lvm") == target.Translate("local-zfs") {
 		t.Skip("needs two storages for containers: set PROXMOX_ZFS_STORAGE")
 	}

@@ -70,7 +70,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	var vmid int
 
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_container"),
 		CheckDestroy:             gone(t, target),
 		Steps: []resource.TestStep{
 			{

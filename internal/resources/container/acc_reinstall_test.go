@@ -165,7 +165,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 	for _, call := range broken {
 		t.Run(call.name, func(t *testing.T) {
 			t.Parallel()
-			target := newTarget(t)
+			target := newTarget(t).WithoutCLI()
 			workspace := target.Workspace(t)
 			acctest.Must(t, workspace.Write(installed(target)))
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -117,7 +117,7 @@ func TestAccFence_stop(t *testing.T) {
 			plancheck.ExpectResourceAction(address, plancheck.ResourceActionUpdate),
 		}}
 		resource.Test(t, resource.TestCase{
-			ProtoV6ProviderFactories: acctest.Factories(),
+			ProtoV6ProviderFactories: target.Factories(t, "proxmox_fence_action"),
 			Steps: []resource.TestStep{
 				{Config: target.stop(""), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
 				{PreConfig: awaits(t, target, "stopped"), Config: target.stop(""), ConfigPlanChecks: empty()},
@@ -152,7 +152,7 @@ func TestAccFence_ha(t *testing.T) {
 		}
 		request(http.MethodPost, "/cluster/ha/resources", "started")()
 		resource.Test(t, resource.TestCase{
-			ProtoV6ProviderFactories: acctest.Factories(),
+			ProtoV6ProviderFactories: target.Factories(t, "proxmox_fence_action"),
 			Steps: []resource.TestStep{
 				{Config: target.stop(""), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
 				{
@@ -184,7 +184,7 @@ func TestAccFence_links(t *testing.T) {
 	}
 	config := target.fence(fmt.Sprintf("action = \"vm.link-down\"\nvmid = %d\nnics = [\"net0\"]\nunfence_on_destroy = true", target.vmid))
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_fence_action"),
 		Steps: []resource.TestStep{
 			{Config: config, ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
 			{PreConfig: func() { device(net0 + ",link_down=1") }, Config: config, ConfigPlanChecks: empty()},
@@ -203,7 +203,7 @@ func TestAccFence_node(t *testing.T) {
 		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
 		target.run(t, 102, byhand.Params{"onboot": 1})
 		resource.Test(t, resource.TestCase{
-			ProtoV6ProviderFactories: acctest.Factories(),
+			ProtoV6ProviderFactories: target.Factories(t, "proxmox_fence_action"),
 			Steps: []resource.TestStep{
 				{Config: target.fence(`action = "node.stop-guests"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "transient")}},
 				{Config: target.fence(`action = "node.shutdown"`), ConfigStateChecks: []statecheck.StateCheck{is("state", "unknown")}},
@@ -225,7 +225,7 @@ func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 		return target.Provider() + "resource \"proxmox_fence_action\" \"test\" {\n" + body + "\n}\n"
 	}
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_fence_action"),
 		Steps: []resource.TestStep{
 			step(target.fence(`action = "vm.stop"`), `vm.stop requires\s+vmid`),
 			step(target.fence("action = \"node.stop-guests\"\nvmid = 101"), `does not accept\s+vmid`),

@@ -49,7 +49,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	check := func(f func()) resource.TestCheckFunc { return func(*terraform.State) error { f(); return nil } }
 	empty := resource.ConfigPlanChecks{PostApplyPostRefresh: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}}
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_firewall"),
 		CheckDestroy: check(func() {
 			wantRules(t, target.Hand, at)
 			wantOptions(t, target.Hand, at, map[string]string{})

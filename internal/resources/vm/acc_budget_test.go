@@ -92,7 +92,7 @@ func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `
 // list, one list per node, one login, and one read of the cluster's name.
 func TestAccVM_refreshBudget(t *testing.T) {
 	acctest.Long(t, "creates a hundred VMs")
-	target := acctest.New(t, pvelab.Options{Speed: fast, MaxTLSVersion: tls.VersionTLS13}) // Its handshakes count.
+	target := acctest.New(t, pvelab.Options{Speed: fast, MaxTLSVersion: tls.VersionTLS13}).WithConnections() // Its handshakes count.
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(manyVMsConfig(t, target, number)))
@@ -105,8 +105,8 @@ func TestAccVM_refreshBudget(t *testing.T) {
 	late := int(time.Since(begun) / (4 * time.Second))
 	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+6, count)
 	t.Logf("%d connections, %d bytes", count.Connections, count.Bytes)
-	if most := 16 + 3*late; count.Connections > most {
-		t.Errorf("the refresh opened %d connections, more than %d", count.Connections, most)
+	if most := 16 + 3*late; count.Connections == 0 || count.Connections > most {
+		t.Errorf("the refresh opened %d connections, want 1 to %d", count.Connections, most)
 	}
 	// A thousand VMs must stay below 10 MB, also with the post-quantum keys that make turns off.
 	const postQuantumKeys = 2400

@@ -34,7 +34,7 @@ resource "proxmox_vm" "many" {
 	if clones := count.Requests["POST /nodes/{node}/qemu/{vmid}/clone"]; clones != number && target.Lab != nil {
 		t.Errorf("got %d clone requests for %d VMs: VMIDs collided", clones, number)
 	}
-	t.Logf("%.1f calls per VM excluding polls, %d connections", float64(count.ExcludingPolls())/float64(number), count.Connections)
+	t.Logf("%.1f calls per VM excluding polls", float64(count.ExcludingPolls())/float64(number))
 	for n := range number {
 		target.One(t, fmt.Sprintf("acc-fifty-%d", n))
 	}

@@ -81,7 +81,7 @@ func TestAccVM_lifecycle(t *testing.T) {
 	name := "acc-lifecycle"
 
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
 			{
@@ -153,7 +153,7 @@ resource "proxmox_vm" "test" {
 `, name, target.Template)
 
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
 			{
@@ -182,7 +182,7 @@ resource "proxmox_vm" "test" {
 // of a template that may no longer exist.
 func TestAccVM_removedSettingIsReset(t *testing.T) {
 	t.Parallel()
-	target := acctest.New(t)
+	target := acctest.New(t).WithoutCLI()
 	name := "acc-removed"
 	config := func(body string) string {
 		return target.Provider() + fmt.Sprintf(`
@@ -196,7 +196,7 @@ resource "proxmox_vm" "test" {
 	}
 
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
 			{

@@ -428,7 +428,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		t.Run("connection dropped "+name+" the upload", func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t)
+			target := acctest.New(t).WithoutCLI()
 			workspace := target.Workspace(t)
 			target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: upload, Drop: drop})
 			applyVMLines(t, target, workspace, "acc-seed-fault", seedLine("seeds", seedUser), `power = "stopped"`)
@@ -438,7 +438,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 	}
 	t.Run("upload task fails in create and update", func(t *testing.T) {
 		t.Parallel()
-		target := acctest.OnlyLab(t, "a task has to fail")
+		target := acctest.OnlyLab(t, "a task has to fail").WithoutCLI()
 		workspace := target.Workspace(t)
 		fail := func() {
 			labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "imgcopy", Exit: "import failed: out of luck"})

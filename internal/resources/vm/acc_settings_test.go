@@ -52,7 +52,7 @@ func TestAccVM_settings(t *testing.T) {
 	target := acctest.New(t)
 	name := "acc-settings"
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
 			{
@@ -121,7 +121,7 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 		statecheck.ExpectKnownValue(address, tfjsonpath.New("status"), knownvalue.StringExact("running")),
 	}
 	resource.Test(t, resource.TestCase{
-		ProtoV6ProviderFactories: acctest.Factories(),
+		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
 			{Config: with("")},
