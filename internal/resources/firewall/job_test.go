@@ -210,7 +210,11 @@ func TestJobIsNeverMoreOpen(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	was := ruleset{}
 	before := b.state(t.Context())
-	for i := range 50 {
+	firewalls := 50
+	if testing.Short() {
+		firewalls = 10
+	}
+	for i := range firewalls {
 		want := randomRuleset(r)
 		after := want.traffic()
 		calls := 0

@@ -19,6 +19,9 @@ func TestEquivalentNotationsHaveNoDiff(t *testing.T) {
 	lab := newLab(t)
 	createManagedVM(t, lab, 20000, filtered)
 	first, last := uint64(1), uint64(60)
+	if testing.Short() {
+		last = 10
+	}
 	if *seed != 0 {
 		first, last = *seed, *seed
 	}
