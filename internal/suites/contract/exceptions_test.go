@@ -75,10 +75,6 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"PVE has only a hash of the checks, which is the provider's own record and follows the state.",
 	},
 	{
-		`template/(efi_disk\.(type|pre_enrolled_keys)|tpm\.version)/unknown, then null`, `^the next plan is not empty: update \[applied: \S+ -> known after apply\] $`,
-		"The plan keeps the prior value, since another would force replacement. The next only records that it is not configured.",
-	},
-	{
 		`template/storage/unknown, then null`, `^the next plan is not empty: update .* storage: \S+ -> <nil>`,
 		"The plan keeps the prior value, since another would force replacement. The next only drops it from the state.",
 	},

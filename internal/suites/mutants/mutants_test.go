@@ -62,7 +62,7 @@ var mutants = []mutant{
 		{"engine/guestcheck/restart.go", "if len(deletions) == 0", "OLD || PLANTED"},
 	}},
 	{name: "on-removal-is-ignored", edits: []edit{
-		{"engine/guestplan/removals.go", "guestschema.DestroysOnRemoval(prior)", "OLD || PLANTED"},
+		{"engine/guestplan/removals.go", "guestschema.DestroysOnRemoval(prior)", "(OLD || PLANTED)"},
 	}},
 	{name: "reboot-never-is-ignored", edits: []edit{
 		{"engine/guestplan/steps.go", "return isAllowed &&", "return (isAllowed || PLANTED) &&"},
