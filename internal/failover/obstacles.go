@@ -199,6 +199,13 @@ func (c *Cluster) checkMTU(ctx context.Context, n need, node string) obstacle {
 	if n.mtu == 0 {
 		return obstacle{}
 	}
+	switch network, err := c.client.View.NetworkConfig(ctx, node); {
+	case n.mtu <= proxmox.DefaultMTU:
+	case err != nil:
+		return unknown("the MTU of the bridge %s cannot be read: %v.", n.name, err)
+	case network.PendingDiff != "":
+		return unknown("the API does not show the MTU of the bridge %s while the node has pending network changes. Apply or revert them.", n.name)
+	}
 	if largest := c.client.View.LargestMTU(ctx, node, n.name); largest != 0 && largest < n.mtu {
 		return problem("the MTU %d of %s exceeds that of the bridge %s, which is %d. Raise the bridge's MTU on the node, or lower the device's.", n.mtu, n.key, n.name, largest)
 	}

@@ -25,8 +25,8 @@ func (v *View) MachineTypes(ctx context.Context, node string) ([]string, error) 
 	})
 }
 
-// defaultMTU is the MTU of an interface for which none is configured.
-const defaultMTU = 1500
+// DefaultMTU is the MTU of an interface for which none is configured.
+const DefaultMTU = 1500
 
 // LargestMTU returns the largest MTU that a bridge can have, or 0 if that is not known. The API has only
 // the node's configuration, in which an interface without an MTU may get it from those below it. It
@@ -49,7 +49,7 @@ func (v *View) LargestMTU(ctx context.Context, node, bridge string) int {
 		if found == nil && !isVLAN || isScripted || runfacts.ChangedInterfaces.Expects(v.c.Facts, names[i], node) {
 			return 0
 		}
-		largest = max(largest, cmp.Or(mtu, defaultMTU))
+		largest = max(largest, cmp.Or(mtu, DefaultMTU))
 		if mtu == 0 {
 			names = append(names, slices.DeleteFunc(below, func(name string) bool { return slices.Contains(names, name) })...)
 		}

@@ -61,6 +61,22 @@ func TestMTUOfTheTargetsBridge(t *testing.T) {
 	}
 }
 
+func TestPendingNetworkChangeHidesTheMTU(t *testing.T) {
+	t.Parallel()
+	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+		c.addBridges("pve3")
+		c.apply(c.Manage(t, vm), with(onStorage(vm, "shared-nfs"), o{"ha": o{}, "network": o{"net0": o{"mtu": 9000, "bridge": "vmbr4"}}}))
+		for _, node := range []string{"pve1", "pve2"} {
+			c.do("POST", "/nodes/"+node+"/network", params{"iface": "vmbr5", "type": "bridge"})
+		}
+		c.wantStatus("unknown", "pending network changes")
+		for _, node := range []string{"pve1", "pve2"} {
+			c.do("DELETE", "/nodes/"+node+"/network", nil)
+		}
+		c.wantStatus("unsafe", "the MTU 9000 of net0")
+	})
+}
+
 func TestLinkedContainerNeedsItsTemplate(t *testing.T) {
 	t.Parallel()
 	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
