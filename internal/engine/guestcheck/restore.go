@@ -82,6 +82,7 @@ func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
 			}
 			diags.AddAttributeWarning(here, "A "+noun+" is not restored from the backup",
 				fmt.Sprintf("%s of %s gets the %s with its current data. The copy from the backup stays as an unused disk, which is deleted with the %s. "+
+					"On ZFS or Ceph RBD, you have to delete it in Proxmox VE before the next recovery or destroy. "+
 					"To use that copy instead, remove the %s's %s attribute before you apply.", slot, who, noun, c.Kind, device, name))
 		}
 	}

@@ -20,6 +20,7 @@ import (
 // A restore turns each volume in a backup into one of the guest's own. Where the configuration has an existing volume
 // instead, the restored copy ends as an unused disk, which is deleted with the guest and by no update. The state's
 // known volumes have a record of it. PVE gives a name out again, so the record also covers its size and creation time.
+// ZFS and RBD list no creation time, so a copy there gets no record, and blocks the destroy like any unused disk.
 
 const copyMark = "copy-"
 
@@ -45,11 +46,12 @@ func isRecordOf(known, volid string) bool {
 	return strings.HasPrefix(known, copyMark+shortDigest(volid))
 }
 
-// CopyRecord returns the record of one of a guest's volumes as it is now, or "" if its storage does not list it.
+// CopyRecord returns the record of one of a guest's volumes as it is now, or "" if its storage does not list it
+// with its creation time.
 func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
 	listed, err := client.Storage.VolumesOf(ctx, config.Node, codec.Disk{Volume: volid}.Storage(), config.Kind, config.VMID)
 	for _, each := range listed {
-		if each.VolID == volid {
+		if each.VolID == volid && each.CTime != 0 {
 			return copyMark + shortDigest(volid) + shortDigest(fmt.Sprint(each.Size, each.CTime)), nil
 		}
 	}
@@ -63,7 +65,7 @@ func WithBackupCopies(ctx context.Context, client *proxmox.Client, guest tfbase.
 		isCopy := slices.ContainsFunc(guest.Known, func(known string) bool { return isRecordOf(known, disk.Volume) })
 		if isCopy && client != nil {
 			record, _ := CopyRecord(ctx, client, config, disk.Volume)
-			isCopy = slices.Contains(guest.Known, record)
+			isCopy = record != "" && slices.Contains(guest.Known, record)
 		}
 		if isCopy {
 			guest.Known = append(slices.Clip(guest.Known), disk.Volume)

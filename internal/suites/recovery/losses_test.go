@@ -90,10 +90,10 @@ func TestRecoveryWarnsOnlyOfWhatItDoesNotRestore(t *testing.T) {
 }
 
 // recoverWithVolume recovers VM 20010 with a proxmox_volume, and returns the backup's copy of that volume.
-func recoverWithVolume(t *testing.T, lab *protocol.Lab) (vm *protocol.Resource, config object, copied string) {
+func recoverWithVolume(t *testing.T, lab *protocol.Lab, storage string) (vm *protocol.Resource, config object, copied string) {
 	t.Helper()
-	volume := create(t, lab, "volume", object{"name": "data", "storage": "local-lvm", "size_gib": 1})
-	config = vmOn("local-lvm").With(t, "vmid", 20010).With(t, `disks["scsi1"].volume`, volume.State["volume_id"]).With(t, `disks["scsi3"].size_gib`, 1)
+	volume := create(t, lab, "volume", object{"name": "data", "storage": storage, "size_gib": 1})
+	config = vmOn(storage).With(t, "vmid", 20010).With(t, `disks["scsi1"].volume`, volume.State["volume_id"]).With(t, `disks["scsi3"].size_gib`, 1)
 	vm = create(t, lab, "vm", config)
 	config["restore_from"] = backUp(t, lab)
 	settle(t, vm, protocol.Replace, config).Planning.Single(t, "A proxmox_volume is not restored", "deleted with the VM")
@@ -104,7 +104,7 @@ func TestCopyOfVolumeGoesWithItsVM(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := newLab(t, "full")
-		vm, config, copied := recoverWithVolume(t, lab)
+		vm, config, copied := recoverWithVolume(t, lab, "local-lvm")
 		config["description"] = "updated"
 		settle(t, vm, protocol.Update, config)
 		before := volumesOn(t, lab, "local-lvm", "images")
@@ -132,6 +132,24 @@ func TestCopyOfVolumeGoesWithItsVM(t *testing.T) {
 	})
 }
 
+// ZFS lists no creation time, so a later disk of the same size cannot be told from the copy.
+func TestCopyOnZFSIsLeftToTheUser(t *testing.T) {
+	onLab(t, func(t *testing.T, lab *protocol.Lab) {
+		vm, config, copied := recoverWithVolume(t, lab, "local-zfs")
+		for _, edit := range [][]string{{"delete", "unused0"}, {"scsi5", "local-zfs:1"}, {"delete", "scsi5"}} {
+			do(t, lab, "PUT", "/nodes/pve1/qemu/20010/config", edit...)
+		}
+		wantRejected(t, vm, step{}, "disks that are not configured", "unused0="+copied)
+		vm.DestroyUnplanned(t).Errors().WantContains(t, copied)
+
+		do(t, lab, "PUT", "/nodes/pve1/qemu/20010/config", "delete", "unused0")
+		if saved := vm.Run(t, step{Config: config, Replace: true}); saved.Verb != protocol.Replace || len(saved.Diagnostics().Errors()) > 0 {
+			t.Fatal(saved.Verb, saved.Diagnostics())
+		}
+		vm.WantSettled(t, step{Config: config})
+	})
+}
+
 func TestOtherVolumeIsNotTakenForTheCopy(t *testing.T) {
 	t.Parallel()
 	for name, edits := range map[string][][]string{
@@ -142,8 +160,8 @@ func TestOtherVolumeIsNotTakenForTheCopy(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
 				lab := newLab(t, "full")
-				vm, config, copied := recoverWithVolume(t, lab)
-				time.Sleep(time.Hour)
+				vm, config, copied := recoverWithVolume(t, lab, "local-lvm")
+				time.Sleep(time.Minute)
 				for _, edit := range edits {
 					if edit == nil {
 						vm.Run(t, step{Config: config})
