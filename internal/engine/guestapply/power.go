@@ -168,9 +168,12 @@ func (a *Apply) Prepare(ctx context.Context) error {
 
 // BringUp applies any planned power state other than stopped to an updated guest, then configures
 // HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
-// otherwise warns about them. Volumes that were pending get their sizes.
+// otherwise warns about them. Volumes that were pending get their sizes. PVE does not reboot a paused VM, so a
+// running one is paused last.
 func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
-	if want := a.Plan.Power(); guests.ChangesPower(a.Plan, a.State) && want != guests.PowerStopped {
+	want, changesPower := a.Plan.Power(), guests.ChangesPower(a.Plan, a.State)
+	pausesLast := changesPower && want == guests.PowerPaused && a.Decided.Restarts
+	if changesPower && want != guests.PowerStopped && !pausesLast {
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
 			return false, err
 		}
@@ -184,7 +187,10 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 	if restarted, err = a.rebootIfPending(ctx); err != nil {
 		return restarted, err
 	}
-	return restarted, a.growRemaining(ctx)
+	if err := a.growRemaining(ctx); err != nil || !pausesLast {
+		return restarted, err
+	}
+	return restarted, a.Power(ctx, lifecycle.PowerPaused)
 }
 
 func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error) {
@@ -193,8 +199,8 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 	}
 	waiting := append(a.Latest.PendingKeys(), a.cloudInit.SortedKeys()...)
 	if len(a.Kind.RebootsFor(a.Plan, waiting)) == 0 || !a.Decided.Restarts {
-		if a.Status() == guests.PowerRunning {
-			a.Kind.WarnPending(a.Diags, a.Guest.VMID, waiting)
+		if status := a.Status(); status == guests.PowerRunning || status == guests.PowerPaused {
+			a.Kind.WarnPending(a.Diags, a.Guest.VMID, status, waiting)
 		}
 		return false, nil
 	}

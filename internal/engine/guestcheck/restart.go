@@ -27,7 +27,7 @@ func RestartWith(c *guestplan.Change, f *guestplan.Findings, cloudInit []string)
 	case isSettled, !c.UpdatesInPlace(), c.RunsReinstall:
 	case c.Decided.Restarts:
 		warnOfReboot(c, f, cloudInit)
-	case !c.Unfinished() && c.State.Status() == guests.PowerRunning && c.KeepsRunning():
+	case !c.Unfinished() && slices.Contains([]string{guests.PowerRunning, guests.PowerPaused}, c.State.Status()) && c.KeepsRunning():
 		warnOfPending(c, f, cloudInit)
 	}
 }
@@ -85,7 +85,11 @@ func warnOfPending(c *guestplan.Change, f *guestplan.Findings, cloudInit []strin
 		}
 	}
 	if isListed {
-		c.Kind.WarnPending(&f.Diagnostics, c.State.VMID(), waiting)
+		power := c.State.Status()
+		if guests.ChangesPower(c.Plan, c.State) {
+			power = c.Plan.Power()
+		}
+		c.Kind.WarnPending(&f.Diagnostics, c.State.VMID(), power, waiting)
 		return
 	}
 	f.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", c.Kind),

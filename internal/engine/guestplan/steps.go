@@ -154,7 +154,8 @@ func (c *Change) addPowerSteps(steps *predict.Steps) {
 // mayReboot reports whether the reboot attribute lets the update reboot the guest.
 func (c *Change) mayReboot() bool {
 	isAllowed := c.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
-	return isAllowed && c.State.Status() == guests.PowerRunning && !guests.Stops(c.Plan, c.State)
+	resumes := c.State.Status() == guests.PowerPaused && c.Plan.Power() == guests.PowerRunning
+	return isAllowed && (c.State.Status() == guests.PowerRunning || resumes) && !guests.Stops(c.Plan, c.State)
 }
 
 // CloudInitInputs returns the changed attributes that cloud-init reads.

@@ -55,9 +55,9 @@ func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 	return slices.DeleteFunc(slices.Clone(pending), k.IsCloudInitKey)
 }
 
-// WarnPending warns about changes that are pending until the guest's next start. waiting has
-// attributes or PVE's keys.
-func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, waiting []string) {
+// WarnPending warns about changes that are pending until the guest's next start. power is its state after
+// the apply, and waiting has attributes or PVE's keys.
+func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, power string, waiting []string) {
 	// The boot order only matters at the next start anyway.
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
 	if len(waiting) == 0 {
@@ -67,10 +67,13 @@ func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, waiting []string) 
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
 		mode = guestschema.RebootCloudInit
 	}
+	remedy := fmt.Sprintf("Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.", mode)
+	if power == PowerPaused {
+		remedy = fmt.Sprintf(`A paused VM cannot be rebooted. To let the apply reboot it, set power = "running" and reboot = %q.`, mode)
+	}
 	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
-		fmt.Sprintf("%s %d applies these at its next start: %s. Reboot it from Proxmox VE, or set reboot = %q to let the apply do that. "+
-			"Each guest's reboot_required lists what is pending.",
-			k.Title(), vmid, strings.Join(waiting, ", "), mode))
+		fmt.Sprintf("%s %d applies these at its next start: %s. %s Each guest's reboot_required lists what is pending.",
+			k.Title(), vmid, strings.Join(waiting, ", "), remedy))
 }
 
 // Power states of a guest.

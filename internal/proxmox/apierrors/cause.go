@@ -50,6 +50,7 @@ var (
 		`|the source CT is running`)
 	textSameSize     = regexp.MustCompile(`disk is already at specified size`)
 	textStillRunning = regexp.MustCompile(`VM quit/powerdown failed - got timeout`)
+	textPaused       = regexp.MustCompile(`VM is paused - cannot shutdown`)
 	// A hotplug that fails only because the VM is running.
 	textNeedsRestart = regexp.MustCompile(`error on hot-unplugging device|error unplug memory module|error unplugging cpu|can't unplug bootdisk` +
 		`|can't add more vcpus than maxcpus`)
@@ -201,6 +202,9 @@ func IsRunning(err error) bool { return matchesAny(reasons(err), textRunning) }
 
 // IsStillRunning reports whether a VM did not shut down in time.
 func IsStillRunning(err error) bool { return matchesAny(reasons(err), textStillRunning) }
+
+// IsPaused reports whether a VM cannot be shut down or rebooted because it is paused.
+func IsPaused(err error) bool { return matchesAny(reasons(err), textPaused) }
 
 // NeedsRestart reports whether PVE stored a change of a running VM as pending, and everything that
 // failed in its hotplug is applied by a restart: mostly, the guest did not release a device.

@@ -89,6 +89,7 @@ var unrecorded = []string{
 	`: Interrupted system call`,
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
+	`VM is paused - cannot shutdown`,
 	`disk is already at specified size`,
 	`error on hot-unplugging device`,
 	`error unplug memory module`,
@@ -123,7 +124,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	var missing []string
 	for _, pattern := range []*regexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
-		textNoWorker, textInterrupted, textRunning, textStillRunning, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
+		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError,
 	} {

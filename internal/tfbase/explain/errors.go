@@ -265,11 +265,13 @@ func conflict(err error) (explanation, bool) {
 			remedy: "Its operating system hangs or ignores the shutdown request. Increase stop.shutdown_timeout, or force a stop in Proxmox VE. " +
 				"If this was a reboot to apply pending changes, start the guest there afterwards.",
 		}, true
+	case apierrors.IsPaused(err):
+		return explanation{cause: "the VM is paused", remedy: "Resume it in Proxmox VE, and apply again."}, true
 	case apierrors.NeedsRestart(err):
 		return explanation{
 			cause: "the change cannot be applied to the running VM",
 			remedy: `The guest did not release a device, or the change needs a restart. It was reverted. Set reboot = "auto" to let the apply ` +
-				`restart the VM for it, or apply it with power = "stopped".`,
+				`restart the VM for it, or apply it with power = "stopped". For a paused VM, also set power = "running" or "stopped".`,
 		}, true
 	case apierrors.IsExists(err):
 		return explanation{
