@@ -50,7 +50,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	a.seed.stateSlot = prior.Slot.ValueString()
 	a.seed.rememberBootOrder(config)
 	wanted, ok := vmmodel.SeedOf(ctx, a.Plan.Values["seed"], a.Diags)
-	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok); err != nil {
+	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok || vmmodel.HasOwnCloudInitData(a.Plan, a.Managed)); err != nil {
 		return err
 	}
 	if !ok || !vmmodel.HasSeedImage(a.Plan) {

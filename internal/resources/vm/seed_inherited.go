@@ -16,7 +16,7 @@ import (
 // that VM. PVE does not start a VM whose image is missing, and cloud-init reads only one of two seeds.
 
 // findObsoleteSeeds returns the drives of a new VM that have another VM's seed, if that image is gone
-// or the new VM gets a seed of its own.
+// or the new VM gets cloud-init data of its own.
 func (a *vmApply) findObsoleteSeeds(ctx context.Context, config *guestconfig.Config, hasOwn bool) (slots []string, _ error) {
 	if !a.Unprovisioned {
 		return nil, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 const twoDrives = "the VM also has a cloud-init drive"
@@ -137,20 +138,67 @@ func TestInheritedImageThatIsGone(t *testing.T) {
 		protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", image))
 
 		for _, config := range []object{cloneWith(nil), restored} {
-			wantRejected(t, vm, step{Config: config}, missing, `Add "ide0" to drop_inherited`)
+			wantRejected(t, vm, step{Config: config}, missing, `add ide0 = { volume_id = "none" } to cdrom`)
 			vm.Run(t, step{Config: config.With(t, "power", "stopped")}).Planning.Single(t, missing)
 			if err := lab.Hand.Power(t.Context(), 20010, "start"); err == nil {
 				t.Error("the VM starts without its image")
 			}
+			emptied := config.With(t, `cdrom["ide0"].volume_id`, "none").With(t, "power", "running")
+			settle(t, vm, protocol.Update, emptied)
+			vm.Run(t, step{})
+			wantWithout(t, settle(t, vm, protocol.Create, emptied).Diagnostics(), missing)
 			vm.Run(t, step{})
 			wantWithout(t, settle(t, vm, protocol.Create, config.With(t, "drop_inherited", []any{"ide0"})).Diagnostics(), missing)
 			vm.Run(t, step{})
 		}
 
+		mend := lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/storage/local/content", Status: 500, Text: "out of order", Times: -1})
+		lab.Restart(t)
+		vm.Save(t, step{Config: cloneWith(nil)}).Planning.Single(t, "could not be made", "whether the inherited ISO image "+image+" exists", "out of order")
+		mend()
+		wantRejected(t, vm, step{Config: cloneWith(nil)}, missing)
+
 		lab.Restrict(t, map[string]string{"/": cloning, "/storage/shared-nfs": "Datastore.Audit Datastore.AllocateSpace"})
 		saved := vm.Save(t, step{Config: cloneWith(nil)})
 		if wantWithout(t, saved.Planning, missing, "could not be made"); saved.Verb != protocol.Create {
 			t.Error(saved.Planning)
+		}
+	})
+}
+
+func TestInheritedSnippetThatIsGone(t *testing.T) {
+	onLab(t, func(t *testing.T, lab *protocol.Lab) {
+		const gone, missing = "local:snippets/vendor.yaml", "an inherited snippet is missing"
+		do(t, lab, "PUT", "/nodes/pve1/qemu/9000/config", "cicustom", "user="+gone)
+		vm := lab.Manage(t, "proxmox_vm")
+		wantWithout(t, vm.Save(t, step{Config: cloneWith(nil)}).Planning, missing)
+		do(t, lab, "DELETE", "/nodes/pve1/storage/local/content/"+gone)
+
+		saved := vm.Run(t, step{Config: cloneWith(nil)})
+		saved.Planning.Single(t, missing, gone, "set cloud_init.custom.user")
+		saved.Applying.Errors().WantContains(t, "does not exist")
+		wantWithout(t, settle(t, vm, protocol.Replace, cloneWith(nil).With(t, "cloud_init.custom.user", "local:snippets/user.yaml")).Diagnostics(), missing)
+		vm.Run(t, step{})
+		wantWithout(t, settle(t, vm, protocol.Create, cloneWith(seedIn("scsi1"))).Diagnostics(), missing)
+	})
+}
+
+func TestCopyWithItsOwnDataEjectsTheOriginalsSeed(t *testing.T) {
+	onLab(t, func(t *testing.T, lab *protocol.Lab) {
+		original := create(t, lab, "vm", cloneWith(seedIn("ide2")))
+		seed, _ := original.State.Get(t, "seed.volume_id").(string)
+		shared := create(t, lab, "seed_iso", object{"storage": "seeds", "node": "pve1", "user_data": "#cloud-config\n"}).State["volume_id"]
+		restored := object{"name": "copy", "vmid": 20011, "restore_from": backUp(t, lab), "power": "stopped"}
+		for name, config := range map[string]object{
+			"nothing":     restored,
+			"shared seed": restored.With(t, `cdrom["ide0"].volume_id`, shared),
+			"cloud_init":  restored.With(t, "cloud_init.user", "ops"),
+		} {
+			copied := create(t, lab, "vm", config)
+			if drives := fmt.Sprint(configOf(t, lab, "vm", 20011)); strings.Contains(drives, seed) != (name == "nothing") {
+				t.Errorf("with %s, the copy has %s; the original's seed is %s", name, drives, seed)
+			}
+			copied.Run(t, step{})
 		}
 	})
 }
@@ -211,7 +259,7 @@ func TestPlanTellsARestartFromNone(t *testing.T) {
 		config := cloneWith(object{"reboot": "auto"})
 		vm := create(t, lab, "vm", config)
 		change := func(at string, to any) (shown protocol.Diagnostics, wasRestarted bool) {
-			time.Sleep(time.Hour)
+			time.Sleep(time.Minute)
 			config = config.With(t, at, to)
 			shown = settle(t, vm, protocol.Update, config).Planning
 			status, _ := do(t, lab, "GET", "/nodes/pve1/qemu/20010/status/current").(map[string]any)

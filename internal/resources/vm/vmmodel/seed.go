@@ -166,6 +166,13 @@ func HasSeed(d settings.Document) bool {
 	return HasSeedImage(d)
 }
 
+// HasOwnCloudInitData reports whether a VM is known to get a seed or cloud_init, beside which it cannot keep
+// another VM's seed.
+func HasOwnCloudInitData(plan, config settings.Document) bool {
+	cloudInit := config.Values[vmsettings.CloudInitGroup.Name]
+	return HasSeed(plan) || !settings.IsNull(cloudInit) && !settings.IsUnknown(cloudInit)
+}
+
 // DisplacedDrive returns the slot of the cloud-init drive that a new VM with a seed does without, or "". Both have the
 // label cidata, and cloud-init reads only one. It omits a drive whose slot the seed or a configured drive takes anyway.
 func DisplacedDrive(values map[string]string, seedSlot string, config settings.Document) string {

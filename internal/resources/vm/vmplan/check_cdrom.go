@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -164,13 +163,14 @@ func checkInheritedImages(ctx context.Context, c *guestplan.Change, f *guestplan
 	if !c.Creates() || f.HasError() {
 		return
 	}
-	after, here := c.After(), settings.At(guestschema.DropName)
+	after, here := c.After(), settings.At("cdrom")
 	for _, slot := range after.Wanted.Keys(guestconfig.DiskSlots) {
 		volid := after.Volume(slot)
-		if c.Config.CDROMs()[slot] != nil || volid != c.Before().Volume(slot) || !vmsettings.IsImage(volid) || !lacksImage(ctx, c, volid) {
+		if c.Config.CDROMs()[slot] != nil || volid != c.Before().Volume(slot) || !vmsettings.IsImage(volid) || !lacksImage(ctx, c, f, volid) {
 			continue
 		}
-		detail := fmt.Sprintf("The VM %q cannot start with the image %s, which it inherits in %s from %s. Add %[3]q to drop_inherited, or upload the image to node %[5]s. "+
+		detail := fmt.Sprintf("The VM %q cannot start with the image %s, which it inherits in %s from %s. "+
+			`To empty that drive, add %[3]s = { volume_id = "none" } to cdrom. Otherwise upload the image to node %[5]s. `+
 			"If a proxmox_image creates it, add that resource to depends_on.", c.Plan.Name(), volid, slot, origin(c.Source), c.Node)
 		if after.Up == predict.Yes {
 			f.AddAttributeError(here, "The VM would not start: an inherited ISO image is missing", detail)
@@ -181,10 +181,10 @@ func checkInheritedImages(ctx context.Context, c *guestplan.Change, f *guestplan
 }
 
 // lacksImage reports whether the VM's node is proven not to have an ISO image, which this run does not create either.
-func lacksImage(ctx context.Context, c *guestplan.Change, volid string) bool {
+func lacksImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) bool {
 	if _, isPlanned := c.Client.View.PlannedFile(c.Node, volid); isPlanned {
 		return false
 	}
 	images, err := c.Client.View.Images(ctx, c.Node, codec.Disk{Volume: volid}.Storage())
-	return err == nil && !slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid })
+	return !f.CouldNotCheck("whether the inherited ISO image "+volid+" exists", err) && !slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid })
 }

@@ -74,8 +74,37 @@ func checkCPUType(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	f.AddAttributeError(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail)
 }
 
-// checkSnippet requires a snippet to exist, if the token can list snippets. PVE omits all snippets
+// lacksSnippet reports whether a storage's list proves that a snippet is missing. PVE omits all snippets
 // from the list for a token without Datastore.Allocate, but still lets it use them.
+func lacksSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, listed []proxmox.Volume, volid string) bool {
+	if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == volid }) {
+		return false
+	}
+	granted, err := c.Client.View.Permissions(ctx)
+	return !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && granted.Holds("/storage/"+codec.Disk{Volume: volid}.Storage(), "Datastore.Allocate")
+}
+
+// warnOfInheritedSnippets warns of the snippets of a new VM's source that its node lacks. That is no error, because
+// another provider may upload them in the same apply.
+func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Creates() || f.HasError() || c.After().CloudInitDrive() == "" {
+		return
+	}
+	for _, part := range []string{"user", "network", "meta", "vendor"} {
+		volid := settings.TextOf(c.Predicted("cloud_init.custom." + part))
+		if inherited, _ := c.Before().Wanted.Get("cicustom").Property(part); volid == "" || volid != inherited {
+			continue
+		}
+		listed, err := c.Client.View.Snippets(ctx, c.Node, codec.Disk{Volume: volid}.Storage())
+		if !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && lacksSnippet(ctx, c, f, listed, volid) {
+			f.AddAttributeWarning(settings.At("cloud_init"), "A VM cannot be started: an inherited snippet is missing",
+				fmt.Sprintf("The VM %q cannot start without the snippet %s, which it inherits from %s. Put that file on node %s, or set cloud_init.custom.%s to another snippet.",
+					c.Plan.Name(), volid, origin(c.Source), c.Node, part))
+		}
+	}
+}
+
+// checkSnippet requires a configured snippet to exist.
 func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
@@ -86,11 +115,7 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	if err != nil && !apierrors.IsPermission(err) {
 		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)
 	}
-	if err != nil || slices.ContainsFunc(snippets, func(v proxmox.Volume) bool { return v.VolID == volid }) {
-		return
-	}
-	where := "/storage/" + storage
-	if granted, err := c.Client.Access.Permissions(ctx, where); f.CouldNotCheck("whether the snippet exists", err) || !granted.Has(where, "Datastore.Allocate") {
+	if err != nil || !lacksSnippet(ctx, c, f, snippets, volid) {
 		return
 	}
 	f.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),

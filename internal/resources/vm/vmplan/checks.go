@@ -83,6 +83,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkSeed,
 			v.warnOfInheritedDrive,
 			checkInheritedImages,
+			warnOfInheritedSnippets,
 			v.checkWindowsPassword,
 			checkCertificates,
 			warnOfChainsOnOldMachine,

@@ -136,7 +136,7 @@ func writeSeed(c *guestplan.Change, values *predict.Values, before map[string]st
 	var obsolete []string
 	if !c.State.Provisioned() {
 		for slot, name := range vmmodel.InheritedSeeds(before, uid, c.Config) {
-			if hasImage && !name.OtherLabel {
+			if vmmodel.HasOwnCloudInitData(c.Plan, c.Config) && !name.OtherLabel {
 				obsolete = append(obsolete, slot)
 				values.Set(slot, empty)
 			} else { // It is ejected if its image is gone.
