@@ -265,7 +265,7 @@ func TestPlanTellsARestartFromNone(t *testing.T) {
 			status, _ := do(t, lab, "GET", "/nodes/pve1/qemu/20010/status/current").(map[string]any)
 			uptime, err := strconv.ParseFloat(fmt.Sprint(status["uptime"]), 64)
 			protocol.Must(t, err)
-			return shown, uptime < time.Hour.Seconds()
+			return shown, uptime < time.Minute.Seconds()
 		}
 		if shown, wasRestarted := change(`disks["scsi1"].size_gib`, 1); wasRestarted || len(shown) > 0 {
 			t.Errorf("a new disk restarts the VM: %t, with %s", wasRestarted, shown)
