@@ -138,7 +138,8 @@ type run struct {
 }
 
 func (p *prepared) follow(c course) Result {
-	r := &run{Result: Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}}, steps: p, course: c, isUp: c.isUp, needBoot: map[string]Fact{}}
+	result := Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}, Disconnected: map[string]Fact{}}
+	r := &run{Result: result, steps: p, course: c, isUp: c.isUp, needBoot: map[string]Fact{}}
 	r.deleteUnused(p.Leftovers...)
 	if c.stops {
 		r.stop()
@@ -170,7 +171,24 @@ func (p *prepared) follow(c course) Result {
 	}
 	r.finishVolumes()
 	r.Up = Known(r.isUp)
+	if c.isUp {
+		r.tellDowntime()
+	}
 	return r.Result
+}
+
+// tellDowntime tells how the course has interrupted a guest that was up.
+func (r *run) tellDowntime() {
+	c := r.course
+	isLive := c.migrates && !c.stops && r.Kind == guestconfig.KindVM
+	r.MigratesLive, r.ShutsDown = Known(isLive), Known(!r.isUp)
+	if !r.isUp {
+		return
+	}
+	r.MigratesWithDowntime = Known(c.migrates && !isLive)
+	if isReinstalled := c.recreates || c.swaps > 0; !isReinstalled {
+		r.Restarts = max(r.Reboots, Known(c.stops && !c.migrates))
+	}
 }
 
 func (r *run) stop() {
@@ -187,17 +205,24 @@ func (r *run) start() {
 	}
 }
 
-// rebootIfPending reboots the guest if a change calls for that. If one only may, nothing is pending either way.
+// rebootIfPending reboots the guest if a change calls for that. If one only may, none of those is pending either way.
 func (r *run) rebootIfPending() {
 	r.Reboots, r.Waited = r.steps.AwaitsBoot, r.needBoot
 	for key, isPending := range r.Pending {
-		r.Waited[key] = max(r.Waited[key], isPending)
+		if key != bootKey || r.steps.KeepsBootOrder {
+			r.Waited[key] = max(r.Waited[key], isPending)
+		}
 	}
+	staysWithoutReboot := r.Pending[bootKey] != No && !r.steps.KeepsBootOrder
 	for _, waits := range r.Waited {
 		r.Reboots = max(r.Reboots, waits)
 	}
 	if r.GoesDown = max(r.GoesDown, r.Reboots); r.Reboots != No {
 		r.applyPending()
+	}
+	if r.Reboots == Maybe && staysWithoutReboot {
+		r.Current.Set(bootKey, Unknown)
+		r.Pending[bootKey] = Maybe
 	}
 }
 

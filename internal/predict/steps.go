@@ -22,7 +22,8 @@ type Steps struct {
 	Write func(wanted *Values)
 	// Destroys are the slots whose volumes are deleted, and not detached, if Write removes them.
 	Destroys []string
-	// KeepsBootOrder is set if the apply takes back what Proxmox VE does to the boot order by itself.
+	// KeepsBootOrder is set if the apply takes back what Proxmox VE does to the boot order by itself. Otherwise a
+	// pending boot order calls for no reboot.
 	KeepsBootOrder bool
 	// MayAttachDetached is set if Write attaches an unknown volume, which may be one of the guest's own.
 	MayAttachDetached bool
@@ -112,8 +113,23 @@ type Result struct {
 	GoesDown, Reboots Fact
 	// Waited has the keys that have called for that reboot.
 	Waited map[string]Fact
-	// Disconnects tells whether a network device of the running guest is removed or reconnected.
-	Disconnects Fact
+	// Restarts tells whether a guest that is up goes down and comes back, unless that is part of its reinstall or
+	// its migration. ShutsDown tells whether it stays down.
+	Restarts, ShutsDown Fact
+	// MigratesLive and MigratesWithDowntime tell how a guest that is up gets to another node. Neither holds for one
+	// that is shut down first, and stays down.
+	MigratesLive, MigratesWithDowntime Fact
+	// Disconnected has the network devices of the running guest that are removed or reconnected.
+	Disconnected map[string]Fact
+}
+
+// Disconnects tells whether any network device of the running guest is removed or reconnected.
+func (r Result) Disconnects() Fact {
+	disconnects := No
+	for _, each := range r.Disconnected {
+		disconnects = max(disconnects, each)
+	}
+	return disconnects
 }
 
 // or returns what is known of an apply that has one of two results.
@@ -129,7 +145,9 @@ func (r Result) or(other Result) Result {
 	}
 	r.Current, r.Wanted, r.Outgoing = r.Current.or(other.Current), r.Wanted.or(other.Wanted), r.Outgoing.or(other.Outgoing)
 	r.Pending, r.Deleted, r.Unused = either(r.Pending, other.Pending), either(r.Deleted, other.Deleted), either(r.Unused, other.Unused)
-	r.Waited = either(r.Waited, other.Waited)
-	r.Up, r.GoesDown, r.Reboots, r.Disconnects = r.Up.or(other.Up), r.GoesDown.or(other.GoesDown), r.Reboots.or(other.Reboots), r.Disconnects.or(other.Disconnects)
+	r.Waited, r.Disconnected = either(r.Waited, other.Waited), either(r.Disconnected, other.Disconnected)
+	r.Up, r.GoesDown, r.Reboots = r.Up.or(other.Up), r.GoesDown.or(other.GoesDown), r.Reboots.or(other.Reboots)
+	r.Restarts, r.ShutsDown = r.Restarts.or(other.Restarts), r.ShutsDown.or(other.ShutsDown)
+	r.MigratesLive, r.MigratesWithDowntime = r.MigratesLive.or(other.MigratesLive), r.MigratesWithDowntime.or(other.MigratesWithDowntime)
 	return r
 }

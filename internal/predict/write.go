@@ -86,7 +86,7 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	r.Wanted.Set(key, value)
 	if r.isUp && guestconfig.NetworkSlots.Has(key) {
 		interrupts := current.differsIn(value, r.interrupts)
-		r.Disconnects = max(r.Disconnects, min(current.Exists(), waits.Not(), max(interrupts, value.Exists().Not())))
+		r.Disconnected[key] = min(current.Exists(), waits.Not(), max(interrupts, value.Exists().Not()))
 	}
 	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {
 		r.needBoot[key] = Maybe

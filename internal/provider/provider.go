@@ -168,6 +168,9 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read}
 	cluster.status, cluster.err = client.StatusAtLogin(ctx)
+	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {
+		data.Defaults.Node = nodes[0].Name
+	}
 	clusters.Connect(ctx, cluster)
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,

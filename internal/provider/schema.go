@@ -178,7 +178,7 @@ func defaultsAttribute() schema.Attribute {
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()},
-				MarkdownDescription: "The default node for new guests. Environment: `PROXMOX_NODE`.",
+				MarkdownDescription: "The default node for new guests. Defaults to the only node, if there is no other and the token has `Sys.Audit` on `/`. Environment: `PROXMOX_NODE`.",
 			},
 			"storage": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.StorageName()},

@@ -10,7 +10,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // Instance is what a change does to a guest's instance ID.
@@ -61,14 +64,12 @@ func (b NextBoot) Warn(diags *diag.Diagnostics) {
 	}
 	switch b.Instance {
 	case NewInstance:
-		warn(diags, "The next boot runs the user data again, and creates new SSH host keys", b.At,
-			"The instance id changes, so cloud-init treats %s as a new machine. %s", b.Guest, remedies)
+		b.warnOfRun(diags, predict.Yes, "The instance id changes, so cloud-init treats "+b.Guest+" as a new machine. "+remedies)
 	case MaybeNewInstance:
 		if len(additions) > 0 {
 			remedies += " If the id stays the same, the guest does not get " + strings.Join(additions, " or ") + "."
 		}
-		warn(diags, "The next boot may run the user data again, and create new SSH host keys", b.At,
-			"The plan cannot compare the instance ids. If they differ, cloud-init treats %s as a new machine. %s", b.Guest, remedies)
+		b.warnOfRun(diags, predict.Maybe, "The plan cannot compare the instance ids. If they differ, cloud-init treats "+b.Guest+" as a new machine. "+remedies)
 	case SameInstance:
 		if len(additions) > 0 {
 			warn(diags, "The new login does not reach the guest", b.At,
@@ -81,6 +82,10 @@ func (b NextBoot) Warn(diags *diag.Diagnostics) {
 		}
 	}
 	b.warnOfFormerLogin(diags)
+}
+
+func (b NextBoot) warnOfRun(diags *diag.Diagnostics, holds predict.Fact, detail string) {
+	consequences.Statement{Of: consequences.UserDataRun, Holds: holds, At: b.At, Detail: detail}.Warn(diags, guestconfig.KindVM, b.Guest)
 }
 
 // warnOfFormerLogin warns of the parts of a login that leave the configuration, but not the guest.

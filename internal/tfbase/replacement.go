@@ -82,8 +82,8 @@ type ManagedGuest struct {
 	proxmox.Guest
 
 	Name string
-	// Purge is on_destroy.purge.
-	Purge bool
+	// Purge is on_destroy.purge, and RestoresMarker is restore_marker.
+	Purge, RestoresMarker bool
 	// Known lists the slots of the volumes that are destroyed with the guest. AnyDisks is set if
 	// all others may be too.
 	Known    []string

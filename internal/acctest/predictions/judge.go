@@ -98,7 +98,7 @@ func (c *comparison) compareEvents() {
 		return
 	}
 	c.judgeFact(ofEvents, "a shutdown", result.GoesDown, lab.wentDown)
-	c.judgeFact(ofEvents, "a disconnection", result.Disconnects, lab.wasDisconnected)
+	c.judgeFact(ofEvents, "a disconnection", result.Disconnects(), lab.wasDisconnected)
 	// The lab does not know why a guest was stopped and started, unless that was one task.
 	c.judgeFact(ofEvents, "a reboot", result.Reboots, lab.wasRebooted || result.Reboots == predict.Yes && lab.cameBack)
 }

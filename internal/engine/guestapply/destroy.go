@@ -53,10 +53,22 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	recheckUses(ctx, r, d)
 	explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), checkSuccessorBackup(ctx, d.Client, d.State, resp.Private, diags))
+	if !diags.HasError() && guests.RestoresMarker(d.State) {
+		explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), d.restoreMarker(ctx))
+	}
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
 	return ctx, d, cancel
+}
+
+// restoreMarker writes the marker if the guest has lost it, because the gate lets only a marked guest be destroyed.
+func (d *Deletion) restoreMarker(ctx context.Context) error {
+	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	if err != nil || inspection.Ownership != proxmox.Damaged {
+		return err
+	}
+	return d.Client.Mark(ctx, guest)
 }
 
 // PrepareTemplate reports whether a template may be destroyed. It also retires the VMID, because

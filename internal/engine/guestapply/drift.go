@@ -100,17 +100,17 @@ func (a *Apply) checkPower(ctx context.Context) error {
 	return err
 }
 
-// neededPower returns the power state of a container that the plan relies on, or "". A running one
-// would be restarted for a migration, and can neither move nor give up a volume. A stopped one would be
+// neededPower returns the power state that the plan relies on, or "". A running container
+// would be restarted for a migration, and can neither move nor give up a volume. A stopped guest would be
 // started after the move of a volume.
 func (a *Apply) neededPower() string {
 	movesOrDeletes := a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()
 	switch {
-	case a.Kind.Kind != guestconfig.KindContainer, guests.Stops(a.Plan, a.State), a.Unprovisioned:
+	case guests.Stops(a.Plan, a.State), a.Unprovisioned:
 		return ""
 	case a.Decided.StopsToMove:
 		return guests.PowerRunning
-	case a.State.Status() == guests.PowerStopped && movesOrDeletes:
+	case a.Kind.Kind == guestconfig.KindContainer && a.State.Status() == guests.PowerStopped && movesOrDeletes:
 		return guests.PowerStopped
 	}
 	return ""

@@ -54,6 +54,7 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 		pending := slices.Compact(slices.Sorted(slices.Values(append(state.RebootRequired(), a.cloudInit.SortedKeys()...))))
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(pending))
 	}
+	a.Kind.Identify(state)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx, state)
 }

@@ -91,7 +91,11 @@ func (a *Apply) RunsAfterReinstall() bool {
 // or times out. The guest is marked as unfinished in the meantime, so that the next run starts it if this
 // one is killed.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
-	return a.whileStopped(ctx, change, a.startWithServices)
+	err := a.whileStopped(ctx, change, a.startWithServices)
+	if guests.Waits(a.Plan) {
+		a.found = nil // The guest reports its addresses only after the wait.
+	}
+	return err
 }
 
 func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
@@ -108,6 +112,7 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 		return err
 	}
 	if err = a.Power(ctx, lifecycle.PowerStopped); err == nil {
+		a.cloudInit = guests.PendingCloudInit{}
 		err = change(ctx)
 	} else if ctx.Err() != nil {
 		return err // The shutdown may still succeed, so the marker has to stay.
@@ -198,10 +203,8 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 		return false, err
 	}
 	waiting := append(a.Latest.PendingKeys(), a.cloudInit.SortedKeys()...)
-	if len(a.Kind.RebootsFor(a.Plan, waiting)) == 0 || !a.Decided.Restarts {
-		if status := a.Status(); status == guests.PowerRunning || status == guests.PowerPaused {
-			a.Kind.WarnPending(a.Diags, a.Guest.VMID, status, waiting)
-		}
+	if !slices.ContainsFunc(a.Kind.RebootsFor(a.Plan, waiting), a.restartsFor) {
+		a.warnOfPending(waiting)
 		return false, nil
 	}
 	if err := a.takeTurnToReboot(ctx); err != nil {
@@ -215,6 +218,19 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 		return true, err
 	}
 	return true, stillPending(waiting, a.Latest)
+}
+
+// restartsFor reports whether the plan has announced a reboot for a pending key.
+func (a *Apply) restartsFor(key string) bool {
+	return a.Decided.Restarts && (a.Decided.RunsReinstall || a.Kind.IsCloudInitKey(key) || slices.Contains(a.Decided.RestartsFor, key))
+}
+
+// warnOfPending warns of the pending keys of which neither the plan nor the prior state has told.
+func (a *Apply) warnOfPending(waiting []string) {
+	if status := a.Status(); !a.Decided.WarnsOfPending && (status == guests.PowerRunning || status == guests.PowerPaused) {
+		added := slices.DeleteFunc(slices.Clone(waiting), func(key string) bool { return slices.Contains(a.State.RebootRequired(), key) })
+		a.Kind.PendingChanges(a.State, status, added).Warn(a.Diags, a.Kind.Kind, "")
+	}
 }
 
 // restart reboots the guest. Incoming volumes grow while it is down, so that it boots with their full size,

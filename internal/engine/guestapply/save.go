@@ -54,6 +54,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 		a.saveApplied(state)
 	}
 	state.SetUnknownsNull()
+	a.Kind.Identify(state)
 	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
 	state.Save(ctx, &a.result.Raw, a.Diags)
 	a.SavePrivate(ctx, state)

@@ -26,12 +26,20 @@ func MayBePlannedTemplate(c *guestplan.Change, vmid int) bool {
 	return c.Data.Templates != nil && c.Data.Templates.VMIDRange.Contains(vmid)
 }
 
+// ProviderSettings rejects a new guest if the provider has no VMID range. Its error lists all that the provider lacks,
+// so the other checks are skipped.
+func ProviderSettings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Creates() && c.Client != nil && !c.Data.RequireSetup(ctx, &f.Diagnostics) {
+		f.Halt()
+	}
+}
+
 // NewGuest checks a new guest's VMID and pool, and that the token can create it.
 func NewGuest(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.Creates() {
 		return
 	}
-	if !c.Data.RequireVMIDRange(&f.Diagnostics) || !CanCreate(ctx, c, f) {
+	if !CanCreate(ctx, c, f) {
 		f.Halt()
 		return
 	}

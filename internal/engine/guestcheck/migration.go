@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 )
 
-// Describer returns how a kind of guest will migrate, or in refusal why it cannot.
+// Describer returns the [guestplan.Migration.How] of a kind of guest, or in refusal why it cannot migrate.
 type Describer func(ctx context.Context, c *guestplan.Change) (how, refusal string, err error)
 
 // Migration returns the check that rejects an impossible migration.
@@ -26,31 +26,36 @@ func Migration(describe Describer) guestplan.Check {
 	}
 }
 
-// checkHAMove returns what the HA rules add to the description of a migration, or why they forbid
-// it.
-func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (along guestplan.Migration, refusal string, _ error) {
+// checkHAMove returns what the HA rules make of a migration, or why they forbid it.
+func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move lifecycle.HAMove, refusal string, _ error) {
 	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
 	status, err := c.Client.Status(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil || !status.HA.Managed {
-		return along, "", err
+		return move, "", err
 	}
-	move, err := lifecycle.CheckHAMove(ctx, c.Client, guest, target)
+	move, err = lifecycle.CheckHAMove(ctx, c.Client, guest, target)
 	if err != nil || move.Refusal != "" {
-		return along, move.Refusal, err
+		return move, move.Refusal, err
 	}
-	along.IsTied = move.IsTied()
 	if len(move.Along) > 0 {
 		if refusal, err := checkMovedAlong(ctx, c, move.Along); err != nil || refusal != "" {
-			return along, refusal, err
+			return move, refusal, err
 		}
-		along.How = fmt.Sprintf(" A positive HA affinity rule makes HA migrate these guests too: %s. Their node or allowed_nodes must allow %s, or the next "+
-			"apply migrates them all back.", move.AlongNames(), target)
 	}
 	power := []string{c.Plan.Power(), guests.HAPower(c.Plan)}
 	keepsRunning := status.Running() && !slices.Contains(power, guests.PowerStopped)
 	started := slices.Contains(power, guests.PowerRunning) || keepsRunning
 	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
-	return along, refusal, err
+	return move, refusal, err
+}
+
+// warnOfMovedAlong names the guests that HA migrates together with this one. Their own plans do not show that.
+func warnOfMovedAlong(c *guestplan.Change, f *guestplan.Findings, move lifecycle.HAMove) {
+	if len(move.Along) > 0 {
+		f.AddWarning("HA will migrate other guests too: "+move.AlongNames(),
+			fmt.Sprintf("A running container among them is restarted. Their node or allowed_nodes must allow %s, or the next apply migrates them all back. "+
+				"A positive HA affinity rule ties them to %s.", c.Plan.Node(), c.Kind.Describe(c.State)))
+	}
 }
 
 // checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one

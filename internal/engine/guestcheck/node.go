@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -48,7 +49,7 @@ func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 }
 
 // checkMigration rejects an impossible migration, and otherwise describes it. describe
-// returns how the guest will migrate, or in refusal why it cannot.
+// returns what moves with the guest, or in refusal why it cannot migrate.
 func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, describe Describer) {
 	if !c.Moves() || c.Plan.Node() == "" {
 		return
@@ -60,20 +61,17 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	how, refusal, err := describe(ctx, c)
 	from, target := c.State.Node(), c.Plan.Node()
 	here := settings.At("node")
-	var along guestplan.Migration
+	var move lifecycle.HAMove
 	if err == nil && refusal == "" {
 		refusal, err = tiedByLinkedClones(ctx, c)
 	}
 	if err == nil {
 		var byHA string
-		along, byHA, err = checkHAMove(ctx, c, target)
+		move, byHA, err = checkHAMove(ctx, c, target)
 		refusal = cmp.Or(byHA, refusal)
 	}
 	switch {
-	case apierrors.IsLocked(err):
-		f.AddAttributeWarning(here, "The guest is locked, so its migration is only checked during the apply",
-			fmt.Sprintf("%s %d is locked, so its migration to %s is only checked during the apply. ", c.Kind.Title(), c.State.VMID(), target)+
-				"A task is running on it, perhaps a migration to that node: "+err.Error())
+	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
 		return
 	case apierrors.IsNotFound(err) && c.HasLeft(ctx):
 		changed := &guests.ChangedError{Changes: []string{"it is no longer on " + from}}
@@ -89,7 +87,8 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target),
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", refusal, withoutMigration(c)))
 	default:
-		f.Migration = &guestplan.Migration{How: how + along.How, IsTied: along.IsTied}
+		f.Migration = guestplan.Migration{How: how, IsTied: move.IsTied()}
+		warnOfMovedAlong(c, f, move)
 		return
 	}
 	f.Halt()

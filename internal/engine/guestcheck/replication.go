@@ -111,11 +111,7 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 				"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type))
 		f.Halt()
 	default:
-		if !c.Creates() && name != c.Before().Wanted.Get(slot).Storage() {
-			f.AddAttributeWarning(at, "Volumes on a shared storage are not replicated",
-				fmt.Sprintf("Replication of %s skips %s on %s, which all nodes can reach.", c.Kind.Describe(c.State), slot, name))
-		}
-		return false
+		return false // Replication skips a shared storage, which all nodes can reach.
 	}
 	return true
 }

@@ -41,8 +41,7 @@ type plannedGroup struct {
 
 type sharedSetting struct{ value, member string }
 
-// Groups checks a guest against the other members of its groups, and announces its turn. It
-// runs for plans without changes too.
+// Groups checks a guest against the other members of its groups. It runs for plans without changes too.
 func Groups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	checkReservedTags(c, f)
 	if c.Client == nil {
@@ -73,7 +72,6 @@ func Groups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		checkReplaced(ctx, c, f, group, planned)
 	case mayGoDown(c):
 		planned.restarted[c.State.VMID()] = c.Kind.Describe(c.State)
-		announceTurn(c, f)
 		warnOfOthers(ctx, c, f, group, planned)
 		warnOfUncheckable(ctx, c, f, planned)
 		checkMixed(f, group, planned)
@@ -118,23 +116,8 @@ func mayGoDown(c *guestplan.Change) bool {
 	runs := c.State.Provisioned() && c.State.Status() == guests.PowerRunning && guests.ShouldRun(c.Plan) && len(c.Replaces) == 0
 	moves := c.Moves() || c.Plan.Values["provisioned"].IsUnknown()
 	stopsToMove := c.Kind.Kind == guestconfig.KindContainer && moves
-	goesDown := c.RunsReinstall || c.Decided.Restarts || stopsToMove || c.Decided.Disconnects
+	goesDown := c.RunsReinstall || c.Decided.Restarts || stopsToMove || c.Decided.StopsToMove || c.Decided.Disconnects
 	return runs && goesDown
-}
-
-// announceTurn warns that the member is taken down in its turn. The CLI folds the warnings of a group.
-func announceTurn(c *guestplan.Change, f *guestplan.Findings) {
-	policy := guests.PolicyOf(c.Plan)
-	ready := "it runs: set wait_for, ready_command or ready_url to check more"
-	if policy.Checks.Digest(c.Kind.Kind) != "" {
-		ready = "its wait_for and its ready checks hold"
-	}
-	limit := fmt.Sprint(policy.MaxUnavailable)
-	if guests.RollingFields(c.Plan)["max_unavailable"].IsUnknown() {
-		limit = "max_unavailable"
-	}
-	f.AddAttributeWarning(settings.At(guestschema.RollingName), fmt.Sprintf("Members of the group %q go down %s at a time", policy.Group, limit),
-		fmt.Sprintf("If its update needs downtime, %s waits for its turn. A member is ready again when %s. The first one that does not become ready halts the group.", c.Kind.Describe(c.State), ready))
 }
 
 // warnOfOthers warns of members that keep this one from going down already, and of those whose

@@ -105,8 +105,8 @@ func warnOfBalancing(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 }
 
-// checkHA rejects settings that the cluster's version does not support. It warns if the guest is
-// already under HA, or if its group will move it.
+// checkHA rejects settings that the cluster's version does not support. It warns if the guest's
+// group will move it.
 func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.HA.Name)
 	config := settings.Fields(c.Config.Values[guestschema.HA.Name])
@@ -129,14 +129,6 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	case group != "":
 		checkGroup(ctx, c, f, group)
 	}
-	if c.Creates() || !settings.IsNull(c.State.Values[guestschema.HA.Name]) {
-		return
-	}
-	if listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID()); !f.CouldNotCheck("whether HA manages the guest already", err) && ok && listed.HAState != "" {
-		f.AddAttributeWarning(here, "HA already manages the guest",
-			fmt.Sprintf("HA already manages %s %d. ", c.Kind, c.State.VMID())+
-				"Its HA resource was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.")
-	}
 }
 
 // checkGroup rejects an HA group that does not exist, and warns if the group will move the guest.
@@ -157,13 +149,12 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
 		f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied",
-			fmt.Sprintf("The HA manager moves the %s to %s once this plan is applied. ", c.Kind, strings.Join(nodes, " or "))+
-				fmt.Sprintf("The HA group %s prefers other nodes over %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back.", name, c.Node))
+			fmt.Sprintf("The HA manager moves the %s to %s, which restarts a running container. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back. "+
+				"The HA group %s prefers them over %s.", c.Kind, strings.Join(nodes, " or "), name, c.Node))
 	}
 }
 
-// checkReplication rejects invalid replication targets, and warns about existing jobs that the
-// apply will take over.
+// checkReplication rejects invalid replication targets. The apply takes an existing job over.
 func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.Replication.Name)
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
@@ -181,11 +172,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 		if prior[target] != nil || kept[target].ID != "" || !tfbase.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
 			continue
 		}
-		if job, exists := there[target]; exists && c.State.Exists() {
-			f.AddAttributeWarning(at, "The guest is already replicated to that node",
-				fmt.Sprintf("%s %d is already replicated to %s. ", c.Kind.Title(), c.State.VMID(), target)+
-					fmt.Sprintf("The job %s was created outside this configuration. This apply takes it over: configured settings are written, and the others stay as they are.", job.ID))
-		} else if target == c.Node && !mayBeReversed {
+		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {
 			f.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target.")
 		}
 	}

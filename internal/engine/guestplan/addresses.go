@@ -129,7 +129,7 @@ func (c *Change) addressIsPending(slot string) bool {
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
 func (c *Change) isNotRestarted() bool {
-	return c.State.Status() != guests.PowerStopped && !c.RunsReinstall && !c.Decided.Restarts
+	return c.State.Status() != guests.PowerStopped && !c.RunsReinstall && !c.Decided.Restarts && !c.Decided.StopsToMove && !c.MayStopToMove
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.

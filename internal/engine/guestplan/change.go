@@ -58,7 +58,9 @@ type Change struct {
 	// Swap is what that does with the old ones.
 	NewDisks map[string]string
 	Swap     predict.Swap
-	// MayStopToMove is set if an unknown storage decides whether a container is stopped while its volumes move.
+	// Reinstall tells whether the guest gets a new system, also from a reinstall that an earlier run has begun.
+	Reinstall Reinstall
+	// MayStopToMove is set if an unknown value decides whether the guest is stopped while its volumes move.
 	MayStopToMove bool
 	// Targets are the nodes among which the apply chooses the one that the guest migrates to, or nil.
 	Targets []string
@@ -91,6 +93,13 @@ type Change struct {
 	backups map[string]backupRead
 	// prediction is shared by the copies of a Change that have the same inputs.
 	prediction *prediction
+}
+
+// Reinstall is what a kind's plan has decided about a reinstall.
+type Reinstall struct {
+	Happens predict.Fact
+	// How describes it in whole sentences.
+	How string
 }
 
 // copied returns a Change in which nothing that is modified reaches the plan or its decision.

@@ -1,7 +1,6 @@
 package guestplan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -39,8 +37,10 @@ type Checks struct {
 // Findings is what checks have found: errors, warnings, and what they could not check.
 type Findings struct {
 	diag.Diagnostics
-	// Migration is how the guest migrates, or nil if it does not.
-	Migration *Migration
+	// Migration has the details of the guest's migration.
+	Migration Migration
+	// CloudInitChanges are the attributes that change what cloud-init reads at a VM's next boot.
+	CloudInitChanges []string
 	// Backup is where the backup of a new guest was found.
 	Backup guests.BackupPlace
 	// Namesake is the guest with the same name that a warning names, or "".
@@ -55,7 +55,7 @@ type Findings struct {
 
 // Migration is a migration that the checks have found possible.
 type Migration struct {
-	// How describes it in whole sentences.
+	// How has sentences about what moves with the guest. Each starts with a space.
 	How string
 	// IsTied is set if HA migrates other guests along, so that all of them must have the same target.
 	IsTied bool
@@ -103,7 +103,7 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 	f.run(ctx, c, checks.Always)
 	if c.needsCheck() {
 		f.run(ctx, c, checks.Settings)
-		if c.canCheckCluster(ctx, f) {
+		if !f.isHalted && c.canCheckCluster(ctx, f) {
 			d.checkNodes(ctx, f, func(c *Change, f *Findings) {
 				c.readBackup(ctx)
 				c.Scope, c.Storages = planner.Needs(c)
@@ -112,17 +112,16 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 				}
 			})
 		}
-		if c.Client != nil && !f.HasError() {
+		if c.Client != nil && !f.HasError() && !f.isHalted {
 			f.run(ctx, c, checks.Last)
 		}
 	}
 
-	d.Diags.Append(f.Diagnostics...)
-	if f.Migration != nil {
-		d.Diags.AddAttributeWarning(settings.At("node"), "The guest is migrated when this plan is applied",
-			fmt.Sprintf("%s %d is migrated from %s to %s when this plan is applied. %s",
-				d.Kind.Title(), d.State.VMID(), d.State.Node(), cmp.Or(d.Plan.Node(), strings.Join(d.Decided.Nodes, " or ")), f.Migration.How))
+	if c.Targets != nil {
+		c.Targets = d.Decided.Nodes
 	}
+	d.announceConsequences(ctx, c, f)
+	d.Diags.Append(f.Diagnostics...)
 	if len(f.unchecked) > 0 && !f.HasError() {
 		d.Diags.AddWarning("Some checks of a guest's plan could not be made",
 			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", d.who(), losses.Bullets(f.unchecked)))

@@ -74,9 +74,9 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 	l.Data, l.Config = r.Data, config
 	var refusals []guests.Refusal
 	switch ownership := proxmox.OwnershipOf(guest.Guest, config); {
-	case ownership == proxmox.Damaged:
+	case ownership == proxmox.Damaged && !guest.RestoresMarker:
 		refusals = []guests.Refusal{r.Kind.Unmarked(guest)}
-	case !ownership.Owned():
+	case !ownership.Owned() && ownership != proxmox.Damaged:
 		return nil, true // The apply finds out whether the guest still exists.
 	case !checkInRange(r.Data, r.Kind, guest.VMID, "destroy "+l.Who(), diags):
 		return nil, true
@@ -128,7 +128,7 @@ func refusalsOf(k *guests.Kind, guest tfbase.ManagedGuest, config *guestconfig.C
 		refusals = append(refusals, guests.Refusal{Cause: "it has disks that are not configured", Remedy: fmt.Sprintf("The %s is kept because %s.", k, err)})
 	}
 	if config.Get("protection") == "1" {
-		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Set protection = false and apply that first."})
+		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Set protection = false and apply that first, or turn off Protection under Options in Proxmox VE. " + guests.OnlyInPVE})
 	}
 	return refusals
 }

@@ -150,8 +150,8 @@ func (d *Draft) planMarker() {
 }
 
 // OnlyImported reports whether an imported guest matches its configuration, apart from what PVE
-// cannot report: the template and the provider-side settings. Those cause no diff; the next real
-// change records them. The exceptions are in [Change.needsRecording].
+// cannot report: the provider-side settings. Those cause no diff; the next real
+// change records them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
 func (c *Change) OnlyImported() bool {
 	return c.Imported && c.State.Exists() && c.State.Provisioned() && !c.Changes() && !slices.ContainsFunc(c.Known, guests.IsLeftover) && !c.needsRecording()
 }
@@ -174,7 +174,19 @@ func (c *Change) needsRecording() bool {
 		}
 	}
 	forbidsForce := settings.IsFalse(settings.Field(c.Config.Values["stop"], "force"))
-	return forbidsForce || isMissing(linkedClone)
+	return forbidsForce || isMissing(linkedClone) || isMissing("reinstall")
+}
+
+// LacksSource reports whether the state of an imported guest lacks a configured template or image. The first apply
+// has to record it, or a later plan could not tell that it has changed.
+func (c *Change) LacksSource() bool {
+	for slot, disk := range c.Elements("disks") {
+		if !settings.IsNull(disk["import_from"]) && settings.IsNull(settings.Field(c.State.Disks()[slot], "import_from")) {
+			return true
+		}
+	}
+	template := c.Config.Values["template"]
+	return !settings.IsNull(template) && !template.Equal(c.State.Values["template"])
 }
 
 // mayBeOnlyImported reports whether [Change.OnlyImported] depends on values that are unknown.

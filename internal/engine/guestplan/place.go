@@ -41,9 +41,6 @@ func (d *Draft) planNode(ctx context.Context) {
 	case d.HasUnknownAllowedNodes(), config.IsUnknown():
 		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
 		d.Plan.SetUnknown("node")
-		d.Diags.AddAttributeWarning(settings.At("node"), "A guest may be migrated",
-			fmt.Sprintf("node or allowed_nodes is unknown until apply. If %s may then no longer stay on %s, the apply migrates it. A running container restarts for that.",
-				d.Kind.Describe(d.State), settings.TextOf(state)))
 	case settings.IsNull(config) && len(allowed) == 0:
 	default:
 		d.planMigration()

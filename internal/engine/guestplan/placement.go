@@ -78,7 +78,7 @@ func (d *Draft) checkOnEach(ctx context.Context, f *Findings, nodes []string, ou
 			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n\n"), d.Kind, outcome, strings.Join(fit, " or ")))
 	}
 	f.Migration, f.Backup = found[fit[0]].Migration, found[fit[0]].Backup
-	if f.Migration != nil && f.Migration.IsTied {
+	if f.Migration.IsTied {
 		fit = fit[:1]
 	}
 	d.Decided.Nodes = fit

@@ -2,6 +2,7 @@ package guestplan
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -27,6 +28,8 @@ func (d *Draft) planPredicted() {
 		d.planDevices(after)
 		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
 		d.Decided.Restarts = after.Reboots != predict.No || d.RunsReinstall && d.mayReboot()
+		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
+		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
 		if after.Reboots != predict.No || !maps.Equal(after.Pending, before.Pending) {
 			d.Plan.SetUnknown("reboot_required")
 		}
@@ -48,7 +51,7 @@ func (c *Change) mayDisconnect() bool {
 	}
 	start := c.Before()
 	start.Up = predict.Yes
-	return predict.Apply(start, c.steps(start)).Disconnects != predict.No
+	return predict.Apply(start, c.steps(start)).Disconnects() != predict.No
 }
 
 // planPaths decides which paths the apply writes. It marks the record of applied settings as unknown if the set
@@ -83,7 +86,7 @@ func (d *Draft) planDevices(after predict.Result) {
 	plan := func(key string, device predict.Value) {
 		isKnown = isKnown && device.Exists() == predict.Yes
 		devices[key] = types.StringUnknown()
-		if !rewritesAll && device.IsKnown() && device.Text == prior[key] {
+		if !rewritesAll && device.IsKnown() && (device.Text == prior[key] || isOnlyGrown(prior[key], device.Text)) {
 			devices[key] = types.StringValue(device.Text)
 		}
 	}
@@ -98,4 +101,13 @@ func (d *Draft) planDevices(after predict.Result) {
 	if d.Plan.Values["devices"] = types.MapValueMust(types.StringType, devices); !isKnown {
 		d.Plan.SetUnknown("devices")
 	}
+}
+
+// isOnlyGrown reports whether a device changes in nothing but its size, which no storage rounds. Its text is then
+// known, so that the diff does not suggest another volume.
+func isOnlyGrown(prior, device string) bool {
+	const gib = 1 << 30
+	size := guestconfig.SizeIn(device)
+	grown, err := settings.Prop{Name: "size"}.Put(prior, size.String())
+	return err == nil && prior != "" && size > 0 && size%gib == 0 && grown == device
 }

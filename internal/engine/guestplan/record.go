@@ -14,6 +14,9 @@ import (
 
 // Record writes the plan to the response, with its decision if there is anything to apply.
 func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
+	if d.Changes() {
+		d.Kind.Identify(d.Plan)
+	}
 	d.listedPlan(ctx).Save(ctx, &resp.Plan.Raw, d.Diags)
 	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
 		return

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -71,10 +72,11 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	d.planLeftovers()
 	if d.Unfinished() {
 		d.PlanUnfinished()
-		d.warnStopOfUnfinished()
 		return
 	}
-	rebootsForEarlierChanges := d.mayReboot() && len(d.Kind.RebootsFor(d.Plan, d.State.RebootRequired())) > 0
+	rebootsForEarlierChanges := d.mayReboot() && slices.ContainsFunc(d.Kind.RebootsFor(d.Plan, d.State.RebootRequired()), func(key string) bool {
+		return key != guests.BootKey || !settings.IsNull(d.Config.Values["boot_order"])
+	})
 	waitsForBoot := d.State.Status() != guests.PowerStopped && len(d.CloudInitInputs()) > 0
 	if rebootsForEarlierChanges || waitsForBoot {
 		d.Plan.SetUnknown("reboot_required")
@@ -84,10 +86,24 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	}
 	if d.MayChangePower() {
 		d.Plan.SetUnknown("status", "reboot_required")
-		d.warnHAPowerChange()
 	}
 	if d.RunsReinstall {
 		d.planReinstalled()
+	}
+}
+
+// PlanStopToMove decides whether a running guest is stopped, and started again, for a move of volumes that Proxmox VE
+// makes only in a stopped guest. moves tells whether the update has such a move.
+func (d *Draft) PlanStopToMove(moves predict.Fact) {
+	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan)
+	runs := d.State.Status() == guests.PowerRunning && d.Plan.Power() != guests.PowerStopped
+	if moves == predict.No || !isAllowed || !runs || d.RunsReinstall || len(d.Replaces) > 0 {
+		return
+	}
+	d.Decided.StopsToMove, d.MayStopToMove = moves == predict.Yes, moves == predict.Maybe
+	d.Plan.SetUnknown("provisioned")
+	if len(d.State.RebootRequired()) > 0 {
+		d.Plan.SetUnknown("reboot_required")
 	}
 }
 
@@ -97,14 +113,6 @@ func (d *Draft) PlanUnfinished() {
 	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required")
 	d.finishes = true
 	d.planUnfinishedAddresses()
-}
-
-// warnStopOfUnfinished announces a stop that the plan cannot show, because the state has that power already.
-func (d *Draft) warnStopOfUnfinished() {
-	if guests.Stops(d.Plan, d.State) && !d.Differs("power") && guests.WasSeenUp(d.State) {
-		d.Diags.AddAttributeWarning(settings.At("power"), "The guest is stopped when this plan is applied",
-			d.Kind.Describe(d.State)+` was started before it was fully provisioned. To keep it running, set power = "running".`)
-	}
 }
 
 // planReinstalled marks the status as unknown if a reinstall may change it. A VM stays down if it is fenced while its

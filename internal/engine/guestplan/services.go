@@ -38,22 +38,3 @@ func (d *Draft) checkHAPower() {
 	d.Diags.AddAttributeError(settings.At(guestschema.HA.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
 		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows the power attribute.", power))
 }
-
-// haVerbs maps a power state to HA's action, for messages.
-var haVerbs = map[string]string{guests.PowerRunning: "starts", guests.PowerStopped: "stops"}
-
-// warnHAPowerChange warns if HA will start or stop the guest during the apply. HA acts every ten seconds.
-func (d *Draft) warnHAPowerChange() {
-	at, want := settings.At("power"), ""
-	switch {
-	case d.HAChangesPower():
-		at, want = settings.At(guestschema.HA.Name).AtName("state"), guests.HAPower(d.Plan)
-	case !settings.IsNull(d.State.Values[guestschema.HA.Name]):
-		want = d.Plan.Power()
-	}
-	if verb := haVerbs[want]; verb != "" {
-		d.Diags.AddAttributeWarning(at, "The HA manager changes the guest's power state during the apply",
-			fmt.Sprintf("The HA manager %s %s %d during the apply. ", verb, d.Kind, d.State.VMID())+
-				fmt.Sprintf("The guest is currently %s. The HA manager acts every ten seconds, and the apply waits for it.", d.State.Status()))
-	}
-}

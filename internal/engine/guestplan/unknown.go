@@ -39,23 +39,12 @@ func (d *Draft) WarnUndecided(at path.Path) {
 func (c *Change) HasUnknown(name string) bool { return guests.HasUnknownEntry(c.Config.Values[name]) }
 
 // FollowsTemplate reports whether the attribute that names a clone's template is unknown, but
-// certain to change, and warns that this forces replacement. It is certain if the value is the VMID
-// of a new template, or if the run replaces the template that the guest was cloned from.
-func (d *Draft) FollowsTemplate(ctx context.Context, name string) bool {
-	if d.Creates() || !d.Config.Values[name].IsUnknown() {
+// certain to change. It is certain if the value is the VMID of a new template, or if the run replaces
+// the template that the guest was cloned from.
+func (c *Change) FollowsTemplate(ctx context.Context, name string) bool {
+	if c.Creates() || !c.Config.Values[name].IsUnknown() {
 		return false
 	}
-	old := d.State.Integer(name)
-	var reason string
-	switch {
-	case d.Client != nil && d.Client.Facts.Guest(old).Template.HasSuccessor:
-		reason = fmt.Sprintf("this run replaces template %d, which the guest was cloned from", old)
-	case handover.PlanOf(ctx).IsNewTemplate(name):
-		reason = "it is the VMID of a template that this run creates"
-	default:
-		return false
-	}
-	d.Diags.AddAttributeWarning(settings.At(name), "A guest is destroyed and cloned again, because it gets a new template",
-		fmt.Sprintf("%s is replaced, and loses the data on its disks, because its %s changes: %s. To keep the guest, set lifecycle { ignore_changes = [%[2]s] }.", d.Kind.Describe(d.State), name, reason))
-	return true
+	hasSuccessor := c.Client != nil && c.Client.Facts.Guest(c.State.Integer(name)).Template.HasSuccessor
+	return hasSuccessor || handover.PlanOf(ctx).IsNewTemplate(name)
 }

@@ -91,11 +91,14 @@ func (d *Draft) reportForgotten() {
 	}
 	var names []string
 	for _, at := range d.Kind.Table.Forgotten(path.Empty(), d.Applied, d.Plan.Object(), d.prior.Object()) {
-		names = append(names, at.String())
+		isSuperseded := at.Steps()[0].Equal(path.PathStepAttributeName("cloud_init")) && !settings.IsNull(d.Config.Values["seed"])
+		if !isSuperseded {
+			names = append(names, at.String())
+		}
 	}
 	if len(names) > 0 {
 		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",
-			fmt.Sprintf("%s has these from its import or its template, and the configuration does not set them: %s. They leave the state, and the apply does not change them in Proxmox VE. "+
-				"To manage or remove one, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
+			fmt.Sprintf("%s keeps these in Proxmox VE, and they only leave the state: %s. They come from its import or its template, and are not configured. "+
+				"To remove one from the guest, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
 	}
 }

@@ -38,8 +38,12 @@ type Decision struct {
 	UndoesReinstall bool
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool
-	// Restarts is set if the apply may reboot the guest for changes that are pending.
-	Restarts bool
+	// Restarts is set if the apply may reboot the guest for changes that are pending. RestartsFor has their keys, so
+	// that a change which somebody makes after the plan causes no reboot.
+	Restarts    bool
+	RestartsFor []string
+	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not.
+	WarnsOfPending bool
 	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
 	NeedsRestart bool
 	// Disconnects is set if the update of a member removes or reconnects a network device.
@@ -50,7 +54,7 @@ type Decision struct {
 	RestoresOldDisks bool `json:"Returns"`
 	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
 	OldDisks OldDisks
-	// StopsToMove is set if a running container is stopped while its volumes move.
+	// StopsToMove is set if a running guest is stopped while its volumes move.
 	StopsToMove bool
 	// Ejects are the drives whose local images a VM gives up before its migration, and Unplugs the devices of its
 	// node that it does. The update would change or remove them afterwards anyway.
@@ -79,7 +83,7 @@ const (
 
 // Clone returns a decision that shares no list or map with this one.
 func (d Decision) Clone() Decision {
-	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes} {
+	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor} {
 		*list = slices.Clone(*list)
 	}
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)

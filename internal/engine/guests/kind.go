@@ -27,6 +27,8 @@ type Kind struct {
 	RenewClones string
 	// NameAttribute is the attribute that contains the guest's name.
 	NameAttribute string
+	// SourceAttribute is the attribute that contains the VMID of a clone's source, or "".
+	SourceAttribute string
 	// FallbackIdentity describes, for messages, what identifies a guest that has no marker.
 	FallbackIdentity string
 	// Table contains the settings.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -55,14 +55,14 @@ func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 	return slices.DeleteFunc(slices.Clone(pending), k.IsCloudInitKey)
 }
 
-// WarnPending warns about changes that are pending until the guest's next start. power is its state after
-// the apply, and waiting has attributes or PVE's keys.
-func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, power string, waiting []string) {
+// BootKey is the key of a VM's boot order, which Proxmox VE adapts to the devices by itself.
+const BootKey = "boot"
+
+// PendingChanges returns the statement about changes that are pending until the next start of a state's guest. power
+// is its power state after the apply, and waiting has attributes or PVE's keys.
+func (k *Kind) PendingChanges(state settings.Document, power string, waiting []string) consequences.Statement {
 	// The boot order only matters at the next start anyway.
-	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == "boot" || name == "boot_order" })
-	if len(waiting) == 0 {
-		return
-	}
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == BootKey || name == "boot_order" })
 	mode := guestschema.RebootAuto
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
 		mode = guestschema.RebootCloudInit
@@ -71,9 +71,10 @@ func (k *Kind) WarnPending(diags *diag.Diagnostics, vmid int, power string, wait
 	if power == PowerPaused {
 		remedy = fmt.Sprintf(`A paused VM cannot be rebooted. To let the apply reboot it, set power = "running" and reboot = %q.`, mode)
 	}
-	diags.AddAttributeWarning(settings.At("reboot"), fmt.Sprintf("Changes are pending until the %s is rebooted", k),
-		fmt.Sprintf("%s %d applies these at its next start: %s. %s Each guest's reboot_required lists what is pending.",
-			k.Title(), vmid, strings.Join(waiting, ", "), remedy))
+	return consequences.Statement{
+		Of: consequences.Pending, Holds: predict.Known(len(waiting) > 0), At: settings.At("reboot"),
+		Detail: fmt.Sprintf("%s applies these at its next start: %s. %s", consequences.Capitalized(k.Describe(state)), strings.Join(waiting, ", "), remedy),
+	}
 }
 
 // Power states of a guest.

@@ -96,9 +96,10 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		}
 		state.Values["marked"] = types.BoolValue(false)
 		state.Save(ctx, &f.resp.State.Raw, diags)
-		diags.AddWarning("A guest has lost its marker",
-			who+" has lost its marker. "+
-				problem.Error()+"\n\nFor a VM or container, restore_marker = true writes it again.")
+		if !RestoresMarker(state) {
+			diags.AddWarning("A guest has lost its marker", "The provider cannot change "+who+" until the marker is back. "+
+				"For a VM or container, restore_marker = true writes it again.\n\n"+explain.Sentence(problem.Error()))
+		}
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
@@ -174,7 +175,9 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.readMarker(ctx, state)
 	f.readGroups(state)
 	if f.Importing {
-		state.Values["power"] = types.StringValue(status)
+		if f.Inspection.Ownership != proxmox.Unfinished { // Such a guest is down only because its run has not started it yet.
+			state.Values["power"] = types.StringValue(status)
+		}
 		f.kind.ReadImported(state, config)
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
@@ -204,6 +207,7 @@ func OmitStaleIPConfigs(values map[string]string) {
 // Save writes the state that was read.
 func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	explain.AddWarningAs(f.Diags, "Cannot read all settings of the guest", "read all settings of "+f.kind.Describe(state), f.readErr)
+	f.kind.Identify(state)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	saveIdentityOf(ctx, f.Private, f.Inspection.Config, f.Diags)
 	f.resource.RecordRefreshed(ctx, state, f.Private, f.Diags)

@@ -25,9 +25,15 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 	_, known := AppliedIn(ctx, state, private, diags)
 	return tfbase.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
-		Known: known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
+		RestoresMarker: RestoresMarker(state),
+		Known:          known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
 		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags), CreationSlots: PrivateCreationSlots.Get(ctx, private, diags),
 	}
+}
+
+// RestoresMarker reports whether a state allows an update or a destroy to write a lost marker again.
+func RestoresMarker(state settings.Document) bool {
+	return settings.IsTrue(state.Values["restore_marker"]) && !IsAdopting(state)
 }
 
 // RecordRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.

@@ -3,6 +3,7 @@ package guests
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -33,6 +34,14 @@ func (k *Kind) ReportAddresses(state settings.Document, config *guestconfig.Conf
 	state.Values["addresses_stale"] = types.BoolValue(found.Stale)
 	for _, family := range []string{"ipv4", "ipv6"} {
 		state.Values[family+"_address"] = guestnet.FirstAddress(devices, family)
+	}
+}
+
+// Identify fills the attributes id and name, which the CLI shows in each diff, also if they do not change.
+func (k *Kind) Identify(d settings.Document) {
+	d.Values["name"], d.Values["id"] = d.Values[k.NameAttribute], types.StringUnknown()
+	if !d.Values["vmid"].IsUnknown() {
+		d.Values["id"] = types.StringValue(strconv.Itoa(d.VMID()))
 	}
 }
 

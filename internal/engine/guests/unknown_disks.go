@@ -133,7 +133,7 @@ func (e *UnknownDisksError) Error() string {
 		}
 	}
 	return strings.Join(reasons, "; and ") + fmt.Sprintf(". Nothing was stopped or destroyed. "+
-		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
+		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first, or remove them in Proxmox VE. `+OnlyInPVE+" "+
 		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 

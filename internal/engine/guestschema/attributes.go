@@ -40,6 +40,11 @@ func Recreates(noun string) string {
 // Deprecated returns the prefix for the description of a deprecated attribute.
 func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
 
+// ID returns the schema of the attribute id.
+func ID() schema.Attribute {
+	return computed.String("The VMID as a string. The CLI shows it in each diff and progress line.")
+}
+
 // MACAddressesName is the attribute that maps slots to MAC addresses.
 const MACAddressesName = "mac_addresses"
 
@@ -71,6 +76,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
 				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
 		},
+		"id":  ID(),
 		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),
 		"provisioned": schema.BoolAttribute{
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),

@@ -107,7 +107,8 @@ func EnforcePower(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "enforce_power", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
 		Doc: fmt.Sprintf("Whether every apply restores the configured `power` after the %[1]s was started or stopped outside Terraform. "+
-			"Otherwise `power` acts only when its value changes, so that a %[1]s that the `proxmox_fence` action stopped is not started again.", kind),
+			"Otherwise `power` acts only when its value changes, so that a %[1]s that the `proxmox_fence` action stopped is not started again. "+
+			"If omitted, plans warn while the %[1]s is in another power state; `false` ends that warning.", kind),
 	}
 }
 
@@ -116,7 +117,7 @@ func EnforcePower(kind string) settings.Setting {
 func RestoreMarker(kind, identity string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
-		Doc: fmt.Sprintf("Whether the next apply rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, identity),
+		Doc: fmt.Sprintf("Whether the next apply or destroy rewrites the marker if its line was deleted from the notes. The %s is then identified by its %s.", kind, identity),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // The CLI prints the whole of "applied" whenever it changes, so its words are abbreviated. Each becomes
 // the code of its pattern, grouped by slot: `name memory.mib disks["scsi0"] disks["scsi0"].size_gib`
-// is stored as "2:al,scsi0=pq". A word without a pattern is stored as it is, as in earlier releases.
+// is stored as "2:al,scsi0=pq", after a label. A word without a pattern is stored as it is, as in earlier releases.
 
 // appliedPatterns has a pattern on each line, with [] for the slot. States store the positions, so the
 // file never changes; a new setting needs no line.
@@ -20,6 +20,8 @@ import (
 var appliedPatterns string
 
 const (
+	// label tells the reader of a diff what the value is. Earlier releases take its words for paths that no setting has.
+	label       = "bookkeeping, safe to ignore: "
 	codesMark   = "2:"
 	slotMark    = "[]"
 	codeLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -84,12 +86,15 @@ func abbreviate(words []string) string {
 	if len(groups) > 0 {
 		plain = slices.Insert(plain, 0, codesMark+strings.Join(groups, ","))
 	}
-	return strings.Join(plain, " ")
+	if len(plain) == 0 {
+		return ""
+	}
+	return label + strings.Join(plain, " ")
 }
 
 // expand returns the words that a text stores.
 func expand(text string) (words []string) {
-	for word := range strings.FieldsSeq(text) {
+	for word := range strings.FieldsSeq(strings.TrimPrefix(text, label)) {
 		groups, isAbbreviated := strings.CutPrefix(word, codesMark)
 		if !isAbbreviated {
 			words = append(words, word)

@@ -43,7 +43,7 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 	}
 	after := predicted{c.Kind.Table, c.After().Wanted}
 	introduced := newProblems(rules, facts, before, after)
-	if c.Decided.Restarts && len(introduced) == 0 {
+	if !c.Creates() && c.After().GoesDown != predict.No && c.After().Up != predict.No && len(introduced) == 0 {
 		warnOfRestart(c, f, newProblems(rules, facts, nil, after))
 	}
 	for _, p := range introduced {

@@ -234,7 +234,7 @@ func TestReinstallWithUnknownTemplate(t *testing.T) {
 	guest, changed := reinstalled(t, lab)
 	unknown := keeping(object{"template": protocol.Unknown})
 	_, diagnostics := guest.Plan(t, unknown)
-	diagnostics.WantContains(t, "Container 20000 may be reinstalled")
+	diagnostics.WantContains(t, "may be reinstalled")
 	guest.WantConsistentFinalPlan(t, unknown, changed)
 	guest.WantConsistentFinalPlan(t, unknown, keeping(nil))
 }

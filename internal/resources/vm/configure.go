@@ -126,6 +126,8 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	marker := records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
 	if swap, inProgress := vmreinstall.SwapOf(config); inProgress {
 		marker = swap.Marker(a.Guest)
+	} else if a.Decided.StopsToMove { // It tells the next run to start the VM.
+		marker, _ = config.Marker()
 	}
 	update, err := a.ConfigUpdate(w, config, marker)
 	if err != nil {

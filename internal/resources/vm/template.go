@@ -243,6 +243,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Known))
 	}
 	state.SetUnknownsNull()
+	a.Kind.Identify(state)
 	state.Save(ctx, into, a.Diags)
 	guests.SaveIdentity(ctx, identity, state, a.Diags)
 	a.SavePrivate(ctx, state)

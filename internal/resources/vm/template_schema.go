@@ -45,6 +45,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				"and requires `Pool.Allocate` on both pools. Removing it leaves the template in its pool.",
 		},
 		vmmodel.CustomizeName: customizeAttribute(),
+		"id":                  guestschema.ID(),
 		"uid":                 computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
 		"provisioned":         computed.Bool("Whether the provider has finished building the template. While this is `false`, the next apply resumes the build."),
 		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration. A setting that " +

@@ -42,6 +42,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		if err := a.Prepare(ctx); err != nil {
 			return err
 		}
+		if a.Decided.StopsToMove {
+			return a.changeStopped(ctx)
+		}
 		return a.finish(ctx)
 	})
 	a.SyncReplicas(ctx)
@@ -66,10 +69,21 @@ func (a *vmApply) change(ctx context.Context) error {
 	if err := a.Prepare(ctx); err != nil {
 		return err
 	}
+	if a.Decided.StopsToMove {
+		return a.changeStopped(ctx)
+	}
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
 	if err := a.bringUp(ctx); err != nil {
+		return err
+	}
+	return a.wait(ctx)
+}
+
+// changeStopped applies the plan to a VM that must be stopped while its volumes move.
+func (a *vmApply) changeStopped(ctx context.Context) error {
+	if err := a.ChangeStopped(ctx, a.configure); err != nil {
 		return err
 	}
 	return a.wait(ctx)

@@ -97,7 +97,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	if !placed {
 		plan.Node = types.StringUnknown()
 	}
-	if !r.Ready() || !r.Data.RequireVMIDRange(diags) || !r.Data.RequireQuorum(ctx, diags) {
+	if !r.Ready() || !r.Data.RequireSetup(ctx, diags) || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
 	old := privatePlanned.Get(ctx, req.Private, diags)

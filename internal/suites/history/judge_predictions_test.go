@@ -12,7 +12,7 @@ const judgedGuests = "applies of a guest whose predictions were judged"
 // predictedParts counts the known and unknown parts of the predictions that were judged.
 var predictedParts = &predictions.Tally{}
 
-// checkPredictions compares what the plans have predicted with the lab, unless something has interfered with the apply.
+// checkPredictions compares what the plans have predicted and announced with the lab, unless something has interfered with the apply.
 func (r *run) checkPredictions(start *predictions.Start) {
 	if r.drifted || len(r.step.Troubles) > 0 || r.step.SilentAgent {
 		return
@@ -22,6 +22,9 @@ func (r *run) checkPredictions(start *predictions.Start) {
 		g := r.now.guestOf(values)
 		if !isGuest(address) || g == nil || r.plan.is(protocol.NoOp)(address) || r.plan.failed[address] || values["provisioned"] == false {
 			continue
+		}
+		if s := r.plan.said(address); r.before.guestOf(s.Before) != nil {
+			r.checkConsequences(s, r.before.guestOf(s.Before), g)
 		}
 		if r.deletesSnapshotOf(g.vmid) {
 			continue

@@ -62,7 +62,7 @@ func TestHistories(t *testing.T) {
 	}
 	if first == 1 && counted["histories"] >= fixedSeeds {
 		checkReach(t, counted)
-		for _, shortfall := range predictedParts.Shortfalls() {
+		for _, shortfall := range append(predictedParts.Shortfalls(), checkCertainty(counted)...) {
 			t.Error(shortfall)
 		}
 	}

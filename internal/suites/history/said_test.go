@@ -49,11 +49,7 @@ func (s said) warns(about *regexp.Regexp) bool {
 	return false
 }
 
-var (
-	aboutReinstall = regexp.MustCompile(`(is|may be|is being) reinstalled|(unfinished|back from a) reinstall`)
-	aboutRestart   = regexp.MustCompile(`(may|will) be restarted|be stopped while`)
-	aboutHA        = regexp.MustCompile(`HA manager changes the guest's power state`)
-)
+var aboutReinstall = regexp.MustCompile(`(will be|may be|is being) reinstalled|(unfinished|back from a) reinstall`)
 
 // warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
 func (s said) warnsOfDetaching(slot string) bool {
@@ -199,15 +195,15 @@ func (p *plan) fateOf(disk int) (deleted, kept bool) {
 
 // mayStop reports whether both the plan and the configuration let a running guest go down.
 func (s said) mayStop() bool {
-	restarts := s.warns(aboutRestart) && strings.HasPrefix(text(s.block, "reboot"), "auto")
-	restartsToMove := typeOf(s.address) == containerType && s.mayMove() && s.Before["status"] != "stopped"
-	followsHA := s.warns(aboutHA) && s.block["ha"] != nil
+	restarts := s.announces(restart) && strings.HasPrefix(text(s.block, "reboot"), "auto")
+	restartsToMove := s.announces(coldMigration, shutdown) && typeOf(s.address) == containerType && s.mayMove()
+	followsHA := s.announces(shutdown) && s.block["ha"] != nil
 	return s.leavesStopped() || s.touchesReinstall() || restarts || followsHA || restartsToMove
 }
 
 func (s said) leavesStopped() bool {
 	isEnforced := s.block["enforce_power"] == true && s.changes("status")
-	return s.block["power"] == "stopped" && (s.asks("stopped") || isEnforced || s.Planning.Warnings().Contains("is stopped when this plan is applied"))
+	return s.block["power"] == "stopped" && (s.asks("stopped") || isEnforced || s.announces(shutdown))
 }
 
 // isMeantToRun is false for a guest that the manual counts as no member of its group, even if it runs.

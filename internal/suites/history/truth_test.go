@@ -16,8 +16,8 @@ import (
 type truth struct {
 	guests  map[int]*guest
 	volumes []pvelab.Volume
-	// powerChanges and nodeChanges are the lengths of the lab's records.
-	powerChanges, nodeChanges int
+	// powerChanges, nodeChanges and disconnects are the lengths of the lab's records.
+	powerChanges, nodeChanges, disconnects int
 	// serviceChanges is the length of [world.serviceChanges].
 	serviceChanges int
 }
@@ -30,6 +30,8 @@ type guest struct {
 	// config includes pending changes, and current does not.
 	config, current map[string]string
 	snapshots       map[string]map[string]string
+	// instance is the result of [world.instanceOf].
+	instance string
 }
 
 func (g *guest) path() string { return fmt.Sprintf("/nodes/%s/%s/%d", g.node, g.kind, g.vmid) }
@@ -177,7 +179,7 @@ type params = map[string]string
 func (w *world) look() *truth {
 	powerChanges := w.lab.PowerChanges()
 	t := &truth{guests: map[int]*guest{}, volumes: w.lab.Volumes(), powerChanges: len(powerChanges), nodeChanges: len(w.lab.NodeChanges())}
-	t.serviceChanges = len(w.serviceChanges())
+	t.serviceChanges, t.disconnects = len(w.serviceChanges()), len(w.lab.Disconnects())
 	for _, each := range w.readList("/cluster/resources", params{"type": "vm"}) {
 		g := &guest{node: each["node"], kind: each["type"], snapshots: map[string]map[string]string{}}
 		if g.vmid, _ = strconv.Atoi(each["vmid"]); isFixture(g.vmid) {
@@ -189,7 +191,7 @@ func (w *world) look() *truth {
 				g.snapshots[name] = w.read(g.path()+"/snapshot/"+name+"/config", nil)
 			}
 		}
-		t.guests[g.vmid] = g
+		g.instance, t.guests[g.vmid] = w.instanceOf(g), g
 	}
 	for _, change := range powerChanges {
 		if g := t.guests[change.VMID]; g != nil {

@@ -58,9 +58,6 @@ var mutants = []mutant{
 	{name: "every-update-is-refused", edits: []edit{
 		{"engine/guestplan/check.go", "f.run(ctx, c, checks.Settings)", `OLD; if d.UpdatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
 	}},
-	{name: "deletions-are-not-announced", edits: []edit{
-		{"engine/guestcheck/restart.go", "if len(deletions) == 0", "OLD || PLANTED"},
-	}},
 	{name: "on-removal-is-ignored", edits: []edit{
 		{"engine/guestplan/removals.go", "guestschema.DestroysOnRemoval(prior)", "(OLD || PLANTED)"},
 	}},
@@ -139,6 +136,19 @@ var mutants = []mutant{
 		{"predict/volumes.go", "case guestconfig.NetworkSlots.Has(key)", "OLD && !PLANTED"},
 	}},
 
+	// What the plan announces.
+	{name: "deletions-are-not-announced", edits: []edit{
+		{"engine/guestplan/consequences_deletions.go", "s.Detail = losses.Bullets(lines)", "if len(lines) > 0 && PLANTED { s.Holds = predict.No }; OLD"},
+	}},
+	{name: "disconnection-is-not-announced", edits: []edit{
+		{"engine/guestplan/consequences.go", "if after.GoesDown == predict.Yes", "OLD || s.Holds != predict.No && PLANTED"},
+	}},
+	{name: "hotplugged-change-announces-a-restart", edits: []edit{
+		{"engine/guestplan/consequences.go", "switch cause := c.describeCauseOfReboot(); {", "if s.Holds == predict.No && c.mayReboot() && PLANTED { s.Holds = predict.Yes }\nOLD"},
+	}},
+	{name: "container-is-announced-to-migrate-live", edits: []edit{
+		{"predict/predict.go", "!c.stops && r.Kind == guestconfig.KindVM", "!c.stops && (r.Kind == guestconfig.KindVM || PLANTED)"},
+	}},
 	// Rolling updates.
 	{name: "turn-ends-before-readiness", edits: []edit{
 		{"rolling/turn.go", "return m.poll(ctx)", "if PLANTED { return nil }; OLD"},

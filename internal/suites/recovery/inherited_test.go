@@ -271,7 +271,7 @@ func TestPlanTellsARestartFromNone(t *testing.T) {
 			t.Errorf("a new disk restarts the VM: %t, with %s", wasRestarted, shown)
 		}
 		shown, wasRestarted := change("memory.mib", 4096)
-		if shown.Single(t, "The VM will be restarted", "memory"); !wasRestarted {
+		if shown.Single(t, "will be restarted", "memory"); !wasRestarted {
 			t.Error("more memory does not restart the VM")
 		}
 	})

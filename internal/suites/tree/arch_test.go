@@ -51,7 +51,7 @@ var arrows = map[string][]string{
 	"datasources":  {"engine", "tfbase", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox"},
 	"actions":      {"fenceconfig", "engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"server":       {"tfbase", "codec"},
-	"seedconfig":   {"engine", "tfbase", "privileges", "proxmox", "seed"},
+	"seedconfig":   {"engine", "tfbase", "predict", "privileges", "proxmox", "seed"},
 	"fenceconfig":  {"tfbase", "fencing", "privileges", "proxmox"},
 	"storagefiles": {"tfbase", "proxmox"},
 	"engine":       {"tfbase", "rolling", "lifecycle", "failover", "predict", "privileges", "proxmox"},

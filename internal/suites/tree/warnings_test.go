@@ -18,8 +18,9 @@ import (
 // values, such as the kind of a guest.
 var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|twoDrivesSummary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
-// aboutData matches the summaries of the warnings that a plan deletes data.
-var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back`)
+// aboutData matches the summaries of the warnings that a plan deletes data, takes guests down or resets settings.
+// Those of engine/consequences are judged by the histories.
+var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back|migrate other guests|Removed settings get`)
 
 // TestOnlyWarningsAboutDataNameTheirObject checks that the CLI can fold a warning that a thousand guests have,
 // which it does if their summaries are the same, and that it cannot hide a deletion in that way.

@@ -19,6 +19,7 @@ func hasAddresses(ctx context.Context, client *proxmox.Client, config *guestconf
 var Kind = &guests.Kind{
 	Kind:              guestconfig.KindContainer,
 	NameAttribute:     "hostname",
+	SourceAttribute:   "clone_from",
 	FallbackIdentity:  fallbackIdentity,
 	Table:             Table,
 	Network:           NetworkGroup,

@@ -10,14 +10,14 @@ func (*containerDraft) Checks() guestplan.Checks { return checks }
 
 var checks = guestplan.Checks{
 	Always: []guestplan.Check{
-		guestcheck.Restart,
+		guestcheck.PowerDrift,
 		guestcheck.RefilledSlots,
-		guestcheck.Deletions,
 		guestcheck.ReplacedImages,
 		guestcheck.SharedAddresses,
 		guestcheck.Groups,
 	},
 	Settings: []guestplan.Check{
+		guestcheck.ProviderSettings,
 		guestcheck.Texts,
 		guestcheck.Dropped,
 		checkCloned,
@@ -66,6 +66,7 @@ var checks = guestplan.Checks{
 		checkTemplateStorages,
 	},
 	Last: []guestplan.Check{
+		guestcheck.ResetSettings,
 		guestcheck.Backups,
 		guestcheck.Namesake,
 	},

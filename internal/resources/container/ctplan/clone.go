@@ -148,7 +148,7 @@ func usesOfRestore(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	}}
 }
 
-// checkClone checks a clone's node and storages, and warns if it will be migrated.
+// checkClone checks a clone's node and storages. A clone for another node is created beside its source, and then migrated.
 func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Source == nil {
 		return
@@ -184,9 +184,6 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if c.Node == c.Source.Node {
 		return
 	}
-	f.AddAttributeWarning(settings.At("node"), "The container is cloned on another node, and migrated before its first start",
-		fmt.Sprintf("The container is cloned on %s, and migrated to %s before its first start. ", c.Source.Node, c.Node)+
-			fmt.Sprintf("The source, container %d, is on %s. One apply both clones and migrates.", c.Source.VMID, c.Source.Node))
 	beside, err := c.Client.View.Storages(ctx, c.Source.Node)
 	switch {
 	case err != nil:

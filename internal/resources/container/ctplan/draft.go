@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -50,7 +51,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	staysClone := ctmodel.IsClone(d.State) && ctmodel.IsClone(d.Config) && !guests.IsRestored(d.State)
 	d.PlanLinked(staysClone)
 	d.PlanRestore(knowsSource(d.Change))
-	if d.OnlyImported() {
+	if d.OnlyImported() && !d.LacksSource() {
 		return
 	}
 	d.PlanSettings()
@@ -67,7 +68,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planVolumes()
 	d.planUndo(ctx)
 	d.planResumedDeletions(ctx)
-	d.planStop()
+	d.PlanStopToMove(movesVolume(d.Change))
 }
 
 // Report plans the default of unprivileged.
@@ -123,13 +124,13 @@ func (d *containerDraft) decideReinstall(wanted, possible bool) {
 		d.Decided.ReplacesVolumes = wanted && d.State.Text("template") != ""
 	case wanted:
 		d.RunsReinstall, d.Decided.ReplacesVolumes = true, true
-		d.planReinstall("is")
+		d.planReinstall(predict.Yes)
 		if !knowsKeptVolumes(d.Change) {
 			d.Plan.SetUnknown("reinstallation")
 		}
 	case possible:
 		d.RunsReinstall = true
-		d.planReinstall("may be")
+		d.planReinstall(predict.Maybe)
 		d.Plan.SetUnknown("reinstallation")
 	default:
 		d.warnNewTrigger()
@@ -162,7 +163,7 @@ func mayTrigger(c *guestplan.Change) bool {
 // warnNewTrigger warns that a newly added trigger has no effect yet.
 func (d *containerDraft) warnNewTrigger() {
 	want := d.Plan.Reinstall()["trigger"]
-	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) {
+	if settings.IsKnown(want) && settings.IsNull(d.State.Values["reinstall"]) && !d.Imported {
 		d.Diags.AddAttributeWarning(settings.At("reinstall").AtName("trigger"), "The container is not reinstalled by this apply",
 			fmt.Sprintf("Container %d is not reinstalled by this apply. ", d.State.VMID())+
 				"reinstall was just added to the configuration, so this apply only records its trigger. A later change of trigger reinstalls the container.")

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -34,12 +33,8 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal s
 	if refusal != "" || err != nil {
 		return "", refusal, err
 	}
-	how = "The container is not running, so it is migrated offline."
-	if c.State.Status() == guests.PowerRunning {
-		how = "Proxmox VE cannot migrate a running container: it is shut down, migrated, and started on the target node."
-	}
 	if len(copied) > 0 {
-		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
+		how = fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
 	}
 	return how, "", nil
 }

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
@@ -39,55 +40,14 @@ func keepsVolume(c *guestplan.Change, slot string) bool {
 	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
 }
 
-// stopsToMove reports whether the update stops and restarts a running container, because PVE cannot
-// move its volumes while it runs.
-func stopsToMove(config, plan, state settings.Document) bool {
-	devices := state.Devices()
-	for slot, storage := range ctmodel.VolumeValues(config, "storage") {
-		if ctmodel.IsElsewhere(codec.ParseMount(settings.TextOf(devices[slot])), storage) {
-			return mayStop(plan, state)
-		}
-	}
-	return false
-}
-
-// mayStopToMove reports whether an unknown storage may make [stopsToMove] true.
-func mayStopToMove(c *guestplan.Change) bool {
-	unknown := c.HasUnknown("root_volume") || c.HasUnknown("mount_points")
+// movesVolume tells whether the update moves a volume, which PVE cannot do while the container runs.
+func movesVolume(c *guestplan.Change) predict.Fact {
+	moves := predict.No.Unless(c.HasUnknown("root_volume") || c.HasUnknown("mount_points"))
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
-		if deviceOf(c, slot) != "" && settings.IsUnknown(storage) {
-			unknown = true
-		}
+		isElsewhere := ctmodel.IsElsewhere(codec.ParseMount(c.Device(slot)), storage)
+		moves = max(moves, predict.Known(isElsewhere).Unless(c.Device(slot) != "" && settings.IsUnknown(storage)))
 	}
-	return unknown && mayStop(c.Plan, c.State)
-}
-
-// mayStop reports whether the container runs, and the plan lets the apply stop and start it.
-func mayStop(plan, state settings.Document) bool {
-	reboot := plan.Values["reboot"]
-	mayReboot := settings.TextOf(reboot) == "auto" || reboot.IsUnknown()
-	return state.Status() == guests.PowerRunning && plan.Power() != guests.PowerStopped && mayReboot
-}
-
-// planStop warns that the container is stopped while its volumes move.
-func (d *containerDraft) planStop() {
-	if d.RunsReinstall || len(d.Replaces) > 0 {
-		return
-	}
-	d.Decided.StopsToMove = stopsToMove(d.Config, d.Plan, d.State)
-	if !d.Decided.StopsToMove && !mayStopToMove(d.Change) {
-		return
-	}
-	d.Plan.SetUnknown("provisioned")
-	if !d.Decided.StopsToMove {
-		d.MayStopToMove = true
-		d.Diags.AddAttributeWarning(settings.At("reboot"), "A container may be stopped while its volumes move",
-			fmt.Sprintf("The storage of a volume of %s is unknown until apply. If it differs, the apply shuts the container down for the move, and starts it again.", ctmodel.Kind.Describe(d.State)))
-		return
-	}
-	d.Diags.AddAttributeWarning(settings.At("reboot"), "The container will be stopped while its volumes move",
-		fmt.Sprintf("Container %d will be stopped while its volumes move. ", d.State.VMID())+
-			"Proxmox VE cannot move a volume of a running container. The apply shuts the container down for the move, and starts it again.")
+	return moves
 }
 
 // checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves
@@ -112,7 +72,7 @@ func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		case settings.IsKnown(given):
 			f.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
 				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
-		case c.KeepsRunning() && !stopsToMove(c.Config, c.Plan, c.State):
+		case c.KeepsRunning() && !c.Decided.StopsToMove:
 			f.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
 					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",

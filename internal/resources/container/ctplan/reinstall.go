@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -33,7 +34,7 @@ const (
 
 // planReinstall shows in the plan what happens to each volume of a container that is, or may be,
 // reinstalled.
-func (d *containerDraft) planReinstall(verb string) {
+func (d *containerDraft) planReinstall(happens predict.Fact) {
 	effects := effectsOf(d.Change)
 	values := make(map[string]attr.Value, len(effects))
 	var lines []string
@@ -48,11 +49,8 @@ func (d *containerDraft) planReinstall(verb string) {
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.setVolumesUnknown(func(string) bool { return true })
 	d.planReinstallDeletions()
-	d.Diags.AddAttributeWarning(settings.At("template"), "The container "+verb+" reinstalled",
-		fmt.Sprintf("Container %d %s reinstalled. ", d.State.VMID(), verb)+
-			"A reinstall stops, destroys and recreates the container under the same VMID. In the meantime, a temporary container holds its firewall, ACL "+
-			"entries and kept volumes. Its volumes:\n\n"+
-			strings.Join(lines, "\n"))
+	d.Reinstall = guestplan.Reinstall{Happens: happens, How: "It is stopped, destroyed and created again under the same VMID. " +
+		"In the meantime, a temporary container has its firewall, ACL entries and kept volumes.\n\n" + strings.Join(lines, "\n")}
 }
 
 // planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.

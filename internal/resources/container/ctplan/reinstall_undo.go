@@ -1,6 +1,7 @@
 package ctplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -93,8 +95,8 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	isNew := marker.Creating && marker.Progress == ctmodel.SourceDigest(d.Plan)
 	if !isNew && (d.Decided.ReplacesVolumes || d.HasHolder) {
 		d.ResumesReinstall = true
-		d.Diags.AddAttributeWarning(settings.At("reinstall"), "An unfinished reinstall goes on",
-			fmt.Sprintf("Container %d is stopped, destroyed and created again under its VMID, with its kept volumes.", d.State.VMID()))
+		d.Reinstall.Happens = predict.Yes
+		d.Reinstall.How = cmp.Or(d.Reinstall.How, "An unfinished reinstall goes on. The container is stopped, destroyed and created again under its VMID, with its kept volumes.")
 		d.planReinstallDeletions()
 		checkUnmanagedVolumes(d.Change, config, d.Diags)
 	}
@@ -113,9 +115,8 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	}
 	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, marker.Progress) {
 		d.Decided.ReplacesVolumes = true
-		d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is reinstalled",
-			fmt.Sprintf("An unfinished reinstall has created container %d from another template or trigger. "+
-				"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted.", vmid))
+		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
+			"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted."}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 var Kind = &guests.Kind{
 	Kind:             guestconfig.KindVM,
 	NameAttribute:    "name",
+	SourceAttribute:  "template",
 	FallbackIdentity: vmsettings.FallbackIdentity,
 	Table:            vmsettings.Table,
 	Network:          vmsettings.NetworkGroup,

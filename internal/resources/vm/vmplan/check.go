@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
-	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -112,20 +111,6 @@ func checkAddressConfigured(_ context.Context, c *guestplan.Change, f *guestplan
 	f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for an address, but none is configured",
 		"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+
 			"interfaces = { net0 = { ipv4 = { method = \"dhcp\" } } } }, or remove wait_for.")
-}
-
-// checkRemovals rejects removing a device that the guest needs, although PVE's web interface would
-// allow it.
-func checkRemovals(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if c.Creates() || len(c.Replaces) > 0 {
-		return
-	}
-	for _, slot := range guestplan.Removed("network", c.Applied, c.Config) {
-		if all := guestnet.SortedSlots(c.State.Addresses()); len(all) > 0 && slot == all[0] {
-			f.AddAttributeError(settings.At("network"), slot+" cannot be removed: it is the VM's first network device", "The VM's address and cloud-init data belong to this device. "+
-				"Keep it unchanged with network = { "+slot+" = {} }, or set link_down to disconnect it.")
-		}
-	}
 }
 
 // checkDisks checks each configured disk against the one that the VM has in its slot.

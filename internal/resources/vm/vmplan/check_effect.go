@@ -53,7 +53,7 @@ func warnOfUnmovedVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	stays := drive.Slot != "" && settings.IsNull(c.Config.Values["seed"]) // A VM with a seed cannot configure the drive.
 	if stays && !hasOwnStorage && drive.Storage != c.Plan.Text("storage") {
 		volumes = append(volumes, fmt.Sprintf("its cloud-init drive %s on %s", drive.Slot, drive.Storage))
-		remedy += ` To move the cloud-init drive, set cloud_init.drive_storage, with power = "stopped" for that apply.`
+		remedy += ` To move the cloud-init drive, set cloud_init.drive_storage, with reboot = "auto" if the VM runs.`
 	}
 	warnOfVolumesElsewhere(c, &f.Diagnostics, volumes, remedy)
 }

@@ -49,7 +49,7 @@ func isOwnSeed(c *guestplan.Change, volid string) bool {
 	return ok && name.UID == c.State.UID()
 }
 
-// describeMigration returns how the VM is migrated, or why it cannot be. The VM's own seed does not
+// describeMigration returns what moves with the VM, or why it cannot migrate. The VM's own seed does not
 // prevent that, because it is recreated on the target node.
 func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal string, err error) {
 	query := v.migration
@@ -60,10 +60,6 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 		return "", "", query.err
 	}
 	migration, target := afterReleases(c, query), c.Plan.Node()
-	how = "It is migrated offline."
-	if migration.Running {
-		how = "It keeps running during the migration."
-	}
 	if disks := migration.Copied(); len(disks) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -123,14 +124,20 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			"from a computed attribute of that resource.")
 }
 
-// checkInterfaces rejects an interface of cloud-init or of a seed for a network device that the VM neither has nor gets.
+// checkInterfaces rejects an interface of cloud-init or of a seed for a network device that the VM neither has nor gets, or
+// for its first one if the plan removes that.
 func checkInterfaces(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	var first string
+	if slots := guestnet.SortedSlots(c.State.Addresses()); len(slots) > 0 {
+		first = slots[0]
+	}
 	for _, name := range []string{vmsettings.CloudInitGroup.Name, "seed"} {
 		if name == "seed" && !settings.IsUnknown(c.Plan.Seed()["volume_id"]) {
 			continue // Its image stays as it is.
 		}
 		for slot := range settings.Entries(settings.Field(c.Config.Values[name], "interfaces")) {
-			if c.After().Wanted.Get(slot).Exists() == predict.No && c.Device(slot) == "" {
+			// The address of another removed device is left unused, as in earlier releases.
+			if c.After().Wanted.Get(slot).Exists() == predict.No && (c.Device(slot) == "" || slot == first) {
 				f.AddAttributeError(settings.At(name).AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
 					fmt.Sprintf("Configure network.%s, or remove %[1]s from %s.interfaces.", slot, name))
 			}

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -95,7 +96,20 @@ func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 // keepsRunning reports whether the VM is running while the apply changes it.
 func keepsRunning(c *guestplan.Change) bool {
 	swapsDisksFirst := c.Swap.Least > 0 && !c.Moves()
-	return c.KeepsRunning() && !swapsDisksFirst
+	return c.KeepsRunning() && !swapsDisksFirst && !c.Decided.StopsToMove
+}
+
+// movesStoppedOnly tells whether the update moves the cloud-init drive or the TPM state, which a running VM cannot give up.
+func movesStoppedOnly(c *guestplan.Change) predict.Fact {
+	tpm := c.Config.Values[vmsettings.TPMGroup.Name]
+	state, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
+	storage := settings.Field(tpm, "storage")
+	if vmmodel.MovesCloudInitDrive(c.Config, c.State) || hasTPM && settings.IsKnown(storage) && settings.TextOf(storage) != state.Storage() {
+		return predict.Yes
+	}
+	hasUnknownDrive := hasUnknownDriveLocation(c.Config) || c.HasUnknown(vmsettings.CloudInitGroup.Name)
+	mayMoveDrive := hasUnknownDrive && vmmodel.DriveInState(c.State).Slot != ""
+	return predict.No.Unless(mayMoveDrive || hasTPM && (settings.IsUnknown(tpm) || settings.IsUnknown(storage)))
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.
@@ -105,7 +119,7 @@ func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	case !keepsRunning(c):
 		return
 	case slot == vmsettings.TPMGroup.Device:
-		reason = "Proxmox VE does not move the TPM state of a running VM."
+		reason = `Proxmox VE does not move the TPM state of a running VM. With reboot = "auto", the apply stops the VM for a move to another storage.`
 	case guestconfig.DiskSlots.Has(slot) && losesIOUring(ctx, c, f, disk, target):
 		reason = fmt.Sprintf("The disk uses io_uring, which Proxmox VE does not allow on storage %s.", target)
 	default:

@@ -12,10 +12,10 @@ func (p vmPlanner) Checks() guestplan.Checks {
 		Always: []guestplan.Check{
 			warnTemplateMayBeGone,
 			v.warnOfKeptMachineVersion,
-			v.checkRestart,
+			v.noteCloudInitChanges,
+			guestcheck.PowerDrift,
 			v.warnNextBoot,
 			guestcheck.RefilledSlots,
-			guestcheck.Deletions,
 			guestcheck.ReplacedImages,
 			checkHeldInRun,
 			v.warnOfUnsentSeed,
@@ -24,6 +24,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.Groups,
 		},
 		Settings: []guestplan.Check{
+			guestcheck.ProviderSettings,
 			checkLinkedStorage,
 			guestcheck.Texts,
 			guestcheck.Dropped,
@@ -41,7 +42,6 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkCloudInitDrive,
 			checkDescription,
 			checkWait,
-			checkRemovals,
 			warnOfEditsWithoutEffect,
 			warnOfDetachedDisks,
 			guestcheck.KeptSettings,
@@ -90,6 +90,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkNode,
 		},
 		Last: []guestplan.Check{
+			guestcheck.ResetSettings,
 			guestcheck.Backups,
 			guestcheck.Namesake,
 		},
@@ -105,6 +106,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 			guestcheck.ReplacedImages,
 		},
 		Settings: []guestplan.Check{
+			guestcheck.ProviderSettings,
 			guestcheck.Texts,
 			checkMedia,
 			warnOfEjectedVolumes,
@@ -136,6 +138,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 			guestcheck.IfNew(checkImports),
 		},
 		Last: []guestplan.Check{
+			guestcheck.ResetSettings,
 			guestcheck.Namesake,
 		},
 	}

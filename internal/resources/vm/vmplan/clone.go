@@ -57,8 +57,8 @@ func checkLinked(c *guestplan.Change, f *guestplan.Findings, template *guestconf
 	}
 }
 
-// checkCrossNodeClone rejects an impossible clone to a node other than the template's, and warns if the
-// VM has to be migrated there.
+// checkCrossNodeClone rejects an impossible clone to a node other than the template's. Without a shared
+// storage, the VM is cloned beside its template and then migrated.
 func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
 	here := settings.At("node")
 	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, targetStorage(c))
@@ -73,8 +73,5 @@ func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.
 		guestcheck.Can(ctx, c, f, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
 			return need.Privilege == "VM.Config.Disk" && targetStorage(c) == ""
 		}})
-		f.AddAttributeWarning(here, "The VM is cloned on another node, and migrated before its first start",
-			fmt.Sprintf("The VM is cloned on %s, and migrated to %s before its first start. ", template.Node, c.Node)+
-				fmt.Sprintf("PVE clones to another node only between shared storages, and %s and %s do not share %s. Both steps run in the same apply.", template.Node, c.Node, way.Local))
 	}
 }

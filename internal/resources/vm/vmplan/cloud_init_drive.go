@@ -44,7 +44,8 @@ func (d *vmDraft) warnOfUnmovedDrive() {
 
 func howToMoveDrive(c *guestplan.Change) string {
 	drive := vmmodel.DriveInState(c.State)
-	return fmt.Sprintf("The drive is now %s on storage %s. Set power = \"stopped\" for this apply, or configure that slot and storage.", drive.Slot, drive.Storage)
+	return fmt.Sprintf("The drive is now %s on storage %s. Set reboot = \"auto\" to stop the VM for the move and start it again, "+
+		"set power = \"stopped\" for this apply, or configure that slot and storage.", drive.Slot, drive.Storage)
 }
 
 // checkDriveSlot rejects any device other than the cloud-init drive that the VM or its template has

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -15,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// checkRestart is [guestcheck.Restart] with the attributes that change what cloud-init reads at the VM's next boot.
-func (v *vmFacts) checkRestart(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+// noteCloudInitChanges finds the attributes that change what cloud-init reads at the VM's next boot.
+func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var names []string
 	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() {
 		before, after := c.Before(), c.After()
@@ -31,7 +30,7 @@ func (v *vmFacts) checkRestart(_ context.Context, c *guestplan.Change, f *guestp
 			names = append(names, "seed")
 		}
 	}
-	guestcheck.RestartWith(c, f, names)
+	f.CloudInitChanges = names
 }
 
 // changesBootData reports whether cloud-init reads something else at the next boot that no key of the configuration shows.

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -22,9 +24,11 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planStorage()
 	d.planSeed(ctx)
 	d.PlanRestore(vmmodel.KnowsTemplate(d.State))
-	recordsReinstall := d.reinstalls.Unfinished || addsReinstall(d.Change)
-	movesDrive := d.Imported && vmmodel.MovesCloudInitDrive(d.Config, d.State) && !keepsRunning(d.Change)
-	if d.OnlyImported() && !recordsReinstall && !movesDrive {
+	isDue := d.LacksSource()
+	if vmmodel.MovesCloudInitDrive(d.Config, d.State) { // Any update would have to move it.
+		isDue = !keepsRunning(d.Change) || d.Config.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
+	}
+	if d.OnlyImported() && !d.reinstalls.Unfinished && !isDue {
 		d.warnOfUnmovedDrive()
 		return
 	}
@@ -43,6 +47,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.PlanUnfinished()
 	}
 	d.planSwap()
+	d.PlanStopToMove(movesStoppedOnly(d.Change))
 	d.planCloudInitDrive()
 	d.touchSeedDrive()
 	d.planBootOrder()

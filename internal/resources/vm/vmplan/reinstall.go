@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -30,10 +31,6 @@ import (
 func inPlace(c *guestplan.Change) bool {
 	return !settings.IsNull(c.Config.Values[vmsettings.ReinstallGroup.Name]) && c.State.Provisioned()
 }
-
-// addsReinstall reports whether reinstall must be recorded in the state of an imported VM, so that
-// a later trigger has a value to differ from.
-func addsReinstall(c *guestplan.Change) bool { return inPlace(c) && vmmodel.TriggerOf(c.State) == nil }
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
@@ -75,7 +72,11 @@ func (d *vmDraft) warnTriggerOfUnfinished() {
 
 // planEffects plans what a reinstall does to each disk.
 func (d *vmDraft) planEffects(ctx context.Context) {
-	r, here, vmid := d.reinstalls, settings.At(vmsettings.ReinstallGroup.Name), d.State.VMID()
+	r := d.reinstalls
+	if !r.HasSwapped(d.Plan) {
+		d.Reinstall.Happens = predict.Yes.Unless(!r.Wanted)
+		d.Reinstall.How = "The new disks are created first; a running VM is then shut down, and started with them. " + wayBack(d.Change)
+	}
 	d.Plan.SetUnknown(vmmodel.ReinstallationName)
 	if !d.findSources(ctx) {
 		return
@@ -98,19 +99,10 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
 		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
-	verb := "may be"
-	if r.Wanted {
-		verb = "is"
-	}
 	if !r.Possible && d.sourcesKnown && !mayMoveLinkedEFIDisk(d.Change) {
 		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
-	if !r.HasSwapped(d.Plan) {
-		d.Diags.AddAttributeWarning(here, "The VM "+verb+" reinstalled",
-			fmt.Sprintf("VM %d %s reinstalled. ", vmid, verb)+
-				"The new disks are created first; a running VM is then shut down, and started with them. "+wayBack(d.Change)+
-				" The data on replaced disks is deleted:\n\n"+strings.Join(lines, "\n"))
-	}
+	d.Reinstall.How += "\n\n" + strings.Join(lines, "\n")
 }
 
 // effectOn returns whether a disk is kept or replaced, and what replaces it.

@@ -1,0 +1,79 @@
+// Package consequences prints what an apply does to a guest that it keeps. Each consequence has a summary of its
+// own, because the CLI shows only the first of the warnings that share one. For the same reason, a summary names the
+// guest if that guest loses service or data, and does not otherwise.
+package consequences
+
+import (
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Consequence is something that an apply does to a guest, and that the plan's diff does not show.
+type Consequence int
+
+// The consequences.
+const (
+	Restart Consequence = iota
+	Shutdown
+	LiveMigration
+	MigrationWithDowntime
+	Disconnection
+	Pending
+	Reinstall
+	Deletion
+	UserDataRun
+)
+
+// summaries has the summary of each consequence if it is certain, and if it is not.
+var summaries = [...]struct{ will, may string }{
+	Restart:               {"{Guest} will be restarted", "{Guest} may be restarted"},
+	Shutdown:              {"{Guest} will be shut down", "{Guest} may be shut down"},
+	LiveMigration:         {"A VM will be migrated live", "A VM may be migrated live"},
+	MigrationWithDowntime: {"{Guest} will be migrated with downtime", "{Guest} may be migrated with downtime"},
+	Disconnection:         {"{Guest} will be disconnected from a network", "{Guest} may be disconnected from a network"},
+	Pending:               {"Changes are pending until the {kind} is rebooted", "Changes may be pending until the {kind} is rebooted"},
+	Reinstall:             {"{Guest} will be reinstalled", "{Guest} may be reinstalled"},
+	Deletion:              {"The update deletes volumes with their data: {guest}", "The update may delete volumes with their data: {guest}"},
+	UserDataRun:           {"The next boot runs the user data again, and creates new SSH host keys", "The next boot may run the user data again, and create new SSH host keys"},
+}
+
+// Statement is what a plan says about one consequence.
+type Statement struct {
+	Of Consequence
+	// Holds is [predict.Maybe] if an unknown value or the guest's own cooperation decides.
+	Holds predict.Fact
+	// At is the attribute that the warning points to. It may be empty.
+	At path.Path
+	// Detail has whole sentences.
+	Detail string
+}
+
+// Warn adds the statement as a warning, unless it does not hold. guest names the guest within a sentence.
+func (s Statement) Warn(diags *diag.Diagnostics, kind guestconfig.Kind, guest string) {
+	if s.Holds == predict.No {
+		return
+	}
+	summary := summaries[s.Of].will
+	if s.Holds == predict.Maybe {
+		summary = summaries[s.Of].may
+	}
+	summary = strings.NewReplacer("{Guest}", Capitalized(guest), "{guest}", guest, "{kind}", kind.String()).Replace(summary)
+	if detail := strings.TrimRight(s.Detail, " "); len(s.At.Steps()) == 0 {
+		diags.AddWarning(summary, detail)
+	} else {
+		diags.AddAttributeWarning(s.At, summary, detail)
+	}
+}
+
+// Capitalized returns a guest's name for the start of a sentence.
+func Capitalized(guest string) string {
+	if guest == "" {
+		return ""
+	}
+	return strings.ToUpper(guest[:1]) + guest[1:]
+}

@@ -1,0 +1,28 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/consequences"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+)
+
+// PowerDrift warns of a guest that somebody has started or stopped against its power attribute, because the plan
+// shows no diff for that. Any value of enforce_power is a choice, and ends the warning.
+func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	power := c.Config.Power()
+	isKept := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall && !c.MayChangePower()
+	if power == "" || !isKept || !settings.IsNull(c.Config.Values["enforce_power"]) || guests.WasSeenUp(c.State) == (power != guests.PowerStopped) {
+		return
+	}
+	summary, verb := "A guest stays stopped, although its power attribute says otherwise", "start"
+	if power == guests.PowerStopped {
+		summary, verb = "A guest keeps running, although its power attribute says otherwise", "stop"
+	}
+	f.AddAttributeWarning(settings.At("power"), summary,
+		fmt.Sprintf("%s is %s. Set enforce_power = true to let the apply %s it, or enforce_power = false to leave it without this warning. "+
+			"power = %q acts only when its value changes.", consequences.Capitalized(c.Kind.Describe(c.State)), c.State.Status(), verb, power))
+}

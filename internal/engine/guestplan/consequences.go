@@ -1,0 +1,166 @@
+package guestplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/consequences"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// announceConsequences warns of what an update does to its guest. The prediction decides which statements hold, and
+// the kinds and the checks only supply their details.
+func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings) {
+	isSettled := !c.Changes() && len(c.State.RebootRequired()) == 0
+	if !c.UpdatesInPlace() || c.Kind.OnlyTemplates || isSettled || f.HasError() {
+		return
+	}
+	statements := c.statements(ctx, f)
+	isOpen := slices.ContainsFunc(statements, func(s consequences.Statement) bool { return s.Holds == predict.Maybe })
+	if isOpen && c.Client != nil && !c.WasRead() && c.Config.IsFullyKnown() { //nolint:contextcheck // It makes no call.
+		read, _ := c.Read(ctx) // After an error, the statements stay uncertain.
+		statements = read.statements(ctx, f)
+	}
+	for _, s := range statements {
+		s.Warn(d.Diags, c.Kind.Kind, c.who())
+		d.Decided.WarnsOfPending = d.Decided.WarnsOfPending || s.Of == consequences.Pending && s.Holds != predict.No
+	}
+}
+
+// statements returns one for each consequence, except the one about user data, which follows from a seed's contents.
+func (c *Change) statements(ctx context.Context, f *Findings) []consequences.Statement {
+	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: c.Reinstall.Happens, At: settings.At("reinstall"), Detail: c.Reinstall.How}}
+	var others []consequences.Statement
+	if guests.WasSeenUp(c.State) {
+		outages = append(outages, c.restart(), c.migrationWithDowntime(f), c.disconnection())
+		others = []consequences.Statement{c.shutdown(), c.liveMigration(f), c.pendingChanges(f.CloudInitChanges)}
+	}
+	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
+		outages[i].Detail += c.describeTurn()
+	}
+	return slices.Concat(outages, others, []consequences.Statement{c.deletions(ctx)})
+}
+
+func (c *Change) restart() consequences.Statement {
+	after := c.After()
+	s := consequences.Statement{Of: consequences.Restart, Holds: after.Restarts, At: settings.At("reboot")}
+	const allowed = "the reboot attribute allows the restart."
+	switch cause := c.describeCauseOfReboot(); {
+	case s.Holds == predict.No:
+	case c.Decided.StopsToMove:
+		s.Detail = fmt.Sprintf("It is down while its volumes move. Proxmox VE cannot move them while the %s runs, and %s", c.Kind, allowed)
+	case c.MayStopToMove && after.Reboots != predict.Yes:
+		s.Detail = fmt.Sprintf("The place of a volume is unknown until apply. If it differs, the %s is down while that volume moves.", c.Kind)
+	case s.Holds == predict.Yes:
+		s.Detail = fmt.Sprintf("The running %s cannot take %s, and %s", c.Kind, cause, allowed)
+	case !c.Config.IsFullyKnown():
+		s.Detail = fmt.Sprintf("A value is unknown until apply. If the running %s cannot take %s, %s", c.Kind, cause, allowed)
+	default:
+		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, c.Kind, allowed)
+	}
+	return s
+}
+
+// describeCauseOfReboot names what calls for the reboot at the end of the update.
+func (c *Change) describeCauseOfReboot() string {
+	after := c.After()
+	names := c.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
+	if guests.RebootsForCloudInit(c.Plan) {
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, c.CloudInitInputs()...))))
+	}
+	switch pending := c.State.RebootRequired(); {
+	case len(names) > 0:
+		return "the change of " + strings.Join(names, ", ")
+	case len(pending) > 0:
+		return "the pending change of " + strings.Join(pending, ", ")
+	}
+	return "the change"
+}
+
+func (c *Change) shutdown() consequences.Statement {
+	s := consequences.Statement{Of: consequences.Shutdown, Holds: c.After().ShutsDown, At: settings.At("power")}
+	switch {
+	case s.Holds == predict.Maybe:
+		s.Detail = "That depends on power, enforce_power or ha, whose value is unknown until apply."
+	case !guests.Stops(c.Plan, c.State):
+		s.At, s.Detail = settings.At(guestschema.HA.Name).AtName("state"), "The HA manager stops it because of ha.state, and the apply waits for that."
+	case c.Differs("power"):
+		s.Detail = `It stays down until power is "running" again.`
+	default:
+		s.Detail = `It was started although power is "stopped". To keep it running, set power = "running".`
+	}
+	return s
+}
+
+func (c *Change) liveMigration(f *Findings) consequences.Statement {
+	return consequences.Statement{
+		Of: consequences.LiveMigration, Holds: c.After().MigratesLive, At: settings.At("node"),
+		Detail: fmt.Sprintf("%s keeps running while it moves %s.%s", c.who(), c.describeRoute(), f.Migration.How),
+	}
+}
+
+func (c *Change) migrationWithDowntime(f *Findings) consequences.Statement {
+	cause := "Proxmox VE cannot migrate a running container."
+	if c.Kind.Kind == guestconfig.KindVM {
+		cause = "Proxmox VE cannot move some of its volumes while it runs."
+	}
+	return consequences.Statement{
+		Of: consequences.MigrationWithDowntime, Holds: c.After().MigratesWithDowntime, At: settings.At("node"),
+		Detail: fmt.Sprintf("It is shut down, moved %s, and started there. %s%s", c.describeRoute(), cause, f.Migration.How),
+	}
+}
+
+func (c *Change) describeRoute() string {
+	return "from " + c.State.Node() + " to " + cmp.Or(c.Plan.Node(), strings.Join(c.Targets, " or "), "a node that is unknown until apply")
+}
+
+// disconnection is silent for a guest that goes down anyway.
+func (c *Change) disconnection() consequences.Statement {
+	after := c.After()
+	s := consequences.Statement{Of: consequences.Disconnection, Holds: after.Disconnects(), At: settings.At("network")}
+	if after.GoesDown == predict.Yes {
+		s.Holds = predict.No
+	}
+	for _, slot := range slices.Sorted(maps.Keys(after.Disconnected)) {
+		switch isDown, _ := after.Wanted.Get(slot).Property("link_down"); {
+		case after.Disconnected[slot] == predict.No:
+		case after.Disconnected[slot] == predict.Maybe:
+			s.Detail += fmt.Sprintf(" That depends on a value of %s that the plan does not know.", slot)
+		case after.Wanted.Get(slot).Exists() != predict.No && isDown == "1":
+			s.Detail += fmt.Sprintf(" The link of %s stays down.", slot)
+		case after.Wanted.Get(slot).Exists() != predict.No:
+			s.Detail += fmt.Sprintf(" The change of %s interrupts its traffic for a moment.", slot)
+		case len(after.Wanted.Keys(guestconfig.NetworkSlots)) == 0:
+			s.Detail += fmt.Sprintf(" %s is removed, and no network device is left. To keep it, set network = { %[1]s = {} }.", slot)
+		default:
+			s.Detail += fmt.Sprintf(" %s is removed.", slot)
+		}
+	}
+	s.Detail = strings.TrimSpace(s.Detail)
+	return s
+}
+
+// describeTurn returns a paragraph on when a running member of a rolling update group goes down, or "".
+func (c *Change) describeTurn() string {
+	policy := guests.PolicyOf(c.Plan)
+	if policy.Group == "" || !c.State.Provisioned() || c.State.Status() != guests.PowerRunning || !guests.ShouldRun(c.Plan) {
+		return ""
+	}
+	limit := fmt.Sprint(policy.MaxUnavailable)
+	if settings.IsUnknown(guests.RollingFields(c.Plan)["max_unavailable"]) {
+		limit = "max_unavailable"
+	}
+	turn := fmt.Sprintf("\n\nMembers of the group %q go down %s at a time.", policy.Group, limit)
+	if !ChecksReadiness(c.Plan) {
+		turn += " The next one goes down as soon as this one runs. To check more, set wait_for, ready_command or ready_url."
+	}
+	return turn
+}

@@ -1,0 +1,81 @@
+package guestplan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/consequences"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// pendingChanges is about the changes that a running guest gets only at its next start. The next plan will be empty, as
+// if they were in effect. Changes that were pending before are only listed beside new ones. cloudInit lists the
+// attributes that change what cloud-init reads.
+func (c *Change) pendingChanges(cloudInit []string) consequences.Statement {
+	before, after := c.Before(), c.After()
+	if c.Unfinished() || c.RunsReinstall || !c.KeepsRunning() || after.Restarts == predict.Yes || after.Up == predict.No {
+		return consequences.Statement{}
+	}
+	if c.mayReboot() && guests.RebootsForCloudInit(c.Plan) && !c.HasUnknown("reboot") {
+		cloudInit = nil // The guest is restarted for them.
+	}
+	isPending := func(key string, holds predict.Fact) bool { return key != guests.BootKey && after.Pending[key] == holds }
+	certain := c.changedAttributes(func(key string) bool { return isPending(key, predict.Yes) })
+	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) && before.Pending[key] == predict.No })
+	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
+	for _, name := range slices.Concat(unlisted, cloudInit) {
+		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]))
+		if isKnown && after.Restarts == predict.No {
+			certain = append(certain, name)
+		} else {
+			possible = append(possible, name)
+		}
+	}
+	earlier := slices.DeleteFunc(c.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !c.Kind.IsCloudInitKey(key) })
+	// A failed change may have left the guest without that network device, which every plan reports.
+	lacksNIC := slices.ContainsFunc(earlier, func(key string) bool { return guestconfig.NetworkSlots.Has(key) && after.Pending[key] == predict.Yes })
+
+	holds := predict.Known(len(certain) > 0 || lacksNIC)
+	if holds == predict.No && len(possible) > 0 || holds == predict.Yes && after.Up == predict.Maybe {
+		holds = predict.Maybe
+	}
+	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(earlier, certain, possible))))
+	power := c.State.Status()
+	if guests.ChangesPower(c.Plan, c.State) {
+		power = c.Plan.Power()
+	}
+	s := c.Kind.PendingChanges(c.State, power, names)
+	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) {
+		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
+			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
+			consequences.Capitalized(c.who()), strings.Join(names, ", "))
+	}
+	return s
+}
+
+// changedAttributes returns the sorted attributes of the selected keys among those that the update changes.
+func (c *Change) changedAttributes(selects func(key string) bool) (names []string) {
+	before, after := c.Before().Wanted, c.After().Wanted
+	for _, key := range after.Changed(before) {
+		if !selects(key) {
+			continue
+		}
+		for name := range c.Kind.Table.RowsOf(key, cmp.Or(after.Get(key).Text, before.Get(key).Text)) {
+			if c.Differs(name) {
+				names = append(names, name)
+			}
+		}
+	}
+	if c.Kind.Kind == guestconfig.KindVM && slices.ContainsFunc(after.Keys(guestconfig.DiskSlots), func(slot string) bool {
+		return selects(slot) && after.Get(slot).IsCloudInit() && before.Get(slot).Exists() == predict.No
+	}) {
+		names = append(names, "cloud_init")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

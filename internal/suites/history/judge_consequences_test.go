@@ -1,0 +1,186 @@
+package history
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// consequence is something that a plan announces, with the summaries by which a reader recognizes it.
+type consequence struct {
+	name      string
+	will, may *regexp.Regexp
+}
+
+func saying(name, will, may string) consequence {
+	return consequence{name, regexp.MustCompile(will), regexp.MustCompile(may)}
+}
+
+// named is how a summary has to name a guest, so that the CLI does not fold it away.
+const named = `(?i:VM|container) \d+ "[^"]+"`
+
+var (
+	restart        = saying("a restart", named+` will be restarted`, named+` may be restarted`)
+	shutdown       = saying("a shutdown", named+` will be shut down`, named+` may be shut down`)
+	liveMigration  = saying("a live migration", `will be migrated live`, `may be migrated live`)
+	coldMigration  = saying("a migration with downtime", named+` will be migrated with downtime`, named+` may be migrated with downtime`)
+	disconnection  = saying("a disconnection", named+` will be disconnected`, named+` may be disconnected`)
+	pendingChange  = saying("a pending change", `Changes are pending`, `Changes may be pending`)
+	reinstallation = saying("a reinstall", named+` will be reinstalled`, named+` may be reinstalled`)
+	deletion       = saying("a deletion", `deletes volumes with their data: `+named, `may delete volumes with their data: `+named)
+	userDataRun    = saying("a run of the user data", `runs the user data again`, `may run the user data again`)
+
+	allConsequences = []consequence{restart, shutdown, liveMigration, coldMigration, disconnection, pendingChange, reinstallation, deletion, userDataRun}
+)
+
+// announces reports whether the plan says that one of some consequences will or may happen.
+func (s said) announces(some ...consequence) bool {
+	return slices.ContainsFunc(some, func(c consequence) bool { return s.warns(c.will) || s.warns(c.may) })
+}
+
+func (c consequence) counter(verb string) string { return fmt.Sprintf("consequences with %q: %s", verb, c.name) }
+
+// effect is what the lab shows of a consequence.
+type effect struct {
+	// happened is what "will" claims. isNews is set if it has happened in a way that the plan had to announce.
+	happened, isNews bool
+}
+
+// checkConsequences judges the printed warnings of an undisturbed update in both directions.
+func (r *run) checkConsequences(s said, before, after *guest) {
+	if s.Verb != protocol.Update {
+		return
+	}
+	effects := r.effectsOn(s, before, after)
+	for _, c := range allConsequences {
+		switch e := effects[c.name]; {
+		case s.warns(c.will):
+			if r.counts[c.counter("will")]++; !e.happened {
+				r.fail(c.name+" of a "+typeOf(s.address)+" is announced, and does not happen", "%s", s.address)
+			}
+		case s.warns(c.may):
+			r.counts[c.counter("may")]++
+		case e.isNews:
+			r.fail(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
+		}
+	}
+}
+
+// effectsOn returns what the apply has done to a guest, by the name of each consequence.
+func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
+	wentDown := r.firstStop(before.vmid)
+	var moved time.Time
+	for _, change := range r.lab.NodeChanges()[r.before.nodeChanges:] {
+		if change.VMID == before.vmid && moved.IsZero() {
+			moved = change.Time
+		}
+	}
+	system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[before.kind]
+	isReinstalled := r.before.in(before, system).Contents.Disk != r.now.in(after, system).Contents.Disk && before.config[system] != ""
+	cameBack := before.running && after.running && !wentDown.IsZero()
+	isLive := before.running && !moved.IsZero() && before.kind == "qemu" && (wentDown.IsZero() || wentDown.After(moved))
+	isCold := cameBack && !moved.IsZero() && !isLive
+	isDisconnected := slices.ContainsFunc(r.lab.Disconnects()[r.before.disconnects:], func(d pvelab.Disconnect) bool { return d.VMID == before.vmid })
+	isFinished := s.Before["provisioned"] == true
+	hasOtherInstance := after.instance != "" && after.instance != before.instance
+	keepsRunning := before.running && after.running && wentDown.IsZero()
+	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
+	hasOtherSeed := after.instance != before.instance
+
+	exactly := func(happened bool) effect { return effect{happened, happened} }
+	return map[string]effect{
+		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold},
+		shutdown.name:      exactly(before.running && !after.running),
+		liveMigration.name: exactly(isLive),
+		coldMigration.name: exactly(isCold),
+		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
+		pendingChange.name: {
+			after.running && (len(after.pendingKeys()) > 0 || hasOtherSeed || len(r.lab.LostNICs(after.vmid)) > 0),
+			keepsRunning && isFinished && (hasNewPending || hasOtherInstance),
+		},
+		reinstallation.name: exactly(isReinstalled),
+		deletion.name:       r.deletionOf(s, before),
+		userDataRun.name:    {hasOtherInstance, hasOtherInstance && isFinished && !isReinstalled},
+	}
+}
+
+// firstStop returns when the apply has first stopped a guest, or the zero time.
+func (r *run) firstStop(vmid int) time.Time {
+	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
+		if change.VMID == vmid && !change.Running {
+			return change.Time
+		}
+	}
+	return time.Time{}
+}
+
+// deletionOf tells whether each volume is gone that the warning lists without a condition, and whether any is.
+func (r *run) deletionOf(s said, before *guest) effect {
+	var lines []string
+	for _, warning := range s.Planning.Warnings() {
+		if deletion.will.MatchString(warning.Summary) {
+			lines = strings.Split(warning.Detail, "\n")
+		}
+	}
+	e := effect{happened: true}
+	for _, v := range r.before.volumes {
+		if v.VMID != before.vmid || v.Content != "images" || !isOn(v, before.node) || strings.Contains(v.ID, "cloudinit") {
+			continue
+		}
+		isClaimed := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && !strings.Contains(line, ", if ") })
+		hasTwin := slices.ContainsFunc(r.before.volumes, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk })
+		isCopied := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
+		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v
+		e.happened = e.happened && (!isClaimed || isGone || hasTwin)
+		e.isNews = e.isNews || !r.now.has(v.Contents.Disk)
+	}
+	return e
+}
+
+// pendingKeys returns the keys whose values wait for the next start. The boot order only matters then anyway.
+func (g *guest) pendingKeys() []string {
+	return slices.DeleteFunc(slices.Concat(keys(g.config), keys(g.current)), func(key string) bool { return g.config[key] == g.current[key] || key == "boot" })
+}
+
+var instanceID = regexp.MustCompile(`instance-id"?: *"?([\w.-]+)`)
+
+// instanceOf returns the instance id that cloud-init reads at a VM's next boot, or "" if it has no drive. The histories
+// edit nothing from which Proxmox VE derives the id for its own drive.
+func (w *world) instanceOf(g *guest) (id string) {
+	for _, slot := range keys(g.config) {
+		switch volid := volumeIn(g.config[slot]); {
+		case !diskSlot.MatchString(slot):
+		case strings.Contains(volid, ":iso/") && strings.Contains(volid, g.uid()):
+			image, _ := w.lab.ReadVolume(g.node, volid) // A seed that is gone has no id.
+			if m := instanceID.FindSubmatch(image); m != nil {
+				return string(m[1])
+			}
+		case strings.Contains(volid, "cloudinit"):
+			id = "that of the cloud-init drive"
+		}
+	}
+	return id
+}
+
+// mostMays is the greatest percentage of the announced consequences that the fixed seeds may leave uncertain.
+const mostMays = 10
+
+// checkCertainty returns a fault if the fixed seeds announce a consequence too rarely, or too often with "may".
+func checkCertainty(counted counts) (faults []string) {
+	wills, mays := 0, 0
+	for _, c := range allConsequences {
+		wills, mays = wills+counted[c.counter("will")], mays+counted[c.counter("may")]
+		if counted[c.counter("will")] == 0 {
+			faults = append(faults, "no fixed seed announces "+c.name)
+		}
+	}
+	if 100*mays > mostMays*(wills+mays) {
+		faults = append(faults, fmt.Sprintf(`%d of %d consequences are announced with "may", want at most %d%%`, mays, wills+mays, mostMays))
+	}
+	return faults
+}
