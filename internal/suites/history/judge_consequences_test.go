@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -87,10 +88,14 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	isCold := cameBack && !moved.IsZero() && !isLive
 	isDisconnected := slices.ContainsFunc(r.lab.Disconnects()[r.before.disconnects:], func(d pvelab.Disconnect) bool { return d.VMID == before.vmid })
 	isFinished := s.Before["provisioned"] == true
-	hasOtherInstance := after.instance != "" && after.instance != before.instance
+	getsLostSeedBack := before.instance == "" && get(s.Before, "seed") != nil && !s.changes("seed.user_data")
+	hasOtherInstance := after.instance != "" && after.instance != before.instance && !getsLostSeedBack
 	keepsRunning := before.running && after.running && wentDown.IsZero()
 	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
-	hasOtherSeed := after.instance != before.instance
+	// Proxmox VE does not list these as pending: a container's MTU is only stored, and cloud-init reads its drive at boot.
+	mtu := setting{"net1", "mtu"}
+	hasOtherMTU := before.kind == "lxc" && mtu.in(before) != mtu.in(after) && before.config[mtu.key] != "" && after.config[mtu.key] != ""
+	hasUnlisted := hasOtherMTU || after.instance != before.instance
 
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
@@ -100,12 +105,12 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		coldMigration.name: exactly(isCold),
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
 		pendingChange.name: {
-			after.running && (len(after.pendingKeys()) > 0 || hasOtherSeed || len(r.lab.LostNICs(after.vmid)) > 0),
-			keepsRunning && isFinished && (hasNewPending || hasOtherInstance),
+			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
+			keepsRunning && isFinished && (hasNewPending || hasOtherInstance || hasOtherMTU),
 		},
 		reinstallation.name: exactly(isReinstalled),
 		deletion.name:       r.deletionOf(s, before),
-		userDataRun.name:    {hasOtherInstance, hasOtherInstance && isFinished && !isReinstalled},
+		userDataRun.name:    {hasOtherInstance, hasOtherInstance && isFinished && !isReinstalled && !s.isMidReinstall},
 	}
 }
 
@@ -149,8 +154,7 @@ func (g *guest) pendingKeys() []string {
 
 var instanceID = regexp.MustCompile(`instance-id"?: *"?([\w.-]+)`)
 
-// instanceOf returns the instance id that cloud-init reads at a VM's next boot, or "" if it has no drive. The histories
-// edit nothing from which Proxmox VE derives the id for its own drive.
+// instanceOf returns the instance id that cloud-init reads at a VM's next boot, or "" if it has no drive.
 func (w *world) instanceOf(g *guest) (id string) {
 	for _, slot := range keys(g.config) {
 		switch volid := volumeIn(g.config[slot]); {
@@ -161,7 +165,8 @@ func (w *world) instanceOf(g *guest) (id string) {
 				return string(m[1])
 			}
 		case strings.Contains(volid, "cloudinit"):
-			id = "that of the cloud-init drive"
+			metaData, _ := w.lab.Do(http.MethodGet, g.path()+"/cloudinit/dump", params{"type": "meta"})
+			id = fmt.Sprint(metaData)
 		}
 	}
 	return id

@@ -88,7 +88,7 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	case !r.ReplacesDisks(d.Plan) && vmmodel.RollsBack(d.Plan):
 		d.PlanDeletion(slot, "if the VM is rolled back")
 	case !r.ReplacesDisks(d.Plan), d.Decided.OldDisks == guests.KeepOldDisks:
-	case r.Wanted && d.sourcesKnown:
+	case r.Wanted && d.sourcesKnown, d.Reinstall.Happens == predict.Yes && slot == d.systemDisk(d.Change):
 		d.PlanDeletion(slot, "")
 	default:
 		d.PlanDeletion(slot, "if the reinstall replaces it")
