@@ -75,7 +75,7 @@ func TestWriteToARunningGuest(t *testing.T) {
 			steps := writing(c.key, text(c.value))
 			steps.Major = c.major
 			got := predict.Apply(c.start, steps)
-			if got.Pending[c.key] != c.pending || got.Disconnects != c.disconnects || got.GoesDown != no {
+			if got.Pending[c.key] != c.pending || got.Disconnects() != c.disconnects || got.GoesDown != no {
 				t.Errorf("pending: %s, disconnects: %s, goes down: %s; want %s, %s, no", got.Pending[c.key], got.Disconnects, got.GoesDown, c.pending, c.disconnects)
 			}
 			if wanted := got.Wanted.Get(c.key); wanted.Text != c.value {
@@ -144,7 +144,7 @@ func TestUnknownInputReachesOnlyWhatDependsOnIt(t *testing.T) {
 		"hotplug, for more memory": {start: unknownHotplug, steps: writing("memory", text("4096")), keys: "hotplug memory", pending: map[string]predict.Fact{"memory": maybe}},
 	} {
 		got := predict.Apply(c.start, c.steps)
-		if unknownKeys(got) != c.keys || !maps.Equal(got.Pending, c.pending) || got.GoesDown != c.goesDown || got.Disconnects != no {
+		if unknownKeys(got) != c.keys || !maps.Equal(got.Pending, c.pending) || got.GoesDown != c.goesDown || got.Disconnects() != no {
 			t.Errorf("%s: unknown: %q, pending: %v, goes down: %s, disconnects: %s; want %q, %v, %s, no",
 				name, unknownKeys(got), got.Pending, got.GoesDown, got.Disconnects, c.keys, c.pending, c.goesDown)
 		}

@@ -27,7 +27,7 @@ func MayBePlannedTemplate(c *guestplan.Change, vmid int) bool {
 }
 
 // ProviderSettings rejects a new guest if the provider has no VMID range. Its error lists all that the provider lacks,
-// so the other checks are skipped.
+// so the later checks are skipped.
 func ProviderSettings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Creates() && c.Client != nil && !c.Data.RequireSetup(ctx, &f.Diagnostics) {
 		f.Halt()

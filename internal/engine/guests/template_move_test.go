@@ -71,8 +71,7 @@ func TestTemplateMigratesInPlace(t *testing.T) {
 			settleWith(t, m.Resource, m.config.With(t, "node", nil), protocol.NoOp)
 
 			back := wantVerb(t, m.Resource, protocol.Step{Config: m.config.With(t, "vmid", nil)}, protocol.Update)
-			back.Planning.Single(t, "migrated from pve2 to pve1")
-			back.After.Want(t, protocol.Object{"vmid": 9160.0})
+			back.After.Want(t, protocol.Object{"vmid": 9160.0, "node": "pve1"})
 			m.wantOn(t, "pve1")
 
 			settleWith(t, m.Resource, m.config.With(t, "node", "pve3"), protocol.Update)

@@ -27,10 +27,11 @@ func TestAppliedIsAbbreviated(t *testing.T) {
 		"adopts:abc":                     "adopts:abc",
 		"volume:local-lvm:vm-100-disk-1": "volume:local-lvm:vm-100-disk-1",
 	} {
-		if got := abbreviate(strings.Fields(words)); got != stored {
+		got := abbreviate(strings.Fields(words))
+		if got != label+stored && (stored != "" || got != "") {
 			t.Errorf("%s is stored as %q, want %q", words, got, stored)
 		}
-		for _, text := range []string{stored, words} { // Earlier releases stored the words.
+		for _, text := range []string{got, stored, words} { // Earlier releases stored no label, or the words.
 			if got := strings.Join(expand(text), " "); got != words {
 				t.Errorf("%q is read as %s, want %s", text, got, words)
 			}
@@ -46,7 +47,7 @@ func TestEveryAppliedPatternIsReadBack(t *testing.T) {
 	}
 	words = slices.Compact(slices.Sorted(slices.Values(words)))
 	stored := abbreviate(words)
-	if got := slices.Sorted(slices.Values(expand(stored))); !slices.Equal(got, words) || strings.Contains(stored, " ") {
+	if got := slices.Sorted(slices.Values(expand(stored))); !slices.Equal(got, words) || strings.Contains(strings.TrimPrefix(stored, label), " ") {
 		t.Errorf("%q is read as %q", stored, got)
 	}
 }

@@ -56,6 +56,7 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	if imported == nil {
 		t.Fatal(diagnostics)
 	}
+	apply(t, imported, changed) // It records the OS template.
 	wantEmpty(t, lab, imported, changed)
 
 	for _, config := range []object{

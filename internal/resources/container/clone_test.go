@@ -101,10 +101,9 @@ func TestCloneOnAnotherNode(t *testing.T) {
 	protocol.Must(t, lab.Hand.MakeContainerTemplate(t.Context(), "pve1", 9100))
 	guest := lab.Manage(t, "proxmox_container")
 	plan, diagnostics := guest.Plan(t, cloned(object{"node": "pve2"}))
-	if plan == nil {
+	if plan == nil || diagnostics.Contains("migrated") {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().WantContains(t, "The container is cloned on pve1, and migrated to pve2 before its first start")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}

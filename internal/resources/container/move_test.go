@@ -25,7 +25,7 @@ func TestVolumeMoves(t *testing.T) {
 	wantRefused(t, guest, with("running", "local-lvm", "shared-nfs"), "mount_points.mp0.storage", "mp0 cannot move while the container runs")
 
 	plan, diagnostics := guest.Plan(t, with("stopped", "shared-nfs", "shared-nfs"))
-	if plan == nil || strings.Contains(diagnostics.String(), "will be stopped while its volumes move") {
+	if plan == nil || strings.Contains(diagnostics.String(), "restarted") {
 		t.Fatalf("want a plan without a restart, got: %s", diagnostics)
 	}
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
@@ -87,7 +87,7 @@ func TestVolumeMoveRestartsRunningContainer(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().WantContains(t, "Container 20000 will be stopped while its volumes move")
+	diagnostics.Warnings().WantContains(t, `Container 20000 "db" will be restarted`, "while its volumes move")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}

@@ -100,10 +100,10 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 
 		// HA follows power and ha.state, and the plan announces it.
-		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "The HA manager stops VM")
+		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "will be shut down")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
-		wantInOutput(t, apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }")), "The HA manager starts VM")
+		apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }"))
 		if status, err := target.Hand.Status(ctx, vmid); err != nil || status != "running" {
 			t.Errorf("the VM is %s (%v), want running", status, err)
 		}

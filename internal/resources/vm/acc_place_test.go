@@ -81,7 +81,7 @@ func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	local := *target
 	local.Template = 9001
 	acctest.Must(t, workspace.Write(local.Provider()+vmBlock("test", &local, "acc-elsewhere", "node = \"pve2\"")))
-	wantInOutput(t, acctest.MustRun(t, workspace, "plan", "-out", "create.plan"), "cloned on pve1, and migrated to pve2 before its first start")
+	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count = counted(t, target, workspace, "apply", "create.plan")
 	within(t, "create on another node", count.ExcludingPolls(), 14, count)
 	for call, number := range map[string]int{"clone": 1, "migrate": 1, "status/start": 1} {

@@ -104,10 +104,9 @@ func TestCrossNodeCloneMigrates(t *testing.T) {
 			}
 			elsewhere := config(block{"template": template, "node": "pve2", "storage": test.storage, "disks": block{"virtio0": block{"size_gib": 4}}})
 			plan, diagnostics := d.Plan(t, elsewhere)
-			if plan == nil {
+			if plan == nil || diagnostics.Contains("migrated") {
 				t.Fatal(diagnostics)
 			}
-			diagnostics.Warnings().WantContains(t, "The VM is cloned on pve1, and migrated to pve2 before its first start")
 			if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 				t.Fatal(diagnostics)
 			}
@@ -119,26 +118,6 @@ func TestCrossNodeCloneMigrates(t *testing.T) {
 				t.Errorf("virtio0 is %s, want %s,size=4G", disk, test.disk)
 			}
 		})
-	}
-}
-
-// TestCrossNodeCloneWarningNamesStorage checks that the plan names the storage that prevents a direct clone.
-func TestCrossNodeCloneWarningNamesStorage(t *testing.T) {
-	t.Parallel()
-	d := newDevice(t, "9.2")
-	for _, test := range []struct {
-		template int
-		storage  any
-		says     string
-	}{
-		{9000, "local-lvm", "pve1 and pve2 do not share local-lvm"},
-		{9001, "shared-nfs", "pve1 and pve2 do not share local-lvm"},
-		{9000, "shared-nfs", ""},
-	} {
-		_, diagnostics := d.Plan(t, config(block{"template": test.template, "node": "pve2", "storage": test.storage}))
-		if warned := strings.Contains(diagnostics.String(), "do not share"); warned != (test.says != "") || !strings.Contains(diagnostics.String(), test.says) {
-			t.Errorf("template %d to %v: got %s, want the warning %q", test.template, test.storage, diagnostics, test.says)
-		}
 	}
 }
 

@@ -55,7 +55,9 @@ func TestCloudInitChangeIsPendingUntilTheBoot(t *testing.T) {
 			plan, diagnostics := d.Plan(t, withAddress(source, "10.9.0.21", nil))
 			diagnostics.Without("new SSH host keys").Single(t, "Changes are pending", "next start: "+source, `"auto-cloud-init"`)
 			plan.After.Want(t, block{"ipv4_address": "10.9.0.20", "reboot_required": protocol.Unknown})
-			plan.Apply(t).Single(t, "Changes are pending")
+			if said := plan.Apply(t); len(said) > 0 {
+				t.Errorf("the apply repeats the plan: %s", said)
+			}
 			d.wantPending(t, key, "10.9.0.20", true)
 			d.WantEmpty(t, withAddress(source, "10.9.0.21", nil))
 

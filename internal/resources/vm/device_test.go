@@ -41,8 +41,8 @@ func config(attributes block) block {
 	return all
 }
 
-// apply applies a configuration, and expects an empty plan afterwards. Warnings about pending
-// changes and the next boot are allowed.
+// apply applies a configuration, and expects an empty plan afterwards. Warnings about the consequences
+// of the edit are allowed, except a restart.
 func (d *device) apply(t *testing.T, config block) {
 	t.Helper()
 	if d.State != nil {
@@ -52,7 +52,8 @@ func (d *device) apply(t *testing.T, config block) {
 		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
 			strings.HasSuffix(said.Summary, "stays in the guest") || strings.HasSuffix(said.Summary, "stays valid in the guest") ||
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
-			strings.HasPrefix(said.Summary, "A removed attribute keeps")
+			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings get") ||
+			strings.HasSuffix(said.Summary, "will be shut down") || strings.HasSuffix(said.Summary, "will be disconnected from a network")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -349,6 +350,7 @@ const deletesVolumes = "The update deletes volumes with their data"
 // besidesDeletions checks that a plan names volumes that it deletes, and returns its other diagnostics.
 func besidesDeletions(t *testing.T, diagnostics protocol.Diagnostics) protocol.Diagnostics {
 	t.Helper()
-	diagnostics.WantContains(t, deletesVolumes)
-	return slices.DeleteFunc(diagnostics, func(each *tfprotov6.Diagnostic) bool { return strings.HasPrefix(each.Summary, deletesVolumes) })
+	const willOrMay = "volumes with their data"
+	diagnostics.WantContains(t, willOrMay)
+	return diagnostics.Without(willOrMay)
 }

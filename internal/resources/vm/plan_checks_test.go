@@ -87,8 +87,10 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 
 	const want = "Changes are pending until the VM is rebooted"
 	plan, diagnostics := d.Plan(t, with(3, nil))
-	diagnostics.Warnings().WantContains(t, want, "VM 20000 applies these at its next start: cpu", `reboot = "auto"`)
-	plan.Apply(t).Warnings().WantContains(t, want, "cores")
+	diagnostics.Warnings().WantContains(t, want, `VM 20000 "device"`, "applies these at its next start: cpu", `reboot = "auto"`)
+	if said := plan.Apply(t); said.Contains(want) {
+		t.Errorf("the apply repeats the warning: %s", said)
+	}
 	d.Refresh(t)
 	again, diagnostics := d.Plan(t, with(3, nil))
 	if !again.Empty() {

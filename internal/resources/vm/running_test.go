@@ -124,8 +124,6 @@ func TestDevicesThatCannotBeRemoved(t *testing.T) {
 		words   []string
 	}{
 		{block{"disks": block{"scsi1": all["disks"].(block)["scsi1"]}}, []string{"scsi0 cannot be removed", "it is the boot disk", "scsi0 = {}", "change boot_order first"}},
-		{block{"network": block{"net1": block{"bridge": "vmbr1"}}}, []string{"net0 cannot be removed", "first network device", "set link_down"}},
-		{block{"network": nil}, []string{"net0 cannot be removed"}},
 		{block{"cdrom": drive}, []string{"ide2 is the cloud-init drive and cannot be removed", "use seed instead"}},
 	} {
 		d.wantPlanError(t, with(refusal.changes), refusal.words...)

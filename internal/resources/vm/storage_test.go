@@ -101,8 +101,9 @@ func TestMoveThatWouldEndReplication(t *testing.T) {
 				d.lab.NextRun(t)
 			}
 			d.wantPlanError(t, on(block{"storage": "local-lvm"}, replication), "Volumes on local-lvm cannot be replicated")
-			_, diagnostics := d.Plan(t, on(block{"storage": "shared-nfs"}, replication))
-			diagnostics.Single(t, "Volumes on a shared storage are not replicated")
+			if _, diagnostics := d.Plan(t, on(block{"storage": "shared-nfs"}, replication)); len(diagnostics) > 0 {
+				t.Error(diagnostics)
+			}
 			d.apply(t, on(block{"storage": "local-lvm", "replicate": false}, replication))
 		})
 	}
@@ -167,7 +168,7 @@ func TestMovesThatNeedAStoppedVM(t *testing.T) {
 			d := newDevice(t, test.version)
 			target := d.lab.DiskStorage(test.target)
 			d.apply(t, config(merged(test.on("local-lvm"), block{"power": "running"})))
-			d.wantPlanError(t, config(merged(test.on(target), block{"power": "running", "reboot": "auto"})), "while VM 20000 is running", test.says)
+			d.wantPlanError(t, config(merged(test.on(target), block{"power": "running"})), "while VM 20000 is running", test.says)
 			d.apply(t, config(test.on(target)))
 		})
 	}

@@ -29,7 +29,7 @@ func TestUnknownTemplateReplacesOnlyWhenItIsCertainToChange(t *testing.T) {
 	own.lab.Restart(t)
 	own.Save(t, protocol.Step{Config: templateOfSize(2, nil)})
 	saved = vm.Save(t, unknown)
-	if saved.Planning.WantContains(t, "destroyed and cloned again", "replaces template 9100"); saved.Verb != protocol.Replace {
+	if saved.Verb != protocol.Replace {
 		t.Errorf("beside the replacement of its own template the plan is %s, want a replacement", saved.Verb)
 	}
 }
@@ -58,7 +58,7 @@ resource "proxmox_vm" "test" {
 	if output := acctest.MustRun(t, workspace, "plan"); strings.Contains(output, "proxmox_vm.test must be replaced") || !strings.Contains(output, mayReplace) {
 		t.Errorf("an unrelated new template must keep the VM, with a warning:\n%s", output)
 	}
-	wantInOutput(t, apply(t, workspace, golden(t, target, "acc-template", "")+clone("new")+second), "proxmox_vm.test must be replaced", "destroyed and cloned again")
+	wantInOutput(t, apply(t, workspace, golden(t, target, "acc-template", "")+clone("new")+second), "proxmox_vm.test must be replaced")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)
 }

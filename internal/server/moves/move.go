@@ -120,7 +120,7 @@ func (m move) check(state tftypes.Value) *tfprotov6.Diagnostic {
 	if values["provisioned"].IsNull() {
 		return m.failure("the guest cannot be read", "The move must first compare the guest's name and MAC addresses with the old state. Plan again once its node responds and has quorum.")
 	}
-	name := text(values["name"]) + text(values["hostname"])
+	name := text(values["name"])
 	var macs []string
 	for _, device := range members(values["addresses"]) {
 		macs = append(macs, strings.ToUpper(text(members(device)["mac"])))

@@ -290,7 +290,7 @@ func TestRestartFollowsInheritedValues(t *testing.T) {
 		"the inherited cores":   {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 2}}},
 		"an option of agent":    {inherits: []string{"agent", "1"}, change: object{"agent": object{"fstrim_cloned_disks": true}}},
 		"other cores":           {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 3}}, want: "will be restarted"},
-		"a drive that can boot": {inherits: []string{"boot", "order=scsi0"}, change: object{"cdrom": object{"scsi4": object{"volume_id": "none"}}}, want: "the boot order"},
+		"a drive that can boot": {inherits: []string{"boot", "order=scsi0"}, change: object{"cdrom": object{"scsi4": object{"volume_id": "none"}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onLab(t, func(t *testing.T, lab *protocol.Lab) {

@@ -65,7 +65,7 @@ func TestACloudInitDriveThatStaysBehindIsNamedOnce(t *testing.T) {
 	const warning = "its cloud-init drive ide2 on local-lvm"
 	moved := do(applied("storage", "local-lvm"),
 		inPVE(http.MethodPost, "move_disk", params{"disk": "scsi0", "storage": "local-zfs", "delete": 1}), set("storage", "local-zfs"))
-	story(t, vm, moved, planSays(warning, "cloud_init.drive_storage", `power = "stopped"`), apply, isSettled, set("on_boot", true), isNotTold(warning))
+	story(t, vm, moved, planSays(warning, "cloud_init.drive_storage", `reboot = "auto"`), apply, isSettled, set("on_boot", true), isNotTold(warning))
 	story(t, vm, moved, set("cloud_init.drive_storage", "local-zfs"), stopped, isNotTold(warning), apply, isSettled, has(`devices["ide2"]`, "local-zfs:"))
 	story(t, vm, moved, set("cloud_init.drive_storage", "local-lvm"), isNotTold(warning))
 	story(t, vm, apply, set("storage", "shared-nfs"), isNotTold("cloud-init drive"))

@@ -1,6 +1,11 @@
 package remedies
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
 
 var reimported = do(later, loseState, imports("20000"))
 
@@ -28,7 +33,7 @@ func TestAdviceWorksRightAfterAnImport(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {
 		story(t, g.subject, stopped, applied(g.disk, g.data), configured(params{"delete": g.slot}), omit(g.disk), reimported,
-			set("on_destroy.unknown_disks", "refuse", "stop.force", true), isSettled,
+			set("on_destroy.unknown_disks", "refuse", "stop.force", true), ends,
 			replace, planSays("unknown_disks"), applied("on_destroy.unknown_disks", "destroy"), destroy)
 		story(t, g.subject, apply, reimported, applied("stop.force", false), has("stop.force", "false"), isSettled)
 		story(t, g.subject, apply, reimported, refreshOnly, unmarked, planSays("restore_marker"), applied("restore_marker", true), has("marked", "true"), isSettled)
@@ -41,4 +46,52 @@ func TestTheCloudInitDriveOfAnImportedVMMoves(t *testing.T) {
 	moves := do(ends, has("devices.ide2", "local-zfs:"))
 	story(t, vm, stopped, edited, moves)
 	story(t, vm, edited, planSays("drive of a running VM is not moved"), isSettled, stopped, moves)
+	story(t, vm, edited, set("reboot", "auto"), announces(restarted), moves, has("status", "running"))
+}
+
+// verbIs checks what the plan would do.
+func verbIs(want protocol.Verb) action {
+	return func(u *user) {
+		if saved := u.plan(); saved.Verb != want {
+			u.t.Errorf("the plan is %s, want %s: %s", saved.Verb, want, saved.Planning)
+		}
+	}
+}
+
+func TestAnImportedGuestFollowsALaterChangeOfItsSource(t *testing.T) {
+	t.Parallel()
+	const otherImage, otherOS = "local:import/other.qcow2", "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
+	download := post("/nodes/pve1/storage/local/download-url", params{"content": "import", "filename": "other.qcow2", "url": "https://images.example.com/other.qcow2"})
+	fromImage := do(download, omit("template"), set("disks.scsi0", object{"import_from": cloudImage, "storage": "local-zfs"}))
+	for name, test := range map[string]struct {
+		subject
+		first, changed action
+	}{
+		"template":    {vm, do(), set("template", 9001)},
+		"image":       {vm, fromImage, set("disks.scsi0.import_from", otherImage)},
+		"OS template": {container, do(), set("template", otherOS)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(t, test.subject, test.first, apply, reimported, announces(), verbIs(protocol.Update), apply, isSettled, test.changed, verbIs(protocol.Replace))
+			// A state that was imported earlier cannot tell which source is the true one.
+			story(t, test.subject, test.first, apply, reimported, test.changed, verbIs(protocol.Update), apply, isSettled)
+		})
+	}
+}
+
+func TestAnImportFinishesACreation(t *testing.T) {
+	t.Parallel()
+	neverStarted := func(u *user) {
+		uid := u.managed.State["uid"]
+		configured(params{"description": fmt.Sprintf("terraform-proxmox-uid=%s/20000 creating", uid)})(u)
+	}
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, stopped, apply, neverStarted, omit("power"), reimported, has("provisioned", "false"), ends, has("status", "running"), has("provisioned", "true"))
+		story(t, g.subject, stopped, apply, neverStarted, reimported, ends, has("status", "stopped"), has("provisioned", "true"))
+	})
+	story(t, vm, stopped, apply, neverStarted, omit("power"), reimported, set("wait_for", "addresses", "cloud_init.interfaces.net0.ipv4.method", "dhcp"), apply, func(u *user) {
+		if u.managed.State["ipv4_address"] == nil {
+			u.t.Error("the apply has not waited for the address")
+		}
+	})
 }

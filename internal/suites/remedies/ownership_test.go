@@ -18,7 +18,7 @@ func TestProviderBlock(t *testing.T) {
 	})
 	follow(t, vm, []remedy{
 		{"widen it again", do(apply, provide("vmid_range.first", 20050), set("on_boot", true)), either(widened, loseState)},
-		{"Set it in the provider block", provide("vmid_range", nil), either(widened)},
+		{"Add these lines to the provider block", provide("vmid_range", nil), either(widened)},
 		{"Raise vmid_range.last", do(provide("vmid_range.last", 20000), beside(container)), either(widened)},
 		{
 			"pveum pool delete",

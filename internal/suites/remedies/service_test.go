@@ -29,9 +29,9 @@ func TestReadiness(t *testing.T) {
 	})
 	follow(t, vm, []remedy{
 		{
-			"to check more",
+			"To check more",
 			do(member, applied("reboot", "auto"), later, set("cpu.cores", 3)),
-			either(do(awaited, isNotTold("to check more")), do(readyURL, isNotTold("to check more"))),
+			either(do(awaited, isNotTold("To check more")), do(readyURL, isNotTold("To check more"))),
 		},
 		{
 			"configures no address",
@@ -164,7 +164,9 @@ func TestTemplatesWithClones(t *testing.T) {
 		base := u.another(template)
 		do(applied("name", "clone", "template", 9100), unknown("template"))(u)
 		set("disks.scsi0.size_gib", 2)(base)
-		u.planAfter(base).Planning.WantContains(u.t, "ignore_changes = [template]")
+		if saved := u.planAfter(base); saved.Verb != protocol.Replace {
+			u.t.Errorf("the clone's plan is %s, want a replacement", saved.Verb)
+		}
 		apply(base)
 	}, set("template", 9101), ignore("template"), isSettled)
 }

@@ -100,9 +100,9 @@ func TestChangedVM(t *testing.T) {
 	follow(t, vm, []remedy{
 		{"to let the apply do that", do(apply, set("cpu.cores", 3)), either(do(apply, applied("reboot", "auto"), has("reboot_required", "[]")))},
 		{
-			"or set link_down to disconnect it",
+			"To keep it, set network = { net0 = {} }",
 			do(applied("network.net0.bridge", "vmbr0"), omit("network")),
-			either(set("network.net0", object{}), set("network.net0.link_down", true)),
+			either(set("network.net0", object{})),
 		},
 		{
 			"To boot from another disk, change boot_order first",

@@ -106,7 +106,6 @@ func (p templatePlanner) Checks() guestplan.Checks {
 			guestcheck.ReplacedImages,
 		},
 		Settings: []guestplan.Check{
-			guestcheck.ProviderSettings,
 			guestcheck.Texts,
 			checkMedia,
 			warnOfEjectedVolumes,
@@ -117,6 +116,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 			guestcheck.Protection,
 			checkCloudInitDrive,
 			guestcheck.KeptSettings,
+			guestcheck.ProviderSettings,
 		},
 		Cluster: []guestplan.Check{
 			guestcheck.NewGuest,

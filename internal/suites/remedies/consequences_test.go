@@ -1,0 +1,227 @@
+package remedies
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
+)
+
+const (
+	restarted = `20000 "web" will be restarted`
+	resets    = "Removed settings get Proxmox VE's defaults: "
+)
+
+// announces checks that the plan has exactly the warnings whose summaries end with these words.
+func announces(want ...string) action {
+	return func(u *user) {
+		u.t.Helper()
+		said := u.plan().Planning.Without("VMIDs of destroyed guests")
+		u.must(said)
+		for i, each := range said {
+			if len(said) != len(want) || !strings.HasSuffix(each.Summary, want[i]) {
+				u.t.Fatalf("want the warnings %q, got: %s", want, said)
+			}
+		}
+		if len(said) < len(want) {
+			u.t.Fatalf("want the warnings %q, got none", want)
+		}
+	}
+}
+
+// appliesQuietly checks that the apply adds no warning to those of its plan, and that the next plan is empty.
+func appliesQuietly(u *user) {
+	saved := u.plan()
+	u.must(u.finish(saved))
+	for _, each := range saved.Applying {
+		if !saved.Planning.Contains(each.Summary) {
+			u.t.Errorf("only the apply says: %s", each.Summary)
+		}
+	}
+	isSettled(u)
+}
+
+func TestEachConsequenceHasItsOwnSummary(t *testing.T) {
+	t.Parallel()
+	running := do(applied("reboot", "auto", "network.net0.bridge", "vmbr0"), later)
+	for _, test := range []struct {
+		subject
+		edit action
+		want []string
+	}{
+		{vm, set("memory.mib", 4096), []string{restarted}},
+		{container, set("console.tty_count", 4), []string{restarted}},
+		{vm, set("node", "pve2"), []string{"A VM will be migrated live"}},
+		{container, set("node", "pve2"), []string{`Container 20000 "web" will be migrated with downtime`}},
+		{vm, do(set("node", "pve2"), stopped), []string{`VM 20000 "web" will be shut down`}},
+		{container, do(set("node", "pve2"), stopped), []string{`Container 20000 "web" will be shut down`}},
+		{vm, set("network.net0.vlan", 7), []string{`VM 20000 "web" will be disconnected from a network`}},
+		{container, set("network.net0.vlan", 7), []string{`Container 20000 "web" will be disconnected from a network`}},
+		{vm, set("memory.mib", 4096, "network.net0.vlan", 7), []string{restarted}},
+		{vm, set("memory.mib", 4096, "reboot", "never"), []string{"Changes are pending until the VM is rebooted"}},
+		{vm, set("cloud_init.drive_storage", "local-zfs"), []string{restarted}},
+		{vm, set("cloud_init.drive_storage", "local-zfs", "node", "pve2"), []string{`VM 20000 "web" will be migrated with downtime`}},
+		{container, set("root_volume.storage", "local-lvm"), []string{restarted}},
+		// These are hot-plugged.
+		{vm, set("disks.scsi1.size_gib", 1, "network.net1.bridge", "vmbr1", "network.net0.rate_mbps", 10), nil},
+		{vm, set("cdrom.scsi4.volume_id", installer), nil},
+		{vm, set("disks.scsi0.size_gib", 20), nil},
+		{container, set("memory.mib", 1024, "cpu.cores", 2), nil},
+	} {
+		t.Run(test.resource, func(t *testing.T) {
+			story(t, test.subject, running, test.edit, announces(test.want...), noRefresh, announces(test.want...), appliesQuietly, announces())
+		})
+	}
+}
+
+func TestAStoppedGuestHasNoConsequences(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, stopped, applied("reboot", "auto"), later, set("node", "pve2", "memory.mib", 4096, "network.net0.vlan", 7), announces(), appliesQuietly)
+	})
+}
+
+func TestTheTPMStateMovesWithARestart(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("tpm", object{"version": "v2.0", "storage": "local-lvm"}), later, set("tpm.storage", "local-zfs"), planSays(`reboot = "auto"`),
+		set("reboot", "auto"), announces(restarted), appliesQuietly, has("devices.tpmstate0", "local-zfs:"), has("status", "running"))
+}
+
+func TestAPendingChangeAfterThePlanRestartsNothing(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("reboot", "auto", "disks.scsi1", object{"size_gib": 1}), later, omit("disks"), func(u *user) {
+		saved := u.plan()
+		saved.Planning.WantContains(u.t, `VM 20000 "web" may be restarted`)
+		configured(params{"cores": 3})(u)
+		u.must(u.finish(saved))
+	}, has("reboot_required", "cores"))
+}
+
+func TestTakingBackAPendingChangeOfCoresIsQuiet(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("cpu.cores", 2), later, applied("cpu.cores", 4), set("cpu.cores", 2), announces(), appliesQuietly, has("reboot_required", "[]"))
+}
+
+func TestAGuestInAnotherPowerStateIsNamed(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		follow(t, g.subject, []remedy{
+			{
+				"A guest stays stopped", do(applied("power", "running"), later, inPVE(http.MethodPost, "status/stop", nil), later),
+				either(do(applied("enforce_power", true), has("status", "running")), do(applied("enforce_power", false), has("status", "stopped"))),
+			},
+			{
+				"A guest keeps running", do(stopped, apply, inPVE(http.MethodPost, "status/start", nil), later),
+				either(do(set("enforce_power", true), announces("will be shut down"), apply, has("status", "stopped"))),
+			},
+		})
+		story(t, g.subject, apply, later, inPVE(http.MethodPost, "status/stop", nil), later, announces())
+	})
+}
+
+func TestThePlanNamesTheValueOfARemovedSetting(t *testing.T) {
+	t.Parallel()
+	blank := do(omit("template"), set("boot_order", list{"net0"}, "network.net0.bridge", "vmbr0"))
+	source := do(post("/nodes/pve1/lxc", params{"vmid": 8000, "ostemplate": osTemplate, "rootfs": "local-zfs:1", "memory": 2048, "unprivileged": 1}), later)
+	for _, test := range []struct {
+		subject
+		first action
+		name  string
+		value any
+		// result is "" if a new guest would have the same value.
+		result, remedy string
+	}{
+		{vm, do(), "cpu.type", "host", `"kvm64"`, `"x86-64-v2-AES"`},
+		{vm, do(), "vga.type", "qxl", `"std"`, `"serial0"`},
+		{vm, do(), "on_boot", true, "", ""},
+		{vm, blank, "scsi_controller", "pvscsi", `"lsi"`, `"virtio-scsi-single"`},
+		{vm, blank, "cpu.type", "host", "", ""},
+		{template, do(), "scsi_controller", "pvscsi", `"lsi"`, `"virtio-scsi-single"`},
+		{container, do(), "memory.mib", 1024, "", ""},
+		{container, do(source, omit("template"), set("clone_from", 8000)), "memory.mib", 1024, "512", "2048"},
+	} {
+		t.Run(test.resource+"/"+test.name, func(t *testing.T) {
+			isNamed := announces()
+			if test.result != "" {
+				isNamed = do(announces(resets+test.name+" = "+test.result), planSays(test.name+" = "+test.remedy))
+			}
+			off := stopped
+			if test.resource == template.resource {
+				off = do()
+			}
+			story(t, test.subject, test.first, off, applied(test.name, test.value), omit(test.name), isNamed, appliesQuietly, announces())
+		})
+	}
+	// What an imported guest was cloned from is unknown.
+	story(t, vm, stopped, apply, reimported, omit("template"), applied("cpu.type", "host"), omit("cpu.type"), announces(resets+`cpu.type = "kvm64"`), planSays(`cpu.type = "host"`))
+}
+
+func TestTheFirstNetworkDeviceCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	twoDevices := do(applied("network", object{"net0": object{"bridge": "vmbr0"}, "net1": object{"bridge": "vmbr1"}}), later)
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, twoDevices, omit("network.net0"), announces("will be disconnected from a network"), appliesQuietly, func(u *user) {
+			if device := u.managed.State.Get(u.t, "devices.net0"); device != nil {
+				u.t.Errorf("net0 is still %v", device)
+			}
+		})
+	})
+	follow(t, vm, []remedy{{
+		"remove net0 from cloud_init.interfaces", do(set("cloud_init.interfaces.net0.ipv4.method", "dhcp"), twoDevices, omit("network.net0")),
+		either(omit("cloud_init.interfaces"), set("network.net0", object{})),
+	}})
+}
+
+func TestADestroyRestoresTheMarker(t *testing.T) {
+	t.Parallel()
+	isGone := func(u *user) {
+		if err := u.lab.Hand.Call(u.t.Context(), http.MethodGet, u.path+"/config", nil, nil); err == nil {
+			u.t.Error("the guest still exists")
+		}
+	}
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, applied("restore_marker", true), later, unmarked, announces(), destroy, isGone)
+		story(t, g.subject, applied("restore_marker", true), later, unmarked, replace, ends, isGone)
+		story(t, g.subject, apply, later, unmarked, remove, planSays("it has lost its marker"))
+	})
+}
+
+func TestAnUpdateShowsItsGuestAndNoOtherVolume(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		subject
+		size, device string
+	}{{vm, "disks.scsi0.size_gib", "devices.scsi0"}, {container, "root_volume.size_gib", "devices.rootfs"}} {
+		story(t, test.subject, applied(test.size, 20), set(test.size, 21), func(u *user) {
+			saved := u.plan()
+			saved.After.Want(u.t, object{"id": "20000", "name": "web"})
+			if was, is := saved.Before.Get(u.t, test.device), saved.After.Get(u.t, test.device); is != strings.Replace(was.(string), "size=20G", "size=21G", 1) {
+				u.t.Errorf("%v is planned as %v", was, is)
+			}
+		}, appliesQuietly, has(test.device, "size=21G"))
+	}
+}
+
+func TestAnEndpointAndATokenGetOneError(t *testing.T) {
+	t.Parallel()
+	server := protocol.New(t, provider.New("test")())
+	for want, nodes := range map[string][]string{`defaults = { node = "pve1", storage = `: {"pve1", "pve2"}, `defaults = { storage = `: {"pve1"}} {
+		lab := server.StartLab(t, pvelab.Options{Nodes: nodes}, "full", nil)
+		bare := object{"hostname": "dns", "template": osTemplate, "network": object{"net0": object{}}}
+		said := slices.Concat(lab.Manage(t, container.resource).Save(t, protocol.Step{Config: bare}).Planning, lab.Manage(t, vm.resource).Save(t, protocol.Step{Config: vm.config}).Planning)
+		said.Single(t, "vmid_range = { first = 20000, last = 20999 }", "template_range = { first = 9100, last = 9199 }", want, `bridge = "vmbr0"`)
+
+		_, storage, _ := strings.Cut(said.String(), `storage = "`)
+		storage, _, _ = strings.Cut(storage, `"`)
+		defaults := object{"storage": storage, "bridge": "vmbr0"}
+		if len(nodes) > 1 {
+			defaults["node"] = "pve1"
+		}
+		u := &user{t: t, subject: subject{container.resource, container.path, bare}, lab: lab, managed: lab.Manage(t, container.resource)}
+		do(provide("vmid_range", object{"first": 20000, "last": 20999}, "defaults", defaults), ends, has("node", "pve1"))(u)
+	}
+}
