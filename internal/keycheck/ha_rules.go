@@ -107,13 +107,17 @@ func (r StrictRule) mayReferTo(reference hcl.Traversal, name string) bool {
 	if block == nil {
 		return true
 	}
-	written := argument(block, nameArguments[kind])
+	return mayBe(argument(block, nameArguments[kind]), name)
+}
+
+// mayBe reports false if the literal parts of an expression, which may be nil, rule a text out.
+func mayBe(written hclsyntax.Expression, text string) bool {
 	if whole, isLiteral := textOf(written); isLiteral {
-		return whole == name
+		return whole == text
 	}
 	template, ok := written.(*hclsyntax.TemplateExpr)
 	return !ok || !slices.ContainsFunc(template.Parts, func(part hclsyntax.Expression) bool {
-		text, _ := textOf(part)
-		return !strings.Contains(name, text)
+		literal, _ := textOf(part)
+		return !strings.Contains(text, literal)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/server/moves"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -31,6 +32,13 @@ type rootModule struct {
 	dir string
 	// server has the schemas as the CLI sees them, with decoys.
 	server tfprotov6.ProviderServer
+	// loadEarly reads the files once, without knowing the CLI.
+	loadEarly func() (*keycheck.Config, error)
+}
+
+func newRootModule(dir string, options keycheck.Options) *rootModule {
+	options.WithoutTofuFiles = false
+	return &rootModule{dir: dir, loadEarly: sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(dir, options) })}
 }
 
 // declareFromFiles lets plans find what only the configuration's files show. The first plan that asks reads them.
@@ -40,8 +48,19 @@ func (p *proxmoxProvider) declareFromFiles(facts *runfacts.Store, cliVersion str
 	}
 	load := sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(p.module.dir, p.fileOptions(cliVersion)) })
 	declareRules(facts, load)
-	declareRemovedBlocks(facts, load)
+	tfbase.DeclareFiles(facts, func() (tfbase.Files, error) { return load() })
 }
+
+// TakesOver implements [moves.Files]. The CLI may request a move before it configures the provider.
+func (p *proxmoxProvider) TakesOver(resourceType string) bool {
+	if p.module == nil {
+		return false
+	}
+	config, err := p.module.loadEarly()
+	return err == nil && config.TakesOver(resourceType)
+}
+
+var _ moves.Files = (*proxmoxProvider)(nil)
 
 // warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
 // setting, so it also runs while those are unknown.

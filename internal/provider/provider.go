@@ -90,7 +90,7 @@ func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer
 
 // serveIn returns the server of a provider that checks the root module in dir.
 func serveIn(ctx context.Context, dir string, p *proxmoxProvider) tfprotov6.ProviderServer {
-	p.module = &rootModule{dir: dir}
+	p.module = newRootModule(dir, p.fileOptions(""))
 	p.module.server = server.Serve(ctx, p)
 	return p.module.server
 }

@@ -25,6 +25,9 @@ func (v *View) IsRemoved(ctx context.Context, node string) bool {
 
 func (n nodeStatuses) lacks(node string) bool { return len(n) > 0 && n[node] == "" }
 
+// IsNodeLost reports whether a call failed because its node cannot be reached, although an endpoint can.
+func IsNodeLost(err error) bool { return wire.IsNodeLost(err) }
+
 // markRemoved returns the error of a call to a node, as a
 // [*apierrors.NodeRemovedError] if the node is removed. That costs a call only if the resource list, with
 // which every refresh and plan starts, lacked the node.

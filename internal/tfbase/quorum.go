@@ -22,6 +22,21 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 	return true
 }
 
+// WarnNotRefreshed warns of a resource that could not be read, and so keeps its state. The resources of a
+// node that cannot be reached share one warning.
+func (d *ProviderData) WarnNotRefreshed(diags *diag.Diagnostics, what string, err error) {
+	node := explain.UnreachableNode(err)
+	if node == "" {
+		explain.AddWarningAs(diags, "Cannot refresh a resource; its last known state is kept", "read "+what, err)
+		return
+	}
+	d.Facts.WarnOnce("node "+node, func() {
+		diags.AddWarning("Node "+node+" cannot be reached, so its resources are not refreshed",
+			"For each guest and other resource on the node, such as "+what+", its last known state is kept, and changes fail until the node is back. "+
+				"If it does not return, see the guide \"When a node fails or is retired\".\n\n"+err.Error())
+	})
+}
+
 // RequireQuorum reports whether a node has quorum, which every change requires, and adds an error
 // if not.
 func (d *ProviderData) RequireQuorum(ctx context.Context, diags *diag.Diagnostics) bool {

@@ -46,23 +46,8 @@ func (d *ProviderData) IsReplaced(vmid int) bool {
 	return d.Facts.Guest(vmid).IsReplaced
 }
 
-type resourceID struct{ resourceType, id string }
-
-// destroyed has the resources that the plan destroys.
-var destroyed runfacts.Set[resourceID]
-
-// AnnounceDestroyed records that the plan destroys a resource, identified by type and import ID. The
-// CLI plans this before it plans to destroy a guest that the resource refers to.
-func (b *ResourceBase) AnnounceDestroyed(resourceType, id string) {
-	if b.Ready() {
-		destroyed.Add(b.Data.Facts, resourceID{resourceType, id})
-	}
-}
-
-// IsDestroyed reports whether the plan destroys a resource.
-func (d *ProviderData) IsDestroyed(resourceType, id string) bool {
-	return destroyed.Has(d.Facts, resourceID{resourceType, id})
-}
+// ImagesDeletedFirst has the volume IDs of the ISO images that the run replaces without create_before_destroy.
+var ImagesDeletedFirst runfacts.Set[string]
 
 // AddDeferredWarnings adds the warnings saved by [Replacements.Defer]. Call it when planning a
 // resource that has a prior state.

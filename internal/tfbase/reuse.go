@@ -21,9 +21,8 @@ func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.
 	d.Facts.WarnOnce("VMID reuse", func() {
 		if d.Defaults.Pool == "" {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"Without defaults.pool, used VMIDs are not recorded: when the guest with the highest VMID is destroyed, the next guest "+
-					"gets that VMID, and anything that still targets the old guest (a backup, a monitor, an operator's command) "+
-					"affects the new one. Set defaults.pool to a pool, which proxmox_connection can create. VMIDs are then reserved in it.")
+				"Set defaults.pool to a pool, which proxmox_connection can create, so that used VMIDs are recorded in it. Otherwise the next guest gets the "+
+					"highest VMID again once its guest is destroyed, and a backup job or a monitor that still names the old guest affects the new one.")
 			return
 		}
 		d.warnCannotReserve(ctx, diags)
@@ -39,8 +38,7 @@ func (d *ProviderData) warnCannotReserve(ctx context.Context, diags *diag.Diagno
 	for _, lack := range lacks {
 		if lack.Proof == privileges.Missing {
 			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"VMIDs are reserved in the pool set in defaults.pool, but the API token lacks "+lack.String()+". Without that privilege, the next guest may get "+
-					"the VMID of a destroyed one. Grant the privilege with propagation to nested pools.")
+				"Grant the API token "+lack.String()+", with propagation to nested pools. It needs that to record used VMIDs in defaults.pool.")
 			return
 		}
 	}

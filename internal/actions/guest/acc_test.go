@@ -66,8 +66,8 @@ action "proxmox_backup" "web" {
 		t.Fatalf("the output does not contain the backup's volume ID:\n%s", output)
 	}
 	acctest.Must(t, target.Hand.Task(ctx, http.MethodDelete, "/nodes/"+target.Node+"/storage/local/content/"+backup, nil))
-	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
-		t.Errorf("the output does not warn about the snapshot:\n%s", output)
+	if output = acctest.MustRun(t, workspace, "destroy", "-auto-approve"); strings.Contains(output, "has snapshots, which are deleted with it") {
+		t.Errorf("the output warns about the snapshot that the plan destroys:\n%s", output)
 	}
 }
 

@@ -108,7 +108,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("A node does not respond", "Node "+node.Node+" does not respond. Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
+			diags.AddWarning("A node does not respond, so some backups are not listed", "Node "+node.Node+" does not respond. Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
 			continue
 		}
 		if err != nil {

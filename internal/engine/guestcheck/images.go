@@ -3,6 +3,8 @@ package guestcheck
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -10,12 +12,17 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// ReplacedImages warns about images that the guest refers to and that this run replaces under
-// the same volume ID. The guest's configuration does not change, so its plan shows no diff.
+// ReplacedImages warns about images that the guest refers to, and whose replacement in this run fails or
+// does not reach the guest.
 func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if c.Client == nil || !c.UpdatesInPlace() || c.RunsReinstall {
+	if c.Client == nil || !c.UpdatesInPlace() {
+		return
+	}
+	warnOfDrives(c, f)
+	if c.RunsReinstall {
 		return
 	}
 	warnReplacedSource(c, f, settings.At("template"), c.Config.Values["template"], c.State.Values["template"])
@@ -23,13 +30,22 @@ func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Finding
 		prior := settings.Fields(c.State.Disks()[slot])
 		warnReplacedSource(c, f, settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"], prior["import_from"])
 	}
-	for slot, drive := range c.Elements("cdrom") {
-		prior := settings.Fields(c.State.CDROMs()[slot])
-		if volid, replaced := replacedImage(c, drive["volume_id"], prior["volume_id"]); replaced {
-			f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "An ISO image cannot be replaced while it is in a drive",
-				fmt.Sprintf("This plan replaces %s under the same volume id, and %s has it in %s, so deleting the old file will fail. "+
-					"Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it.", volid, c.Kind.Describe(c.State), slot))
+}
+
+// warnOfDrives warns of the ISO images that the apply cannot delete, because they are still in the VM's drives.
+func warnOfDrives(c *guestplan.Change, f *guestplan.Findings) {
+	configured, drives := maps.Collect(c.Elements("cdrom")), c.State.CDROMs()
+	for _, slot := range slices.Sorted(maps.Keys(drives)) {
+		wanted, prior := configured[slot]["volume_id"], settings.Fields(drives[slot])["volume_id"]
+		_, keepsName := replacedImage(c, prior, prior)
+		remedy := "Set lifecycle { create_before_destroy = true } on the image."
+		if keepsName {
+			remedy = "Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it."
+		} else if settings.IsSame(wanted, prior) || !tfbase.ImagesDeletedFirst.Has(c.Client.Facts, settings.TextOf(prior)) {
+			continue
 		}
+		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "The apply will fail: an ISO image cannot be replaced while it is in a drive",
+			fmt.Sprintf("%s Otherwise Terraform deletes %s first, while %s has it in %s.", remedy, settings.TextOf(prior), c.Kind.Describe(c.State), slot))
 	}
 }
 

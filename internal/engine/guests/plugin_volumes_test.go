@@ -83,7 +83,11 @@ func TestDestroyGuardsAPluginsVolumes(t *testing.T) {
 					protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 500, byhand.Params{"scsi3": volid}))
 					guest.Run(t, protocol.Step{}).Planning.Errors().Single(t, "another guest uses its volumes", volid, "Detach")
 					protocol.Must(t, lab.Hand.Configure(t.Context(), 500, byhand.Params{"delete": "scsi3"}))
-					wantVerb(t, guest, protocol.Step{}, protocol.Delete).Planning.Single(t, "data disks", volid)
+					lab.NextRun(t)
+					guest.Tainted = true
+					guest.Save(t, protocol.Step{Config: config}).Planning.WantContains(t, "data disks", volid)
+					guest.Tainted = false
+					wantVerb(t, guest, protocol.Step{}, protocol.Delete)
 				})
 			})
 		}

@@ -107,9 +107,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 				who+" is on node "+inspection.Node+", which has left the cluster. Its last known state is kept.\n\n"+explain.RemovedNodeRemedy(inspection.Node))
 			break
 		}
-		diags.AddWarning("A guest cannot be reached",
-			who+" cannot be reached. "+
-				problem.Error()+"\n\nIts last known state is kept. If its node does not return, see the guide \"When a node fails or is retired\".")
+		f.resource.Data.WarnNotRefreshed(diags, who, problem)
 	default:
 		explain.AddError(diags, "read "+who, problem)
 	}

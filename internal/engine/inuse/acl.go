@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ACLEntries returns the ACL entries that the provider may see. The result is shared and must not
@@ -28,21 +29,26 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 	}), nil
 }
 
-// WarnOfACLEntries warns about the ACL entries that are deleted with an object.
+// WarnOfACLEntries warns about the ACL entries that are deleted with an object, and not by the plan.
 func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) {
 	all, err := entriesFor(ctx, c)
 	if err != nil {
 		return
 	}
-	var going []string
+	var entries []objects.User
 	for _, line := range all {
 		if names(line) {
-			going = append(going, fmt.Sprintf("%s has %s on %s", UserIDs.Decode(line["principal"]), line["role"], line["path"]))
+			principal := UserIDs.Decode(line["principal"])
+			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
+			id := tfbase.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
+			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
 		}
 	}
-	// All objects share one summary, so that the CLI collapses these warnings.
-	c.WarnOfUsers("the ACL entry by which", going, "ACL entries are deleted with the object that they refer to", "Proxmox VE deletes these ACL entries with the "+what+", and does not restore them if it is created again: "+
-		objects.JoinNames(going)+". You can ignore entries whose proxmox_acl this run also destroys.")
+	c.WarnOfUsers(ctx, entries, objects.Effect{
+		Summary:     "ACL entries are deleted with the object that they refer to",
+		Consequence: "Proxmox VE deletes these ACL entries with the " + what,
+		Remedy:      "Grant again what is still needed, also if the object is created again.",
+	})
 }
 
 // entriesFor reads the ACL entries once for all deletions of an apply, each of which invalidates the cached list.

@@ -5,7 +5,6 @@ package inuse
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -53,15 +52,15 @@ func (u GuestUse) isIn(config *guestconfig.Config) bool {
 // configReads is the number of guest configurations read concurrently.
 const configReads = 8
 
-// guests returns the names of the visible guests that use the object. If a guest cannot be read, it
+// guests returns the visible guests that use the object. If a guest cannot be read, it
 // returns the others along with the error.
-func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string, error) {
+func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]objects.User, error) {
 	all, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all = slices.SortedFunc(slices.Values(all), func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	found := make([]string, len(all))
+	found := make([]objects.User, len(all))
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
@@ -71,7 +70,7 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 		reads.Go(func() error {
 			config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
-				found[i] = strings.TrimSuffix(fmt.Sprintf("%d (%s)", guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"])), " ()")
+				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
 			}
 			if apierrors.IsNotFound(err) {
 				return nil
@@ -80,28 +79,24 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]string,
 		})
 	}
 	err = reads.Wait()
-	return slices.DeleteFunc(found, func(name string) bool { return name == "" }), err
+	return slices.DeleteFunc(found, func(user objects.User) bool { return user.Name == "" }), err
 }
 
-// Warn adds a warning that names the guests that use the object and the consequence for them.
-func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, outcome string) {
+// Warn warns of the guests that use the object, and that the plan does not destroy. The summary is
+// the consequence for them.
+func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
 	guests, err := u.guests(ctx, c.Client)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
-	vmids := make([]string, len(guests))
-	for i, guest := range guests {
-		vmids[i], _, _ = strings.Cut(guest, " ") // A renamed guest is no new user.
-	}
-	c.WarnOfUsers("guest", vmids, summary, fmt.Sprintf("These guests use %s: %s. %s", object, objects.JoinNames(guests), outcome))
+	c.WarnOfUsers(ctx, guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy})
 }
 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
 func MoveGuestsFirst(c *objects.Change) string {
 	if !c.Plan.Exists() {
-		return "\n\nChange these guests first so that they no longer use it. If this run also destroys or changes them, they must refer to this " +
-			"resource or name it in depends_on, or it may be deleted before them."
+		return "Change them in an earlier apply, so that they no longer use it."
 	}
-	return "\n\nFor a rename, reference this resource in the guests' configuration and give this resource `lifecycle { create_before_destroy = true }`, so that the " +
-		"guests move to the new object before the old one is deleted. That does not work if the old and the new object have the same name."
+	return "For a rename, refer to this resource in the guests' configuration and give it `lifecycle { create_before_destroy = true }`, so that the " +
+		"guests move to the new object before the old one is deleted. That needs a new name."
 }
 
 // RemovedNodes returns a predicate for the nodes that a change of the "nodes" attribute removes the

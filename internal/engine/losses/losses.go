@@ -3,22 +3,16 @@ package losses
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Loss is a guest that a plan destroys.
@@ -54,27 +48,7 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	default:
 		diags.AddWarning(who+" has data disks, which are destroyed with it", Bullets(disks)+"\n\n"+l.diskRemedy()+condition)
 	}
-	snapshots, unread := l.snapshots(ctx)
-	if len(snapshots) > 0 {
-		diags.AddWarning(who+" has snapshots, which are deleted with it", who+": "+strings.Join(snapshots, ", ")+condition)
-	}
-	var lost []string
-	for _, find := range []func(context.Context) ([]string, error){l.firewall, l.aclLines, l.haRules, l.backupJobs} {
-		found, err := find(ctx)
-		lost = append(lost, found...)
-		if !apierrors.IsPermission(err) {
-			unread = errors.Join(unread, err)
-		}
-	}
-	switch {
-	case len(lost) == 0:
-	case l.Replaced:
-		// The CLI refreshes and plans the resources that refer to the guest only after the guest.
-		diags.AddWarning("A replaced guest keeps only the firewall, ACL entries, HA rules and backup jobs that this plan restores", who+":\n"+Bullets(lost)+"\n\n"+restoredIf+condition)
-	default:
-		diags.AddWarning("A destroyed guest loses its firewall, ACL entries, and place in HA rules and backup jobs", who+":\n"+Bullets(lost)+condition)
-	}
-	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
+	l.warnOfDependents(ctx, condition, diags)
 }
 
 // Advice returns what an error that prevents the destroy adds about a replaced guest, or "".
@@ -92,31 +66,26 @@ func (l Loss) Advice() string {
 	return advice
 }
 
-// RemovedBlocks is the run fact about the configuration's removed blocks.
-type RemovedBlocks struct {
-	// MayForgetGuest reports whether one may take a guest out of the state. It is nil without the files.
-	MayForgetGuest func() bool
-}
-
 // MayBeForgotten reports whether a guest that seems tainted may only be leaving the state. OpenTofu refreshes
 // the guest of a removed block and does not plan it, as it does with a tainted one.
 func (l Loss) MayBeForgotten() bool {
-	if !l.Guessed {
-		return false
-	}
-	mayForget := runfacts.Of[RemovedBlocks](l.Data.Facts).MayForgetGuest
-	return mayForget != nil && mayForget()
+	return l.Guessed && l.Data.Files().MayForget("proxmox_vm", "proxmox_container", "proxmox_template")
 }
 
 // Who names the guest for messages.
 func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID, l.Guest.Name, "") }
 
-// lostDisks describes the volumes whose loss is worth a warning. Only a recovery is expected to keep the system.
+// lostDisks describes the volumes whose loss is worth a warning. Only a recovery is expected to keep the system, and
+// a destroy is expected to delete the disks that its resource manages.
 func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 	disks := DataDisks(l.Config)
 	if l.Recovers {
 		disks = OwnDisks(l.Config)
 		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
+	} else if !l.Replaced {
+		maps.DeleteFunc(disks, func(slot, _ string) bool {
+			return slices.Contains(l.Guest.Known, slot) && !strings.HasPrefix(slot, "unused")
+		})
 	}
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		if l.Data.Client.View.VolumeOwner(ctx, l.Config.Node, disks[slot]).MayBe(l.Guest.VMID) {
@@ -140,123 +109,11 @@ func (l Loss) diskRemedy() string {
 	return "To keep their data, back the guest up first, or " + keep + "."
 }
 
-// snapshots returns the names of the guest's snapshots. It makes no API call if the configuration
-// has no parent snapshot.
-func (l Loss) snapshots(ctx context.Context) ([]string, error) {
-	if l.Config.Get("parent") == "" {
-		return nil, nil
-	}
-	snapshots, err := l.Data.Client.Guests(l.Guest.Kind).Snapshots(ctx, l.Guest.Node, l.Guest.VMID)
-	return proxmox.SnapshotNames(snapshots), err
-}
-
-// firewall describes the guest's firewall. That takes two API calls, so a plain destroy skips it
-// unless a network device has the firewall enabled. A backup contains its guest's firewall.
-func (l Loss) firewall(ctx context.Context) ([]string, error) {
-	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.Guest.VMID, Node: l.Guest.Node}
-	if l.Guest.Kind == guestconfig.KindContainer {
-		scope.Kind = proxmox.FirewallContainer
-	}
-	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
-		return nil, nil
-	}
-	var parts []string
-	if !l.Data.IsDestroyed("firewall rules", scope.String()) {
-		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
-		if err != nil {
-			return nil, err
-		}
-		if len(list.Rules) > 0 {
-			parts = append(parts, "rules: "+strconv.Itoa(len(list.Rules)))
-		}
-	}
-	if !l.Data.IsDestroyed("firewall", scope.String()) {
-		options, err := l.Data.Client.Firewall.Options(ctx, scope)
-		if err != nil {
-			return nil, err
-		}
-		for _, key := range slices.Sorted(maps.Keys(options.Values)) {
-			parts = append(parts, key+": "+options.Values[key])
-		}
-	}
-	if len(parts) == 0 {
-		return nil, nil
-	}
-	return []string{fmt.Sprintf("firewall %s (%s)", scope, strings.Join(parts, ", "))}, nil
-}
-
-// aclLines returns the import IDs of the ACL entries on the guest's path that the token can see.
-func (l Loss) aclLines(ctx context.Context) ([]string, error) {
-	lines, err := l.Data.Client.View.List(ctx, "/access/acl", nil, nil)
-	path := "/vms/" + strconv.Itoa(l.Guest.VMID)
-	var found []string
-	for _, line := range lines {
-		if line["path"] != path {
-			continue
-		}
-		id := line["ugid"] + ":" + line["roleid"] + ":" + path
-		if line["type"] == "group" {
-			id = "@" + id
-		}
-		if !l.Data.IsDestroyed("acl", id) {
-			found = append(found, "ACL entry "+id)
-		}
-	}
-	return found, err
-}
-
-// haRules describes the rules that lose the guest when it leaves HA.
-func (l Loss) haRules(ctx context.Context) ([]string, error) {
-	client := l.Data.Client
-	if listed, _, err := client.View.Guest(ctx, l.Guest.VMID); err != nil || listed.HAState == "" {
-		return nil, err
-	}
-	if version, err := client.Cluster.Version(ctx); err != nil || version.Major < firstWithHARules {
-		return nil, err
-	}
-	rules, err := client.View.List(ctx, "/cluster/ha/rules", nil, nil)
-	sid := proxmox.HASID(l.Guest.Kind, l.Guest.VMID)
-	var found []string
-	for _, rule := range rules {
-		members := strings.Split(rule["resources"], ",")
-		if slices.Contains(members, sid) && !l.Data.IsDestroyed("ha_rule", rule["rule"]) {
-			found = append(found, "HA rule "+rule["rule"]+removalEffect(members))
-		}
-	}
-	return found, err
-}
-
-// backupJobs describes the jobs that list the guest's VMID. A purge removes the guest from them,
-// and they do not cover a new guest with another VMID.
-func (l Loss) backupJobs(ctx context.Context) ([]string, error) {
-	getsNewVMID := l.Replaced && !l.KeepsID
-	if !l.Guest.Purge && !getsNewVMID {
-		return nil, nil
-	}
-	jobs, err := l.Data.Client.View.List(ctx, "/cluster/backup", nil, nil)
-	id := strconv.Itoa(l.Guest.VMID)
-	var found []string
-	for _, job := range jobs {
-		switch members := strings.Split(job["vmid"], ","); {
-		case l.Data.IsDestroyed("backup_job", job["id"]):
-		case slices.Contains(members, id) && l.Guest.Purge:
-			found = append(found, "backup job "+job["id"]+removalEffect(members))
-		case slices.Contains(members, id):
-			found = append(found, "backup job "+job["id"]+" (stays, but does not back up the new guest if its VMID differs)")
-		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.Replaced:
-			found = append(found, "backup job "+job["id"]+" (stays, but its exclusion might not apply to the new guest)")
-		}
-	}
-	return found, err
-}
-
 // guessedTainted is added to the diagnostics about a guest that is only presumed to be tainted.
 const guessedTainted = "\n\nThis applies only if this guest is tainted, so that the new guest with its name replaces it."
 
 // Bullets formats lines as a list.
 func Bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }
-
-const restoredIf = "An item is restored if the plan shows its resource as updated or replaced. Import the others as resources that refer to the guest's vmid, or set them up again afterwards."
 
 // DataDisks returns the guest's own volumes other than its boot disk or root volume, by slot.
 func DataDisks(config *guestconfig.Config) map[string]string {
@@ -287,15 +144,4 @@ func OwnDisks(config *guestconfig.Config) map[string]string {
 		return !codec.MayBelongTo(volid, config.VMID)
 	})
 	return volumes
-}
-
-// firstWithHARules is the first major version of PVE with HA rules.
-const firstWithHARules = 9
-
-// removalEffect describes what happens to a rule or job with these members when one of them is removed.
-func removalEffect(members []string) string {
-	if len(members) == 1 {
-		return " (deleted: this is its only guest)"
-	}
-	return " (stays, without this guest)"
 }

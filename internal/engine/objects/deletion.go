@@ -107,10 +107,12 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
 			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
 	}
-	outcome := cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")
-	c.Diags.AddWarning("Replacing "+k.withArticle()+" that is in use",
-		fmt.Sprintf("The %s is used by %s. Terraform would delete it before updating the resources that depend on it. %s\n\n%s",
-			k.describe(c.State), JoinNames(users), outcome, cmp.Or(k.Deletion.Remedy, remedy)))
+	summary := "The apply may fail to replace " + k.withArticle() + " that is in use"
+	if k.Deletion.Breaks != "" {
+		summary = "Replacing " + k.withArticle() + " that is in use interrupts its users"
+	}
+	c.Diags.AddWarning(summary, fmt.Sprintf("%s\n\nThe %s is used by %s. Terraform would delete it before updating the resources that depend on it. %s",
+		cmp.Or(k.Deletion.Remedy, remedy), k.describe(c.State), JoinNames(users), cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")))
 }
 
 const createFirst = "Add this to the resource if it is missing, so that dependent resources switch to the replacement first:\n  " +
@@ -135,8 +137,8 @@ func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state
 		users, _ := k.Deletion.UsedBy(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k})
 		if len(users) > 0 {
 			diags.AddError("Cannot "+action+": it is in use",
-				fmt.Sprintf("%v\n\nIt is used by %s. To destroy it, first remove the objects that use it. To rename or replace it: %s",
-					refusal, JoinNames(users), cmp.Or(k.Deletion.Remedy, createFirst)))
+				fmt.Sprintf("It is used by %s. To destroy it, first remove the objects that use it. To rename or replace it: %s\n\n%v",
+					JoinNames(users), cmp.Or(k.Deletion.Remedy, createFirst), refusal))
 			return
 		}
 	}

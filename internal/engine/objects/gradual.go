@@ -2,7 +2,6 @@ package objects
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"strconv"
 
@@ -20,8 +19,6 @@ type Gradual struct {
 	Attribute string
 	// IsSent reports whether an update sends the number.
 	IsSent func(state, plan settings.Document) bool
-	// Why is a sentence on why the change takes time.
-	Why string
 }
 
 // privateProgress contains the last step of a gradual change that an apply or a refresh has seen, until
@@ -33,7 +30,7 @@ type privateState interface {
 	tfbase.PrivateWriter
 }
 
-// saveProgress records after an update where the gradual number is, and warns if it has not arrived.
+// saveProgress records after an update where the gradual number is, unless it has arrived.
 func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private privateState, state, applied settings.Document, diags *diag.Diagnostics) {
 	if k.Gradual == nil || !k.Gradual.IsSent(state, applied) {
 		return
@@ -48,8 +45,6 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 		return
 	}
 	privateProgress.Set(ctx, private, step, diags)
-	diags.AddWarning("A change of "+k.withArticle()+" takes time",
-		fmt.Sprintf("%s of %s is on its way from %d to %d. %s Plans show no diff meanwhile.", name, k.describe(applied), step, target, k.Gradual.Why))
 }
 
 // withoutProgress returns the object with the state's gradual number, if the actual one is between that

@@ -15,6 +15,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Kind describes one type of object. Only Name, Noun, Doc, ID, Settings and the paths are
@@ -206,6 +207,8 @@ type Change struct {
 	Rechecks bool
 
 	kind *Kind
+	// data is set in a plan.
+	data *tfbase.ProviderData
 	// waived is set if [Deletion.AllowedInDestroy] applies.
 	waived bool
 	// users is nil unless [Deletion.Affects] runs.

@@ -17,7 +17,7 @@ func TestDeleteUserAfterItsGroup(t *testing.T) {
 	group, user := lab.Manage(t, "proxmox_group"), lab.Manage(t, "proxmox_user")
 	objecttest.Settle(t, lab, group, protocol.Object{"name": "ops"})
 	objecttest.Settle(t, lab, user, protocol.Object{"user_id": "ann@pve", "groups": []any{"ops"}})
-	group.Run(t, protocol.Step{}).Diagnostics().Single(t, "Deleting a group that has members", "ann@pve")
+	group.Run(t, protocol.Step{}).Diagnostics().Single(t, "Users lose the permissions of a deleted group", "ann@pve")
 	objecttest.Settle(t, lab, user, nil)
 }
 

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -48,19 +47,6 @@ func (k *Kind) repeatLosses(ctx context.Context, c *Change, private tfbase.Priva
 		for _, each := range shown.Warnings {
 			c.Diags.AddWarning(each.Summary, each.Detail)
 		}
-	}
-}
-
-// WarnOfUsers adds a warning to the plan, unless there are no users. The noun, which may be empty,
-// and a user's name identify it in the apply.
-func (c *Change) WarnOfUsers(noun string, names []string, summary, detail string) {
-	if c.users != nil {
-		for _, name := range names {
-			c.users.Names = append(c.users.Names, strings.TrimSpace(noun+" "+name))
-		}
-	}
-	if len(names) > 0 && !c.Rechecks {
-		c.Diags.AddWarning(summary, detail)
 	}
 }
 

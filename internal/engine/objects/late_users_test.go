@@ -31,7 +31,7 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 		"role ACL":       {"role", o{"name": "ops", "privileges": []any{"VM.Audit"}}, grant("/vms", "ops", "users", "ann@pve"), "ann@pve has ops"},
 		"user ACL":       {"user", o{"user_id": "bob@pve"}, grant("/vms", "PVEAuditor", "users", "bob@pve"), "bob@pve has PVEAuditor"},
 		"bridge guest":   {"network_interface", bridge, guest("net0", "virtio,bridge=vmbr7"), "110"},
-		"bridge zone":    {"network_interface", bridge, objecttest.Creating("/cluster/sdn/zones", byhand.Params{"zone": "late", "type": "vlan", "bridge": "vmbr7"}), "SDN zone late"},
+		"bridge zone":    {"network_interface", bridge, objecttest.Creating("/cluster/sdn/zones", byhand.Params{"zone": "late", "type": "vlan", "bridge": "vmbr7"}), "late"},
 		"VNet guest":     {"sdn_vnet", o{"name": "ops", "zone": "lab"}, guest("net0", "virtio,bridge=ops"), "110"},
 		"storage volume": {"storage", storage, guest("scsi0", "ops:1"), "110"},
 		"storage job":    {"storage", storage, objecttest.Creating("/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "all": 1, "storage": "ops"}), "nightly"},

@@ -130,13 +130,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			"Node "+state.Text("node")+" has left the cluster, and with it the "+r.Kind.describe(state)+". Remove the resource from the configuration, or choose another node.")
 		resp.State.RemoveResource(ctx)
 	case apierrors.IsUnavailable(err) && !imported:
-		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read "+r.Kind.describe(state)+"; its last known state is kept", err)
+		r.Data.WarnNotRefreshed(&resp.Diagnostics, r.Kind.describe(state), err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
 	case !there && r.Kind.mayBeHidden(ctx, client, state):
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
-			"Proxmox VE does not list "+r.Kind.describe(state)+" for a token that lacks the privileges to manage it. Grant the token these privileges "+
-				"again. The last known state is kept.")
+			"Grant the token the privileges to manage "+r.Kind.describe(state)+" again, without which Proxmox VE does not list it. The last known state is kept.")
 	case !there:
 		if r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics) {
 			privateObjectID.Drop(ctx, resp.Private, &resp.Diagnostics) // The next plan is no replacement of it.

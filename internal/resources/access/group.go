@@ -51,6 +51,9 @@ func warnOfGroupUsers(ctx context.Context, c *objects.Change) {
 		members[i] = inuse.UserIDs.Decode(id)
 	}
 	slices.Sort(members)
-	c.WarnOfUsers("user", members, "Deleting a group that has members", "These users leave group "+name+", and do not join it if it is created again: "+
-		objects.JoinNames(members)+". You can ignore users that this run also destroys or takes out of the group.")
+	c.WarnOfUsers(ctx, objects.Users("user", "user", members), objects.Effect{
+		Summary:     "Users lose the permissions of a deleted group",
+		Consequence: "These users leave group " + name,
+		Remedy:      "Add them to a group that has what they still need. They do not rejoin a group that is created again.",
+	})
 }

@@ -108,9 +108,6 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 			fmt.Sprintf("This connection was created for %q, but the endpoint belongs to %s. Nothing was changed. Correct the "+
 				"provider's endpoint. If the cluster was renamed or rebuilt, set previous_cluster = %[1]q in the provider block for one apply.", known, clusterOf(status)))
 		return false
-	case known != "" && known != a.identity:
-		a.diags.AddWarning("The node has joined a cluster",
-			fmt.Sprintf("This connection was created for %s. That node is now part of %s. It is treated as the same cluster.", known, clusterOf(status)))
 	}
 	a.met("cluster", a.identity)
 	// Only a node with quorum is queried, so the response proves quorum.

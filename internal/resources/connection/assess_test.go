@@ -281,24 +281,24 @@ func TestClusterIdentityIsChecked(t *testing.T) {
 	for name, test := range map[string]struct {
 		lab             *lab
 		declared, known string
-		fails, warns    bool
+		fails           bool
 	}{
-		"as declared":                  {cluster, "lab", "", false, false},
-		"as in the state":              {cluster, "", "lab", false, false},
-		"differs from the declared":    {cluster, "dc1", "", true, false},
-		"differs from the state":       {cluster, "", "dc1", true, false},
-		"a node that joined":           {cluster, "", "standalone:pve2", false, true},
-		"declared before it joined":    {cluster, "standalone:pve2", "standalone:pve2", false, true},
-		"a node outside the cluster":   {cluster, "", "standalone:other", true, false},
-		"a standalone node":            {alone, "standalone:pve1", "standalone:pve1", false, false},
-		"another node":                 {alone, "standalone:pve2", "", true, false},
-		"a node that left the cluster": {alone, "", "lab", true, false},
+		"as declared":                  {cluster, "lab", "", false},
+		"as in the state":              {cluster, "", "lab", false},
+		"differs from the declared":    {cluster, "dc1", "", true},
+		"differs from the state":       {cluster, "", "dc1", true},
+		"a node that joined":           {cluster, "", "standalone:pve2", false},
+		"declared before it joined":    {cluster, "standalone:pve2", "standalone:pve2", false},
+		"a node outside the cluster":   {cluster, "", "standalone:other", true},
+		"a standalone node":            {alone, "standalone:pve1", "standalone:pve1", false},
+		"another node":                 {alone, "standalone:pve2", "", true},
+		"a node that left the cluster": {alone, "", "lab", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			before := test.lab.Counters().Snapshot().Requests["POST /pools"]
 			_, diags := test.lab.assess(t, "full", test.known, func(a *assessment) { a.cluster = test.declared })
-			if diags.HasError() != test.fails || (diags.WarningsCount() > 0) != test.warns {
+			if diags.HasError() != test.fails || diags.WarningsCount() > 0 {
 				t.Errorf("%v", diags)
 			}
 			if test.lab.Counters().Snapshot().Requests["POST /pools"] != before {

@@ -4,7 +4,8 @@ package fenceaction
 
 import (
 	"context"
-	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -17,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var (
@@ -52,7 +54,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	var plan, state model
 	if req.Plan.Raw.IsNull() {
 		resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-		warnNotUndone(ctx, state, &resp.Diagnostics)
+		r.warnNotUndone(ctx, state, &resp.Diagnostics)
 		return
 	}
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
@@ -94,17 +96,25 @@ func (r *Resource) checkPrivileges(ctx context.Context, plan model, diags *diag.
 	})
 }
 
-func warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
-	if state.UnfenceOnDestroy.ValueBool() && readBefore(ctx, state.Before, diags).IsEmpty() {
-		diags.AddWarning("Undoing the fence starts nothing",
-			"The fence stopped nothing, because it was attested or its target was already down. If the target is to run again, start or reconnect it after this apply.")
+// warnNotUndone warns of what stays down after a fence's destroy.
+func (r *Resource) warnNotUndone(ctx context.Context, state model, diags *diag.Diagnostics) {
+	before := readBefore(ctx, state.Before, diags)
+	if state.UnfenceOnDestroy.ValueBool() {
+		if before.IsEmpty() && !state.Attestation.IsNull() {
+			diags.AddWarning("Undoing the fence starts nothing", "If the target is to run again, start or reconnect it after this apply. An attested fence has stopped nothing.")
+		}
+		return
 	}
-	if diags.HasError() || state.UnfenceOnDestroy.ValueBool() {
+	// The CLI plans a fence's destroy before that of its guest. The plan of `terraform destroy` has no refresh.
+	isDestroyed := func(vmid int) bool {
+		return r.Ready() && (r.Data.IsDestroyed("guest", strconv.Itoa(vmid)) || !handover.PlanOf(ctx).Refreshed && r.Data.VMIDRange.Contains(vmid))
+	}
+	before.Guests = slices.DeleteFunc(before.Guests, func(guest fencing.Guest) bool { return isDestroyed(guest.VMID) })
+	if before.IsEmpty() || isDestroyed(int(state.VMID.ValueInt64())) {
 		return
 	}
 	diags.AddWarning("Destroying the fence does not undo it",
-		fmt.Sprintf("Destroying this resource only removes it from the Terraform state. Guests that the fence stopped stay stopped, and network devices that it disconnected "+
-			"stay disconnected (%s). To undo the fence instead, set unfence_on_destroy = true and apply, then destroy.", formatBefore(readBefore(ctx, state.Before, diags))))
+		"These stay stopped or disconnected: "+formatBefore(before)+". To undo the fence, set unfence_on_destroy = true and apply, then destroy.")
 }
 
 // formatBefore formats the guests and links that a fence stopped.

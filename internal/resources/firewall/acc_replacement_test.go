@@ -239,7 +239,7 @@ func (f *fleet) replace(t *testing.T, savedPlan bool) {
 		for warning, wanted := range map[string]bool{
 			who + " has data disks, which are destroyed with it":         true,
 			who + " has snapshots, which are deleted with it":            f.snapshots,
-			"firewall " + guest.kind + "/" + vmids[name] + " (rules: 1,": true,
+			"firewall " + guest.kind + "/" + vmids[name] + " (rules: 1)": true,
 			"ACL entry @" + f.group + ":PVEVMUser:/vms/" + vmids[name]:   true,
 			"HA rule " + name + " (deleted":                              f.haRules,
 			"backup job " + name + " (deleted":                           true,
@@ -349,9 +349,8 @@ func TestAccReplacement_automaticIDUsedAgain(t *testing.T) {
 	vmid := before[f.guests[0].name()]
 	byHand(t, f.target.Hand, http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/" + vmid, "groups": f.group, "roles": "PVEAuditor"})
 	plan := acctest.Unwrap(acctest.MustRun(t, f.workspace, "plan", "-destroy"))
-	acctest.OutputContains(t, plan, "has data disks", f.target.Translate("scsi1: local-zfs:"), "vm-"+vmid+"-disk-", "ACL entry @"+f.group+":PVEAuditor:/vms/"+vmid)
-	acctest.OutputContains(t, plan, "A destroyed guest loses its firewall, ACL entries, and place in HA rules")
-	for _, managed := range []string{"- firewall vm/", "ACL entry @" + f.group + ":PVEVMUser", "- HA rule", "- backup job", f.target.Translate("scsi0: local-zfs")} {
+	acctest.OutputContains(t, plan, "A destroyed guest loses its ACL entries", "ACL entry @"+f.group+":PVEAuditor:/vms/"+vmid)
+	for _, managed := range []string{"- firewall vm/", "ACL entry @" + f.group + ":PVEVMUser", "- HA rule", "- backup job", "has data disks", "has snapshots"} {
 		if strings.Contains(plan, managed) {
 			t.Errorf("the plan warns about %q, want no such warning", managed)
 		}

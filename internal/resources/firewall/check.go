@@ -31,6 +31,8 @@ type check struct {
 	diags          *diag.Diagnostics
 	// sharesRules is set if the firewall already has rules, all of which are configured.
 	sharesRules bool
+	// added is [privateAdded].
+	added []string
 }
 
 // run checks a plan that changes something.
@@ -51,10 +53,12 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
 	if creates || !c.state.ruleset().managed {
 		c.takeover(ctx)
+	} else if c.planned.Scope.Equal(c.state.Scope) {
+		c.addedRules()
 	}
 	c.takeoverOfNames(ctx)
 	if creates {
-		c.secondOwner(ctx)
+		c.secondOwner(ctx, data)
 	}
 }
 
@@ -90,7 +94,8 @@ func (c *check) inRange(data *tfbase.ProviderData) {
 		fmt.Sprintf("Guest %d is not in %s, and the provider changes no guest outside that range.", c.scope.VMID, data.VMIDRange))
 }
 
-// guest checks the network devices of an existing guest, and records its node for later requests.
+// guest checks the network devices of an existing guest, and records its node for later requests. If the
+// run changes the guest, only the apply sees the devices that count.
 func (c *check) guest(ctx context.Context) {
 	if !c.scope.IsGuest() {
 		return
@@ -100,7 +105,7 @@ func (c *check) guest(ctx context.Context) {
 		return
 	}
 	c.scope.Node = listed.Node
-	if c.want.options[keyEnable] != "1" {
+	if planned := c.client.Facts.Guest(c.scope.VMID); c.want.options[keyEnable] != "1" || planned.Update != nil || planned.IsReplaced {
 		return
 	}
 	var config *guestconfig.Config
@@ -151,12 +156,7 @@ func (c *check) takeover(ctx context.Context) {
 		}
 	}
 	c.sharesRules = len(foreign) == 0 && len(has.Rules) > 0
-	if len(foreign) > 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), "Existing firewall rules will be removed",
-			fmt.Sprintf("%d %s of %s will be removed: %s. ", len(foreign), explain.Plural(len(foreign), "rule", "rules"), c.scope, strings.Join(foreign, "; "))+
-				"This resource manages the whole list of rules, and these rules are not in the configuration. To keep them, set ownership = "+
-				"\"tagged\". To configure them, import the firewall into this resource and plan again.")
-	}
+	c.warnOfRemovedRules(foreign)
 }
 
 // nodeLockout warns about node rules that may block the provider, since they are evaluated before

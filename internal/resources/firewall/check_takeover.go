@@ -8,12 +8,19 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
+// ownerTypes are the resource types of this provider and of bpg's that manage the rules or options of a firewall.
+var ownerTypes = []string{
+	"proxmox_firewall", "proxmox_node_firewall", "proxmox_virtual_environment_cluster_firewall", "proxmox_virtual_environment_node_firewall",
+	"proxmox_virtual_environment_cluster_firewall_security_group", "proxmox_virtual_environment_firewall_rules",
+}
+
 // secondOwner warns if a new resource finds its own settings in a firewall that any workspace can
-// manage. PVE does not record who wrote them.
-func (c *check) secondOwner(ctx context.Context) {
+// manage. PVE does not record who wrote them, but a removed block shows that it was this workspace.
+func (c *check) secondOwner(ctx context.Context, data *tfbase.ProviderData) {
 	if c.scope.IsGuest() || handover.PlanOf(ctx).InState(thingOf(c.scope.String())) {
 		return
 	}
@@ -26,12 +33,10 @@ func (c *check) secondOwner(ctx context.Context) {
 	if c.sharesRules {
 		found, undone = append(found, "already has rules of this configuration"), append(undone, "deletes the rules")
 	}
-	if len(found) > 0 {
+	if len(found) > 0 && !data.Files().MayForget(ownerTypes...) {
 		c.diags.AddWarning("A new resource takes over an existing firewall",
-			fmt.Sprintf("The firewall of %s %s, so another workspace may manage it. Destroying this resource %s, also for that workspace. ",
-				c.scope, strings.Join(found, " and "), strings.Join(undone, " and "))+
-				"To share the firewall, set options in one workspace only, and give each workspace ownership = \"tagged\" and a tag of its own. "+
-				"If nothing else manages it, as in a replacement with create_before_destroy, there is nothing to do.")
+			"If another workspace manages it too, set options in one workspace only, and give each ownership = \"tagged\" and a tag of its own. "+
+				fmt.Sprintf("The firewall of %s %s. Destroying this resource %s, also for that workspace.", c.scope, strings.Join(found, " and "), strings.Join(undone, " and ")))
 	}
 }
 

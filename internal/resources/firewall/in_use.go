@@ -21,9 +21,9 @@ func (c *check) inUse(ctx context.Context) {
 	case old.Kind == proxmox.FirewallGroup && !c.planned.Scope.Equal(c.state.Scope):
 		name := proxmox.GroupName(old.Group)
 		if users := c.usersOf(ctx, old, name)[name]; len(users) > 0 {
-			c.diags.AddAttributeWarning(path.Root("scope"), "Replacing a security group that is in use",
-				fmt.Sprintf("The security group %s is used by %s. Terraform would destroy this resource before it updates their rules. A group in use is not deleted, so it would stay in Proxmox VE, unmanaged.\n\n"+
-					"To move the rules to the new group first, make sure that this resource has:\n  lifecycle { create_before_destroy = true }",
+			c.diags.AddAttributeWarning(path.Root("scope"), "Replacing a security group that is in use may leave the old one unmanaged",
+				fmt.Sprintf("To move the rules to the new group first, make sure that this resource has:\n  lifecycle { create_before_destroy = true }\n\n"+
+					"The security group %s is used by %s. Terraform would destroy this resource before it updates their rules, and a group in use is not deleted.",
 					old.Group, strings.Join(users, ", ")))
 		}
 	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown():
@@ -48,9 +48,8 @@ func (c *check) namesInUse(ctx context.Context) {
 		}
 	}
 	if len(lines) > 0 {
-		c.diags.AddWarning("Renaming an IP set or alias that is in use", strings.Join(lines, "\n")+
-			"\n\nAn IP set or alias that is still in use when this resource is applied is kept, and the next apply removes it once no "+
-			"rule refers to it. To rename one, add the new name, point the rules to it, and remove the old name in a second apply.")
+		c.diags.AddWarning("Renaming an IP set or alias that is in use takes a second apply",
+			"Point the rules to the new name, and apply again. The old one is kept until no rule refers to it.\n\n"+strings.Join(lines, "\n"))
 	}
 }
 

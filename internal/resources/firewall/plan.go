@@ -74,7 +74,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
+	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags, added: privateAdded.Get(ctx, req.Private, d.diags)}
 	c.run(ctx, r.Data, d.state == nil)
 	if d.state == nil {
 		r.planNextOwner(ctx, &c, req.Private)

@@ -60,6 +60,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		if imported {
 			state.trim()
 			j.inherited = state.filled()
+		} else {
+			j.recordAdded(had, has)
 		}
 		state.restoreNulls(before)
 		state.ID = types.StringValue(state.identifier(j.scope))

@@ -89,13 +89,14 @@ func TestReplacementNamesOwnDataDisks(t *testing.T) {
 	mustApply(t, vm, fixedVM(object{"disks": disks}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 500, byhand.Params{"scsi0": "local-zfs:1"}))
 	protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi2": "local-zfs:vm-500-disk-0"}))
-	for name, config := range map[string]object{"replacement": fixedVM(object{"disks": disks, "template": 9001}), "destruction": nil} {
-		lab.NextRun(t)
-		vm.Refresh(t)
-		said := planned(t, vm, config)
-		said.Single(t, "has data disks", `VM 20000 "web"`, "scsi1: local-zfs:vm-20000-")
-		if said.Contains("scsi0") || said.Contains("scsi2") {
-			t.Errorf("the %s warns of other disks: %s", name, said)
-		}
+	lab.NextRun(t)
+	vm.Refresh(t)
+	said := planned(t, vm, fixedVM(object{"disks": disks, "template": 9001}))
+	said.Single(t, "has data disks", `VM 20000 "web"`, "scsi1: local-zfs:vm-20000-")
+	if said.Contains("scsi0") || said.Contains("scsi2") {
+		t.Errorf("the replacement warns of other disks: %s", said)
+	}
+	if said := planned(t, vm, nil); len(said) > 0 {
+		t.Errorf("a destroy warns of a configured disk: %s", said)
 	}
 }

@@ -98,7 +98,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 
 	j.load(ctx, req.Private)
-	j.inherited = decided.Inherited
+	j.inherited, j.added = decided.Inherited, nil
 	j.update = &update{planned: planned.without(j.inherited), state: state.without(j.inherited)}
 	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
 	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
@@ -191,6 +191,7 @@ func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
 	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
 	j.kept = privateKept.Get(ctx, from, j.diags)
 	j.inherited = privateInherited.Get(ctx, from, j.diags)
+	j.added = privateAdded.Get(ctx, from, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
@@ -200,6 +201,7 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	privateCreatedGroup.Set(ctx, to, j.createdGroup, j.diags)
 	privateKept.Set(ctx, to, j.kept, j.diags)
 	privateInherited.Set(ctx, to, j.inherited, j.diags)
+	privateAdded.SetOrDrop(ctx, to, j.added, j.diags)
 }
 
 // rollBack removes a security group that was created but could not be populated, since no state

@@ -102,7 +102,7 @@ func (v *validation) options() {
 		v.reject(path.Root("options").AtName("log_rate_limit"), "must be written as \"enable=1,rate=2/second,burst=5\"")
 	}
 	if setsAny(v.model.Spoofing) && optionValue(v.model, "mac_filter").Equal(types.BoolValue(false)) {
-		v.diags.AddAttributeWarning(path.Root("spoof_protection"), "Spoof protection without the MAC filter",
+		v.diags.AddAttributeWarning(path.Root("spoof_protection"), "Spoof protection without the MAC filter lets a guest use other MAC addresses",
 			"options.mac_filter is false, so the guest can still send with another guest's MAC address. Remove that option unless the guest needs it.")
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 var (
@@ -119,7 +118,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	case err != nil:
 		// That includes a VM without a marker, which may only have lost it.
-		explain.AddWarningAs(diags, explain.NotRefreshed, fmt.Sprintf("check whether VM %d is the one in which the command ran", state.vmid()), err)
+		r.Data.WarnNotRefreshed(diags, fmt.Sprintf("VM %d, in which a command ran", state.vmid()), err)
 	case now != state.Installation.ValueString():
 		privateOutdated.Set(ctx, resp.Private, true, diags)
 		if agent.Precedes(now, state.Installation.ValueString()) {

@@ -12,7 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -221,8 +223,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	}
 	params, known := plannedParams(rows, change.Plan)
 	if !known {
-		change.Diags.AddWarning("HA may migrate guests when this plan is applied",
-			"A value of the HA rule or group is unknown until apply, so the plan cannot name the guests that it moves. A running container restarts for that.")
+		warnOfUnknownMoves(ctx, change, rows)
 		warnOfUnknownGuests(ctx, change, rows)
 		return
 	}
@@ -237,6 +238,32 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 		c.warnOfMoves(change.Diags, "saved", runfacts.Of[plannedChanges](change.Client.Facts).add(name, params))
 		c.warnOfFailover(ctx, change.Diags)
 	}
+}
+
+// warnOfUnknownMoves is for a rule or group with unknown values. An unknown VMID is that of a new guest,
+// which serves nothing yet, so only the moves of the other guests count.
+func warnOfUnknownMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
+	plan := change.Plan.Clone()
+	if guests, isSet := plan.Values["guests"].(types.Set); isSet && settings.IsKnown(guests) {
+		existing := slices.DeleteFunc(guests.Elements(), func(guest attr.Value) bool {
+			vmid, _ := guest.(types.Int64)
+			return guest.IsUnknown() || change.Client.Facts.Guest(int(vmid.ValueInt64())).IsNew
+		})
+		if len(existing) == 0 {
+			return
+		}
+		plan.Values["guests"] = types.SetValueMust(types.Int64Type, existing)
+	}
+	// In a rule without nodes, a new guest may draw the others to its node, or drive them from it.
+	if params, known := plannedParams(rows, plan); known && params.Has("nodes") {
+		if c, err := readCluster(ctx, change.Client, plan.Text("name"), params); err == nil {
+			c.afterUpdates = true
+			c.warnOfMoves(change.Diags, "saved", nil)
+			return
+		}
+	}
+	change.Diags.AddWarning("HA may migrate guests when this plan is applied",
+		"A value of the HA rule or group is unknown until apply, so the plan cannot name the guests that it moves. A running container restarts for that.")
 }
 
 const checkingMoves = "check which guests HA would migrate"
@@ -268,11 +295,15 @@ func (c *cluster) warnOfMoves(diags *diag.Diagnostics, verb string, planned map[
 		last.after = changed(last.before, name, planned[name])
 		addMoves(moves, last.moves())
 	}
-	if len(moves) > 0 {
-		diags.AddWarning("HA migrates guests when this plan is applied",
-			fmt.Sprintf("Seconds after %q is %s, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
-				"Their node or allowed_nodes must allow that.", name, verb, c.describe(moves)))
+	if len(moves) == 0 {
+		return
 	}
+	summary := "HA migrates guests when this plan is applied"
+	if slices.ContainsFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return guestconfig.Kind(c.listed[vmid].Type) == guestconfig.KindContainer }) {
+		summary += ", and containers restart for that"
+	}
+	diags.AddWarning(summary, fmt.Sprintf("Seconds after %q is %s, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
+		"Their node or allowed_nodes must allow that.", name, verb, c.describe(moves)))
 }
 
 // guardRequest checks a request against where the guests are now, and waits until PVE can accept it.

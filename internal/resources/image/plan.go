@@ -56,6 +56,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.check(ctx, &d)
 		d.announce(ctx, r.Data.Client)
 	}
+	if len(d.replaces) > 0 && !resp.Diagnostics.HasError() && r.Ready() {
+		r.checkDrives(ctx, &d)
+	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.replaces...)
 }

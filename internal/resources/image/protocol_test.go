@@ -323,7 +323,9 @@ func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	wantFiles(t, lab, "iso/b", "local:iso/b.iso")
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", "local:iso/b.iso"))
 	lab.NextRun(t)
-	image.Refresh(t).Single(t, "local:iso/b.iso no longer exists", "If it is still configured")
+	if said := image.Refresh(t); len(said) > 0 || image.State != nil {
+		t.Errorf("the deleted image has the state %v: %s", image.State, said)
+	}
 	if image.State != nil {
 		t.Error("the deleted file is still in the state, so it would not be downloaded again")
 	}
@@ -366,6 +368,8 @@ func TestImageInUseIsKept(t *testing.T) {
 	image := lab.Manage(t, kind)
 	apply(t, image, iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"name": "theirs", "ide2": "local:iso/a.iso,media=cdrom"}))
+	_, planning := image.Plan(t, iso(protocol.Object{"url": serve(t, map[string]string{"/b.iso": "two"}) + "/b.iso"}))
+	planning.Single(t, "an unmanaged VM has in a drive", "Eject local:iso/a.iso", "300")
 	image.Apply(t, nil).Single(t, "local:iso/a.iso is in use", "300", "create_before_destroy")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	protocol.Must(t, lab.Hand.Configure(t.Context(), 300, byhand.Params{"ide2": "none,media=cdrom"}))

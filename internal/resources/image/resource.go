@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -148,11 +147,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
 	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
-		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read "+volid+"; its last known state is kept", err)
+		r.Data.WarnNotRefreshed(&resp.Diagnostics, volid, err)
 	case err != nil && !apierrors.IsNotFound(err):
 		explain.AddError(&resp.Diagnostics, "read "+volid, err)
 	case !there:
-		resp.Diagnostics.AddWarning("An image no longer exists", volid+" no longer exists. If it is still configured, the next apply downloads or uploads it again.")
 		resp.State.RemoveResource(ctx)
 	case !state.wasListed():
 		by := privateTask.Get(ctx, req.Private, &resp.Diagnostics)
@@ -269,13 +267,8 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 		}
 		return false
 	}
-	names := make([]string, len(users))
-	for i, user := range users {
-		names[i] = user.String()
-	}
-	diags.AddError(volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+". Eject it, and apply again. "+
-		"If this plan ejects it too, keep the image in the configuration for one apply, because Terraform deletes it before it updates the VM. To replace the image without "+
-		"ejecting it, give the new one a different file_name, and set create_before_destroy in lifecycle.")
+	diags.AddError(volid+" is in use", "To replace the image, set create_before_destroy in its lifecycle, and give the new one another file_name. "+
+		"To destroy it, eject it first: keep the image in the configuration for one apply.\n\nIt is in "+joinUsers(users)+".")
 	return true
 }
 

@@ -63,7 +63,7 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 // warnOfDeletion warns of the VMs that cannot start without the mapping.
 func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	m.byGuests(name).Warn(ctx, c, "Deleting a mapping that guests use", m.noun+" "+name, "These guests cannot start once the mapping is deleted."+inuse.MoveGuestsFirst(c))
+	m.byGuests(name).Warn(ctx, c, "Guests cannot start without a deleted mapping", m.noun+" "+name, inuse.MoveGuestsFirst(c))
 }
 
 // check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that
@@ -82,7 +82,7 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	}
 	use := m.byGuests(c.State.Text("name"))
 	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
-	use.Warn(ctx, c, "Removing a mapping from nodes where it is in use", m.noun+" "+c.State.Text("name"), "After this change they cannot start on the nodes removed from the mapping. Migrate them first.")
+	use.Warn(ctx, c, "Guests cannot start on a node that is removed from their mapping", m.noun+" "+c.State.Text("name"), "Migrate them first.")
 }
 
 // checkPCIMapping compares the entries with the nodes' devices. PVE creates a mapping without
@@ -158,8 +158,8 @@ func verifyPCIMapping(ctx context.Context, c *objects.Change) {
 			continue
 		}
 		for _, check := range proxmox.NestedObjects(all[at]["checks"]) {
-			c.Diags.AddWarning("A PCI mapping has a problem that keeps VMs from starting", fmt.Sprintf("Node %[1]s reports this for mapping %[2]s: %[3]s\n\nSet id, "+
-				"subsystem_id, iommu_group and mediated to what `pvesh get /nodes/%[1]s/hardware/pci` shows for the device.", node, name, strings.TrimSpace(check["message"])))
+			c.Diags.AddWarning("A PCI mapping has a problem that keeps VMs from starting", fmt.Sprintf("Set id, subsystem_id, iommu_group and mediated to what "+
+				"`pvesh get /nodes/%[1]s/hardware/pci` shows for the device.\n\nNode %[1]s reports this for mapping %[2]s: %[3]s", node, name, strings.TrimSpace(check["message"])))
 		}
 	}
 }

@@ -172,7 +172,7 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 		}
 		for _, other := range network.Interfaces {
 			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
-				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The node has a default gateway already",
+				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The apply may fail: the node has a default gateway already",
 					name+" has a default gateway, and Proxmox VE rejects a second. Omit this gateway, or first remove the gateway from that interface "+
 						"(to move the gateway in one run, make this resource depend on that interface with depends_on).")
 			}
@@ -206,21 +206,27 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	if settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
 		return
 	}
-	const summary = "Deleting a bridge that is in use"
 	name, node := c.State.Text("name"), c.State.Text("node")
 	bridge := "bridge " + name + " of node " + node
 	use := inuse.AttachedTo(name)
 	use.OnNode = func(other string) bool { return other == node }
-	use.Warn(ctx, c, summary, bridge, "Running guests would lose their network until they are restarted, and none of these guests can start without the bridge."+inuse.MoveGuestsFirst(c))
+	use.Warn(ctx, c, "Guests lose their network and cannot start without a deleted bridge", bridge, inuse.MoveGuestsFirst(c))
 
-	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool {
+	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "", "zone", func(zone proxmox.Object) bool {
 		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
 	})
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which SDN zones use "+bridge, err)
-	c.WarnOfUsers("", zones, summary, fmt.Sprintf("The %s is used by %s. The VNets of these zones would stop working on this node. Move the "+
-		"zones to another bridge first.", bridge, objects.JoinNames(zones)))
+	c.WarnOfUsers(ctx, objects.Users("sdn_zone", "SDN zone", zones), objects.Effect{
+		Summary: "SDN zones stop working on a node without their bridge", Consequence: "These zones use " + bridge, Remedy: "Move them to another bridge first.",
+	})
 	network, _ := c.Client.View.NetworkConfig(ctx, node) // Reading the bridge reports an error.
-	joined := joinedPorts(network, name)
-	c.WarnOfUsers("interface", joined, summary, fmt.Sprintf("The %s has these bonds and ports: %s. Proxmox VE erases their settings and addresses "+
-		"when it deletes the bridge. Destroy them first, or replace them in the same run (replace_triggered_by).", bridge, objects.JoinNames(joined)))
+	joined := objects.Users("network_interface", "interface", joinedPorts(network, name))
+	for i := range joined {
+		joined[i].Resource.ID = node + "/" + joined[i].Label
+	}
+	c.WarnOfUsers(ctx, joined, objects.Effect{
+		Summary:     "Bonds and ports lose their settings with a deleted bridge",
+		Consequence: "Proxmox VE erases the settings and addresses of these interfaces with " + bridge,
+		Remedy:      "Destroy them first, or replace them in the same run (replace_triggered_by).",
+	})
 }

@@ -62,7 +62,7 @@ func TestOVSBridgePorts(t *testing.T) {
 		objecttest.WantSettled(t, lab, object, internal)
 	}
 	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "not a physical port")
-	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "Deleting a bridge that is in use", "mgmt")
+	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "lose their settings with a deleted bridge", "mgmt")
 }
 
 // TestInterfaceWrittenNotApplied starts from the pending changes of a run that was killed before
@@ -165,6 +165,6 @@ func TestInterfaceInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net1": "virtio,bridge=vmbr7"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"net0": "virtio,bridge=vmbr7"}))
 	objecttest.Call{Method: http.MethodPost, Path: "/cluster/sdn/zones", Params: byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr7"}}.Send(t, lab)
-	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, "bridge vmbr7 of node pve1: 101 (db).", "SDN zone lab")
+	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, "bridge vmbr7 of node pve1: 101 (db).", "These zones use bridge vmbr7 of node pve1: lab.")
 	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().WantContains(t, "101 (db).", "create_before_destroy")
 }

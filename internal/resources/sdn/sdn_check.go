@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -77,7 +78,7 @@ func hasDHCP(zone settings.Document) bool {
 // inspectZone warns of a zone whose DHCP server cannot assign addresses.
 func inspectZone(ctx context.Context, c *objects.Change) {
 	if zone, _ := c.Current(ctx); zone["dhcp"] != "" && zone["ipam"] == noIPAM {
-		c.Diags.AddWarning("An SDN zone has DHCP without an IPAM", "Guests in zone "+zone["zone"]+` get no addresses. Set ipam = "pve", or remove dhcp. `+
+		c.Diags.AddWarning("Guests get no addresses: an SDN zone has DHCP without an IPAM", "Guests in zone "+zone["zone"]+` get no addresses. Set ipam = "pve", or remove dhcp. `+
 			"Proxmox VE changes the IPAM only while the zone has no subnets.")
 	}
 }
@@ -107,18 +108,18 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
-		use.Warn(ctx, c, "Removing an SDN zone from nodes where it is in use", "SDN zone "+name, "They would lose their network on the nodes removed from the zone. Migrate them first.")
+		use.Warn(ctx, c, "Guests lose their network on a node that is removed from their SDN zone", "SDN zone "+name, "Migrate them first.")
 	}
 	if !changesIPAM(ctx, c) {
 		return
 	}
-	var subnets []string
+	var subnets []objects.User
 	for _, vnet := range vnets {
 		found, err := subnetsOf(ctx, c.Client, vnet)
 		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+vnet, err)
 		subnets = append(subnets, found...)
 	}
-	warnOfSubnets(c, subnets, "change the IPAM of zone "+name, "proxmox_sdn_zone.<name>.ipam")
+	warnOfSubnets(ctx, c, subnets, "change the IPAM of zone "+name, replaceSubnets("proxmox_sdn_zone.<name>.ipam"))
 }
 
 // changesIPAM reports whether an update changes the zone's IPAM.
@@ -130,17 +131,18 @@ func changesIPAM(ctx context.Context, c *objects.Change) bool {
 	return hasDHCP(c.Plan) && !hasDHCP(c.State) && zone["ipam"] == noIPAM
 }
 
-// subnetsInTheWay is true whatever happens to the subnets, which the CLI plans only later.
-const subnetsInTheWay = "This SDN change works only if the subnets are destroyed or replaced in the same run"
+// warnOfSubnets warns of an update that PVE rejects while subnets exist. It is no error, because the
+// CLI plans a subnet's replacement only later.
+func warnOfSubnets(ctx context.Context, c *objects.Change, subnets []objects.User, update, remedy string) {
+	c.WarnOfUsers(ctx, subnets, objects.Effect{
+		Summary:     "This SDN change works only if the subnets are destroyed or replaced in the same run",
+		Consequence: "Proxmox VE refuses to " + update + " while it has these",
+		Remedy:      remedy,
+	})
+}
 
-// warnOfSubnets warns of an update that PVE rejects while subnets exist. It is no error, because
-// the same run may destroy them first.
-func warnOfSubnets(c *objects.Change, subnets []string, update, trigger string) {
-	if len(subnets) > 0 {
-		c.Diags.AddWarning(subnetsInTheWay, fmt.Sprintf("Proxmox VE refuses to %s while it has subnets: %s. If this plan destroys or replaces "+
-			"all of them, there is nothing to do. Otherwise the apply fails: destroy them first, or give each proxmox_sdn_subnet:\n  lifecycle { "+
-			"replace_triggered_by = [%s] }", update, objects.JoinNames(subnets), trigger))
-	}
+func replaceSubnets(trigger string) string {
+	return "Destroy them first, or give each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [" + trigger + "] }"
 }
 
 func vnetsOf(ctx context.Context, client *proxmox.Client, noun, zone string) ([]string, error) {
@@ -148,17 +150,18 @@ func vnetsOf(ctx context.Context, client *proxmox.Client, noun, zone string) ([]
 }
 
 // subnetsOf returns the subnets of a VNet that the token can see.
-func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]string, error) {
+func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]objects.User, error) {
 	subnets, err := readSubnets(ctx, client, map[string]string{"vnet": vnet}, true)
 	if apierrors.IsPermission(err) {
 		return nil, nil
 	}
-	var names []string
+	var users []objects.User
 	for _, each := range subnets {
-		names = append(names, "subnet "+each["cidr"])
+		name := "subnet " + each["cidr"]
+		users = append(users, objects.User{Resource: tfbase.ResourceID{Type: "sdn_subnet", ID: vnet + "/" + each["cidr"]}, Name: name, Label: name})
 	}
-	slices.Sort(names)
-	return names, err
+	slices.SortFunc(users, func(a, b objects.User) int { return strings.Compare(a.Name, b.Name) })
+	return users, err
 }
 
 var zoneDeletion = objects.Deletion{
@@ -188,15 +191,19 @@ var controllerDeletion = objects.Deletion{
 
 var vnetDeletion = objects.Deletion{
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
-		return subnetsOf(ctx, c.Client, c.State.Text("name"))
+		subnets, err := subnetsOf(ctx, c.Client, c.State.Text("name"))
+		names := make([]string, len(subnets))
+		for i, subnet := range subnets {
+			names[i] = subnet.Name
+		}
+		return names, err
 	},
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",
 	Affects: func(ctx context.Context, c *objects.Change) {
 		name := c.State.Text("name")
-		inuse.AttachedTo(name).Warn(ctx, c, "Deleting a VNet that guests use", "VNet "+name, "Once the deletion is applied to the SDN, these guests lose "+
-			"their network and do not start."+inuse.MoveGuestsFirst(c))
+		inuse.AttachedTo(name).Warn(ctx, c, "Guests lose their network and cannot start without a deleted VNet", "VNet "+name, inuse.MoveGuestsFirst(c))
 	},
 }
 
@@ -217,11 +224,10 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 	subnets, err := subnetsOf(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+name, err)
 	if moves {
-		warnOfSubnets(c, subnets, "move VNet "+name+" to another zone", "proxmox_sdn_vnet.<name>.zone")
+		warnOfSubnets(ctx, c, subnets, "move VNet "+name+" to another zone", replaceSubnets("proxmox_sdn_vnet.<name>.zone"))
 	}
-	if turnsAware && len(subnets) > 0 {
-		c.Diags.AddWarning(subnetsInTheWay, "A VLAN-aware VNet cannot have subnets, and "+name+" has "+objects.JoinNames(subnets)+
-			". If this plan destroys all of them, there is nothing to do. Otherwise the apply fails: destroy them first, or remove vlan_aware.")
+	if turnsAware {
+		warnOfSubnets(ctx, c, subnets, "make VNet "+name+" VLAN-aware", "Destroy them first, or remove vlan_aware.")
 	}
 }
 
@@ -255,10 +261,9 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 // A guest that joins the VNet after the plan does not stop the deletion: it may use another subnet.
 var subnetDeletion = objects.Deletion{
 	Warn: func(ctx context.Context, c *objects.Change) {
-		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Deleting an SDN subnet that guests may use", "VNet "+c.State.Text("vnet"),
-			"Guests in "+c.State.Text("cidr")+" would lose the subnet's gateway and DHCP. Proxmox VE rejects the deletion while the IPAM has a "+
-				"guest's address in the subnet, even with create_before_destroy. First remove the guests' network devices from the VNet, or delete "+
-				"their addresses in the web interface under Datacenter > SDN > IPAM.")
+		inuse.AttachedTo(c.State.Text("vnet")).Warn(ctx, c, "Guests may lose their gateway and DHCP with a deleted SDN subnet", "VNet "+c.State.Text("vnet"),
+			"If they have an address in "+c.State.Text("cidr")+", first remove their network devices from the VNet, or delete the addresses under "+
+				"Datacenter > SDN > IPAM. Proxmox VE rejects the deletion until then, even with create_before_destroy.")
 	},
 }
 

@@ -121,9 +121,9 @@ func TestSDNInUse(t *testing.T) {
 
 	objecttest.PlanOf(t, lab, controller, objecttest.With(objecttest.ControllerCourse.Config, o{"name": "spine"})).Single(t, "used by SDN zone lab1", "create_before_destroy cannot help")
 	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Warnings().WantContains(t, "used by VNet web", "create_before_destroy = true", "unless vrf_vxlan changes")
-	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "from nodes where it is in use", "101 (db)")
+	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "removed from their SDN zone", "101 (db)")
 	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Warnings().WantContains(t, "used by subnet 10.7.0.0/24", "101 (db)")
-	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"zone": "lab2"})).Single(t, "move VNet web to another zone", "replaced in the same run", "nothing to do", "subnet 10.7.0.0/24", "replace_triggered_by")
+	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"zone": "lab2"})).Single(t, "move VNet web to another zone", "replaced in the same run", "subnet 10.7.0.0/24", "replace_triggered_by")
 	objecttest.PlanOf(t, lab, subnet, objecttest.With(addresses, o{"cidr": "10.8.0.0/24"})).Single(t, "101 (db)", "10.7.0.0/24")
 	controller.Apply(t, nil).Single(t, "it is in use", "SDN zone lab1")
 	zone.Apply(t, nil).Single(t, "it is in use", "VNet web", "create_before_destroy")

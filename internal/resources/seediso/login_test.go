@@ -22,7 +22,7 @@ func TestUnchangedPasswordKeepsInstanceID(t *testing.T) {
 	instance := seed.State["instance_id"]
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", first))
 	lab.NextRun(t)
-	seed.Refresh(t).Warnings().Single(t, "is gone")
+	seed.Refresh(t)
 	again := apply(t, seed, login(1))
 	if again == first || seed.State["instance_id"] != instance {
 		t.Errorf("the new image is %s, instance %v; it was %s, %v", again, seed.State["instance_id"], first, instance)

@@ -104,8 +104,8 @@ func TestManuallyReplacedImageIsDetected(t *testing.T) {
 		lab.Clock().Skew(time.Duration(i+1) * time.Minute) // PVE's timestamps have a resolution of one second.
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", volid, make([]byte, size)))
 		lab.NextRun(t)
-		if said := seed.Refresh(t).Warnings(); len(said) != 1 || !strings.Contains(said[0].Summary, "was changed outside Terraform") {
-			t.Fatalf("the refresh warns %v, want one warning about the changed image", said)
+		if said := seed.Refresh(t).Warnings(); len(said) > 0 {
+			t.Fatalf("the refresh warns of what the plan shows: %s", said)
 		}
 		if apply(t, seed, wanted(text, nil)) == volid {
 			t.Error("the manually replaced image was kept")
@@ -141,7 +141,7 @@ func TestDriftOfASeed(t *testing.T) {
 	first := apply(t, seed, wanted("one", nil))
 	protocol.Must(t, lab.Hand.DeleteImage(t.Context(), "pve1", first))
 	lab.NextRun(t)
-	seed.Refresh(t).Single(t, "The seed "+first+" is gone")
+	seed.Refresh(t)
 	second := apply(t, seed, wanted("one", nil))
 	if second == first {
 		t.Error("the new image has the name of the deleted one")
@@ -150,7 +150,7 @@ func TestDriftOfASeed(t *testing.T) {
 
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", second, []byte("another")))
 	lab.NextRun(t)
-	seed.Refresh(t).Single(t, "The seed "+second+" was changed outside Terraform")
+	seed.Refresh(t)
 	third := apply(t, seed, wanted("one", nil))
 	wantImages(t, lab, third)
 }

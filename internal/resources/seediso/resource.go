@@ -82,7 +82,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	written := privateCTime.Get(ctx, req.Private, &resp.Diagnostics)
 	switch {
 	case apierrors.IsUnavailable(err):
-		explain.AddWarningAs(&resp.Diagnostics, explain.NotRefreshed, "read the seed "+stored.VolID+"; its last known state is kept", err)
+		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the seed "+stored.VolID, err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the seed "+stored.VolID, err)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
@@ -95,13 +95,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 // drifted records that the uploaded image is missing or was changed.
 func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *resource.ReadResponse) {
 	stored, _ := state.current()
-	what := "is gone"
 	if size != 0 {
-		what = "was changed outside Terraform"
 		outdated := append(privateOutdated.Get(ctx, resp.Private, &resp.Diagnostics), stored)
 		privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	}
-	resp.Diagnostics.AddWarning("A seed "+what, "The seed "+stored.VolID+" "+what+". The next apply uploads a new seed image.")
 	privateLostDigest.Set(ctx, resp.Private, state.SHA256.ValueString(), &resp.Diagnostics)
 	state.ClearImage()
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)

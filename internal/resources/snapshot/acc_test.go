@@ -9,7 +9,7 @@ import (
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
-// TestAccSnapshot creates a VM and its snapshot in one apply, and checks that destroying both warns
+// TestAccSnapshot creates a VM and its snapshot in one apply, and checks that destroying both does not warn
 // about the snapshot.
 func TestAccSnapshot(t *testing.T) {
 	t.Parallel()
@@ -18,7 +18,7 @@ func TestAccSnapshot(t *testing.T) {
 	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot("acc-snapshot"))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
-	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); !strings.Contains(output, "has snapshots, which are deleted with it") {
-		t.Errorf("the output does not warn about the snapshot:\n%s", output)
+	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); strings.Contains(output, "has snapshots, which are deleted with it") {
+		t.Errorf("the output warns about the snapshot that the plan destroys:\n%s", output)
 	}
 }

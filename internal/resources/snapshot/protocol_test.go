@@ -188,7 +188,7 @@ func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 	refresh := func(name string, kept bool, want string) {
 		t.Helper()
 		lab.NextRun(t)
-		if d := snapshots[name].Refresh(t); !d.Contains(want) || (snapshots[name].State != nil) != kept {
+		if d := snapshots[name].Refresh(t); !d.Contains(want) || want == "" && len(d) > 0 || (snapshots[name].State != nil) != kept {
 			t.Errorf("%s: state is %v, want kept: %t and a diagnostic with %q, got: %s", name, snapshots[name].State, kept, want, d)
 		}
 	}
@@ -197,7 +197,7 @@ func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 	removeFault := lab.InjectFault(t, pvelab.Fault{Path: path, Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
 	refresh("deleted", true, "read the snapshot deleted")
 	removeFault()
-	refresh("deleted", false, "It was deleted outside Terraform.")
+	refresh("deleted", false, "")
 
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, path+"/replaced", nil))
 	lab.Clock().Skew(1e12)
@@ -205,7 +205,7 @@ func TestRefreshDropsOnlyDeletedSnapshots(t *testing.T) {
 	refresh("replaced", false, "was replaced outside Terraform")
 
 	protocol.Must(t, lab.Hand.Destroy(t.Context(), 20000))
-	refresh("last", false, "Its guest no longer exists.")
+	refresh("last", false, "")
 }
 
 // TestImport checks import by identity, and the errors for invalid IDs.

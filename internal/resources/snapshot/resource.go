@@ -46,7 +46,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if !req.State.Raw.IsNull() {
 		if req.Plan.Raw.IsNull() {
-			r.checkDeletion(ctx, tfbase.Get[model](ctx, req.State, diags), diags)
+			state := tfbase.Get[model](ctx, req.State, diags)
+			r.AnnounceDestroyed("snapshot", state.VMID.String()+"/"+state.Name.ValueString())
+			r.checkDeletion(ctx, state, diags)
 		}
 		return
 	}
@@ -174,7 +176,6 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
 	guest, err := lifecycle.Find(ctx, client, vmid, state.UID.ValueString())
 	if isGuestGone(err) {
-		diags.AddWarning("A snapshot is gone", label+" is gone. Its guest no longer exists.")
 		resp.State.RemoveResource(ctx)
 		return
 	}
@@ -185,11 +186,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
-		explain.AddWarningAs(diags, explain.NotRefreshed, "read the snapshot "+name+"; its last known state is kept", err)
+		r.Data.WarnNotRefreshed(diags, "the snapshot "+name, err)
 	case err != nil:
 		explain.AddError(diags, "read the snapshot "+name, err)
 	case !exists:
-		diags.AddWarning("A snapshot is gone", label+" is gone. It was deleted outside Terraform.")
 		resp.State.RemoveResource(ctx)
 	case !state.matches(found):
 		diags.AddWarning("A snapshot was replaced outside Terraform", label+" was deleted, and a new snapshot of the same name was created. The "+

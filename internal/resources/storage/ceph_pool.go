@@ -47,7 +47,7 @@ var cephPool = objects.Kind{
 	Calls:       &objects.Calls{Read: readCephPools, Write: writeCephPool, Delete: deleteCephPool},
 	HideInQuery: func(pool proxmox.Object) bool { return strings.HasPrefix(pool["name"], ".") },
 	IsSame:      isSamePool,
-	Gradual:     &objects.Gradual{Attribute: "pg_num", IsSent: sendsGroups, Why: "Ceph merges and splits placement groups gradually."},
+	Gradual:     &objects.Gradual{Attribute: "pg_num", IsSent: sendsGroups},
 	Reconcile:   reconcileCephPool, Validate: validateCephPool, Check: checkCephPool,
 	Deletion: objects.Deletion{Warn: checkPoolDeletion, UsedBy: storagesOfPool, Breaks: "They are inactive while the pool is missing."},
 	Settings: settings.Group{
@@ -235,7 +235,7 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 }
 
 // checkPoolDeletion rejects a plan that would delete a pool with data. The destroy of a pool that a storage
-// uses only gets a warning, because the same run may destroy its guests first. The apply checks again.
+// uses gets at most a warning, because the same run may destroy its guests first. The apply checks again.
 func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	pools, err := listCeph(ctx, c.Client, true)
@@ -247,12 +247,29 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	var used *poolDataError
 	if errors.As(err, &used) && !c.Plan.Exists() {
 		if storages, _ := storagesOfPool(ctx, c); len(storages) > 0 {
-			c.Diags.AddWarning("Destroying a Ceph pool that contains data",
-				fmt.Sprintf("%s. The destroy fails unless this run first deletes all of it, with the volumes on %s.", used.contents(), objects.JoinNames(storages)))
+			if !losesAllVolumes(ctx, c, storages) {
+				c.Diags.AddWarning("The apply may fail to destroy a Ceph pool that contains data",
+					fmt.Sprintf("First delete all of it, with the volumes on %s. %s.", objects.JoinNames(storages), used.contents()))
+			}
 			return
 		}
 	}
 	explain.AddError(c.Diags, "delete Ceph pool "+name, err)
+}
+
+// losesAllVolumes reports whether the storages have volumes, all of which the plan destroys.
+func losesAllVolumes(ctx context.Context, c *objects.Change, storages []string) bool {
+	var owners []objects.User
+	for _, storage := range storages {
+		volumes, err := guestVolumesOn(ctx, c.Client, strings.TrimPrefix(storage, "storage "))
+		if err != nil {
+			return false
+		}
+		for _, volume := range volumes {
+			owners = append(owners, ownerOf(volume))
+		}
+	}
+	return len(owners) > 0 && len(c.Staying(ctx, owners)) == 0
 }
 
 // warnOfRules names the CRUSH rule that PVE deletes with an erasure-coded pool, unless Ceph created it for

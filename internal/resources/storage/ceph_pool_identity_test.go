@@ -66,7 +66,9 @@ func TestCephPoolThatMergesPlacementGroups(t *testing.T) {
 	fewer := protocol.Step{Config: config.With(t, "pg_num", 4)}
 
 	hold(16)
-	pool.Run(t, fewer).Diagnostics().Single(t, "WARNING", "takes time", "from 16 to 4")
+	if said := pool.Run(t, fewer).Diagnostics(); len(said) > 0 {
+		t.Error(said)
+	}
 	for _, groups := range []int{16, 9, 9, 0} {
 		hold(groups)
 		pool.WantSettled(t, fewer)
@@ -75,7 +77,9 @@ func TestCephPoolThatMergesPlacementGroups(t *testing.T) {
 	// Once the pool has arrived, the same number is drift.
 	objecttest.Call{Method: http.MethodPut, Path: cephPools + "/small", Params: byhand.Params{"pg_num": 9}}.Send(t, lab)
 	hold(9)
-	pool.Run(t, fewer).Diagnostics().Single(t, "from 9 to 4")
+	if verb := pool.Run(t, fewer).Verb; verb != protocol.Update {
+		t.Errorf("the plan is %s, want an update", verb)
+	}
 
 	destroy := pool.Save(t, protocol.Step{})
 	hold(7)

@@ -37,6 +37,21 @@ func wantPools(t *testing.T, lab *protocol.Lab, want ...string) {
 	}
 }
 
+func TestCephPoolThatThePlanEmptiesIsQuiet(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.GuestLab(t)
+	pool := objecttest.Created(t, lab, "proxmox_ceph_pool", protocol.Object{"name": "fast", "pg_num": 8})
+	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "fast", "type": "rbd", "pool": "fast"})
+	volume := lab.Manage(t, "proxmox_volume")
+	if failed := volume.Run(t, protocol.Step{Config: protocol.Object{"name": "data", "storage": "fast", "size_gib": 1}}).Diagnostics().Errors(); len(failed) > 0 {
+		t.Fatal(failed)
+	}
+	lab.NextRun(t)
+	if said := append(volume.Save(t, protocol.Step{}).Planning, pool.Save(t, protocol.Step{}).Planning...); len(said) > 0 {
+		t.Errorf("want no diagnostics, got: %s", said)
+	}
+}
+
 func TestCephPoolWithVolumesIsNotDestroyed(t *testing.T) {
 	lab, pool := newCephLab(t)
 	config := protocol.Object{"name": "fast", "pg_num": 8}

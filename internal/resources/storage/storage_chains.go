@@ -59,7 +59,7 @@ func warnOfOtherSnapshots(ctx context.Context, c *objects.Change) {
 		return
 	}
 	if disks := qcow2Disks(ctx, c); len(disks) > 0 {
-		c.Diags.AddWarning("Replacing a storage changes how its snapshots are stored", fmt.Sprintf("Storage %s has %s = %t, and its replacement does not. Proxmox VE can then neither "+
+		c.Diags.AddWarning("Snapshots become unusable: replacing a storage changes how its snapshots are stored", fmt.Sprintf("Storage %s has %s = %t, and its replacement does not. Proxmox VE can then neither "+
 			"roll back nor delete the snapshots that these disks may have: %s. Set %[2]s = %[3]t, or move the disks first.", c.State.Text("name"), volumeChainsName, current, objects.JoinNames(disks)))
 	}
 }

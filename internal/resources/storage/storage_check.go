@@ -25,6 +25,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -222,8 +223,8 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	if !moved && !disabled && !newContent && dropped == nil {
 		return
 	}
-	warnOfVolumes(ctx, c, "Changing a storage that guests use", "Changing the storage's location, nodes or content types, or disabling "+
-		"it, makes the volumes unavailable. Move the volumes to another storage first.",
+	warnOfVolumes(ctx, c, "Guests lose access to their volumes on a changed storage",
+		"Move the volumes to another storage before you disable this one, or change its location, nodes or content types.",
 		func(volume proxmox.Volume) bool {
 			guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
 			return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
@@ -269,23 +270,35 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 // with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	summary, outcome := "Deleting a storage that guests use", "Without the storage, destroying the guests cannot delete their volumes."+inuse.MoveGuestsFirst(c)
-	if c.IsRecreated() {
-		summary = "Replacing a storage that guests use"
-		outcome = "None is copied either: the guests find their volumes again only if the new storage has them under the same names, " +
-			"as when only the server's address changes. Otherwise add a second storage, and move the disks there first."
+	summary, remedy := "Guests cannot start or be destroyed without a deleted storage", inuse.MoveGuestsFirst(c)
+	if !c.Plan.Exists() {
+		remedy = "Move their volumes in an earlier apply. Guests that are destroyed too must refer to this resource, or name it in depends_on."
 	}
-	warnOfVolumes(ctx, c, summary, "No data on the storage is deleted. "+outcome, func(proxmox.Volume) bool { return true })
+	if c.IsRecreated() {
+		summary = "Guests may not find their volumes on a replaced storage"
+		remedy = "Add a second storage and move the disks there first, unless the new storage has the volumes under the same names, " +
+			"as when only the server's address changes. No volume is copied."
+	}
+	warnOfVolumes(ctx, c, summary, remedy+" No data on the storage is deleted.", func(proxmox.Volume) bool { return true })
 	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
 
 	pools, err := poolsWith(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which pools have storage "+name, err)
-	c.WarnOfUsers("pool", pools, "Deleting a storage that is in pools", fmt.Sprintf("Proxmox VE removes storage %s from these pools: %s. Users "+
-		"lose the access that they have through these pools, and a new storage of the same name must be added to them again.", name, objects.JoinNames(pools)))
+	memberships := objects.Users("pool_storage", "pool", pools)
+	for i := range memberships {
+		memberships[i].Resource.ID += ":" + name
+	}
+	c.WarnOfUsers(ctx, memberships, objects.Effect{
+		Summary:     "A deleted storage leaves its pools",
+		Consequence: "Proxmox VE removes storage " + name + " from these pools",
+		Remedy:      "Add a new storage of the same name to them again, so that their users keep their access.",
+	})
 	if !c.IsRecreated() {
 		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
 		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
-		c.WarnOfUsers("backup job", jobs, "Deleting a storage that backup jobs use", fmt.Sprintf("These jobs fail without storage %s: %s. Unless this run changes them too, give them another storage.", name, objects.JoinNames(jobs)))
+		c.WarnOfUsers(ctx, objects.Users("backup_job", "backup job", jobs), objects.Effect{
+			Summary: "Backup jobs fail without a deleted storage", Consequence: "These jobs use storage " + name, Remedy: "Give them another storage.",
+		})
 	}
 }
 
@@ -325,19 +338,28 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 }
 
 // warnOfVolumes warns of the guests that own affected volumes on the storage.
-func warnOfVolumes(ctx context.Context, c *objects.Change, summary, outcome string, affected func(proxmox.Volume) bool) {
+func warnOfVolumes(ctx context.Context, c *objects.Change, summary, remedy string, affected func(proxmox.Volume) bool) {
 	name := c.State.Text("name")
 	volumes, err := usedVolumes(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
-	var guests []string
+	var guests []objects.User
 	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
 	for _, volume := range volumes {
 		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
-			guests = append(guests, strconv.Itoa(int(volume.VMID)))
+			guests = append(guests, ownerOf(volume))
 		}
 	}
-	guests = slices.Compact(guests)
-	c.WarnOfUsers("guest", guests, summary, fmt.Sprintf("These guests have volumes on storage %s and do not start without them: %s. %s", name, objects.JoinNames(guests), outcome))
+	c.WarnOfUsers(ctx, guests, objects.Effect{
+		Summary: summary, Consequence: "These guests have volumes on storage " + name, Remedy: remedy,
+		IfUnordered: "The apply may fail to destroy guests, because it may get to their storage first",
+	})
+}
+
+// ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.
+func ownerOf(volume proxmox.Volume) objects.User {
+	owner := objects.Guest(int(volume.VMID), "")
+	owner.Part = tfbase.ResourceID{Type: "volume", ID: volume.VolID}
+	return owner
 }
 
 // hasTwin reports whether another storage is built on the same directory, volume group or pool, and

@@ -66,11 +66,11 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 
 	goes := []string{"These guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
 	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "Replacing a storage", "None is copied")...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "on a replaced storage", "No volume is copied")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "create_before_destroy")...)
 
 	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
-		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "Changing a storage that guests use", "101")
+		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "on a changed storage", "101")
 	}
 	for _, change := range []o{{"nodes": []any{"pve2"}}, {"content": []any{"images"}}} {
 		if diagnostics := objecttest.PlanOf(t, lab, object, objecttest.With(config, change)); len(diagnostics) != 0 {
@@ -196,7 +196,7 @@ func TestStorageDeletionAsksForADependency(t *testing.T) {
 	object := lab.Manage(t, "proxmox_storage")
 	objecttest.Settle(t, lab, object, o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
-	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "depends_on", "cannot delete their volumes")
+	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "depends_on", "cannot start or be destroyed")
 }
 
 // Two storages on one pool list the same volumes.

@@ -99,6 +99,9 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning("A template no longer exists", f.GoneReason())
 		resp.State.RemoveResource(ctx)
 		return
+	case inspection.Ownership == proxmox.Unreachable && !inspection.NodeRemoved:
+		r.Data.WarnNotRefreshed(diags, vmmodel.TemplateKind.Describe(state), inspection.Err(guest))
+		return
 	case !inspection.Ownership.Owned() && !guests.AwaitsMarker(state, inspection):
 		diags.AddWarning("A template cannot be read",
 			vmmodel.TemplateKind.Describe(state)+" cannot be read. "+inspection.Err(guest).Error()+"\n\nIts last known state is kept.")

@@ -78,7 +78,7 @@ func TestKilledInAnUpdate(t *testing.T) {
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
-	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 1 || !diagnostics.Warnings().Contains("has data disks") {
+	if diagnostics := destroy(t, d.Resource); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}
 }

@@ -47,6 +47,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	switch {
 	case diags.HasError():
 	case req.Plan.Raw.IsNull():
+		r.AnnounceDestroyed("volume", state.VolumeID.ValueString())
 		if r.Ready() && r.Data.RequireQuorum(ctx, diags) {
 			r.checkDelete(ctx, &state, state.reference(ctx, req.Private, diags), diags)
 		}
@@ -413,10 +414,15 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	case len(users) == 0:
 	case kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
-	default:
-		diags.AddWarning("A volume to be deleted is still in use", inUse.Error()+". The apply deletes the volume only if that guest is destroyed first.")
+	case len(tfbase.Staying(ctx, r.Data, users, guestOf)) > 0:
+		diags.AddWarning("The apply may fail to delete a volume that is still in use",
+			"Detach it in an earlier apply, unless this plan destroys its guest. "+explain.Sentence(inUse.Error()))
 	}
 	return nil
+}
+
+func guestOf(user volumes.VolumeUser) []tfbase.ResourceID {
+	return []tfbase.ResourceID{tfbase.GuestID(user.Guest.VMID)}
 }
 
 func addDeleteError(diags *diag.Diagnostics, state *model, err error) {

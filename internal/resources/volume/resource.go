@@ -125,11 +125,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		warnOfUnseen(&state, diags)
 		resp.State.RemoveResource(ctx)
 	case errors.Is(err, errGone):
-		diags.AddWarning("A volume was deleted outside Terraform", "The "+state.String()+" was deleted outside Terraform: "+err.Error())
+		diags.AddWarning("A volume was deleted outside Terraform", "If "+state.String()+" is still configured, the apply creates it again, empty. "+explain.Sentence(err.Error()))
 		warnOfOrphans(ctx, client, &state, ref.holder, err, diags)
 		resp.State.RemoveResource(ctx)
 	case proxmox.HasOwnership(err, proxmox.Unreachable), proxmox.HasOwnership(err, proxmox.Stub), apierrors.IsUnavailable(err):
-		explain.AddWarningAs(diags, explain.NotRefreshed, "read "+state.String()+"; its last known state is kept", err)
+		r.Data.WarnNotRefreshed(diags, state.String(), err)
 	case err != nil:
 		explain.AddError(diags, "read "+state.String(), err)
 	default:

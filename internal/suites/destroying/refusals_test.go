@@ -192,7 +192,9 @@ func TestGuestIsNotDestroyedBeforeItsAdoption(t *testing.T) {
 				}
 				run(t, r, step{Config: with(s.config, listed)})
 				r.WantSettled(t, step{Config: with(s.config, listed)})
-				run(t, r, step{}).Planning.WantContains(t, "has data disks", s.volume[0])
+				if said := run(t, r, step{}).Diagnostics(); len(said) > 0 {
+					t.Errorf("the volume is configured, but its destroy says: %s", said)
+				}
 			})
 		}
 	}

@@ -119,7 +119,7 @@ func TestReplacedImages(t *testing.T) {
 		guest := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso"))
 		source("a.iso", bytes.Repeat(rawDisk(), 2))(u)
 		guest.planAfter(u).Planning.WantContains(u.t, "Give the new image its own file_name")
-		isTold("To replace the image without ejecting it")(u)
+		isTold("To replace the image, set create_before_destroy")(u)
 		do(set("file_name", "b.iso"), createFirst)(u)
 		do(set("cdrom.ide0.volume_id", "local:iso/b.iso"), ends)(guest)
 	}, destroyDeposed, isSettled)

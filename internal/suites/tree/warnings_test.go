@@ -16,7 +16,7 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|twoDrivesSummary|explain\.NotRefreshed|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|twoDrivesSummary|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // aboutData matches the summaries of the warnings that a plan deletes data.
 var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back`)

@@ -2,6 +2,7 @@
 package explain
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -47,28 +48,18 @@ func AddWarningAs(diags *diag.Diagnostics, summary, action string, err error) {
 	diags.AddWarning(summary, failure+".\n\n"+detail)
 }
 
-// Summaries for [AddWarningAs].
-const (
-	// NotRefreshed is for a resource that could not be read.
-	NotRefreshed = "Cannot refresh a resource; its last known state is kept"
-	// UsersUnknown is for an object whose users could not be listed.
-	UsersUnknown = "Cannot check what uses an object"
-)
+// UsersUnknown is the summary for an object whose users could not be listed.
+const UsersUnknown = "Cannot check what uses an object"
 
 // describe formats an error. The summary has the action and the cause; the detail has the client's
-// message and the remedy.
+// message and the remedy. A quoted call or task comes last.
 func describe(action string, err error) (summary, detail string) {
 	e := explain(err)
 	summary = "Cannot " + action
 	if e.cause != "" {
 		summary += ": " + e.cause
 	}
-	detail = e.message
-	if detail == "" {
-		detail = err.Error()
-	}
-	if e.remedy != "" {
-		detail += "\n\n" + e.remedy
-	}
+	parts := []string{e.message, e.remedy, e.quoted}
+	detail = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n\n")
 	return summary, detail
 }

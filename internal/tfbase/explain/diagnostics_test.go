@@ -133,7 +133,7 @@ func TestAddError(t *testing.T) {
 		"a node that is down": {
 			apiError(595, "No route to host"),
 			[]string{"cannot be reached"},
-			[]string{"8006", "fallback_endpoints"},
+			[]string{"when the node is back", "The endpoint responds"},
 		},
 		"a certificate": {
 			&apierrors.TLSError{Endpoint: "pve1:8006", Cause: "the node's certificate is not trusted", Problem: "it is signed by an unknown CA", Remedy: "set ca_file"},

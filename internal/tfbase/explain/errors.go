@@ -24,6 +24,8 @@ type explanation struct {
 	message string
 	// remedy tells the user what to do. It may be empty.
 	remedy string
+	// quoted is the text of a failed call or task, which [explain] fills in.
+	quoted string
 }
 
 // explain returns the first explanation that matches an error. The matchers are ordered from most
@@ -33,23 +35,39 @@ func explain(err error) explanation {
 		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
 	} {
 		if e, ok := find(err); ok {
-			e.message = withLog(err, e.message)
-			return e
+			return e.withTextOf(err)
 		}
 	}
-	return explanation{message: withLog(err, "")}
+	return explanation{}.withTextOf(err)
 }
 
-// withLog appends the end of a failed task's log to the message.
-func withLog(err error, said string) string {
-	if said == "" {
-		said = err.Error()
-	}
+// withTextOf adds the error's own text unless there is a message, and the end of a failed task's log.
+func (e explanation) withTextOf(err error) explanation {
 	var task *apierrors.TaskError
-	if !errors.As(err, &task) || len(task.LogTail) == 0 {
-		return said
+	isTask := errors.As(err, &task)
+	_, isResponse := apierrors.AsResponse(err)
+	switch {
+	case e.message != "":
+	case isTask, isResponse, apierrors.IsConnection(err):
+		e.quoted = err.Error()
+	default:
+		e.message = err.Error()
 	}
-	return fmt.Sprintf("%s\n\nLast lines of the task log (%s):\n  %s", said, task.UPID, strings.Join(task.LogTail, "\n  "))
+	if isTask && len(task.LogTail) > 0 {
+		e.quoted = strings.TrimSpace(e.quoted + "\n\n" + logOf(task, e.message+e.quoted))
+	}
+	return e
+}
+
+// logOf returns the end of a task's log, without the lines that are shown already.
+func logOf(task *apierrors.TaskError, shown string) string {
+	lines := slices.DeleteFunc(slices.Clone(task.LogTail), func(line string) bool {
+		return strings.Contains(shown, strings.TrimSpace(strings.TrimPrefix(line, "TASK ERROR:")))
+	})
+	if len(lines) == 0 {
+		return fmt.Sprintf("The task is %s.", task.UPID)
+	}
+	return fmt.Sprintf("Last lines of the task log (%s):\n  %s", task.UPID, strings.Join(lines, "\n  "))
 }
 
 // keptVolumeMissing explains that a volume to be kept is missing. Only the user may decide to give up its
@@ -145,6 +163,11 @@ func connection(err error) (explanation, bool) {
 			cause: "a reverse proxy rejected the request as too large",
 			remedy: "The status 413 comes from a proxy in front of Proxmox VE. Raise its limit (client_max_body_size in nginx), set endpoint to a node " +
 				"itself, or let the node download the file from a url.",
+		}, true
+	case proxmox.IsNodeLost(err):
+		return explanation{
+			cause:  "the node cannot be reached",
+			remedy: "Try again when the node is back. The endpoint responds, but the node is down or cut off from it.",
 		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{

@@ -3,6 +3,7 @@ package explain
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -19,11 +20,35 @@ func removedNode(err error) (explanation, bool) {
 		return explanation{cause: "node " + refusal.Node + " was removed from the cluster", remedy: RemovedNodeRemedy(refusal.Node)}, true
 	case errors.As(err, &removed):
 		return explanation{
-			cause:  "the cluster has no node " + removed.Node,
-			remedy: "The node was removed from the cluster, or its name is misspelled. If the configuration names it, choose another node. " + RemovedNodeRemedy(removed.Node),
+			cause:   "the cluster has no node " + removed.Node,
+			message: "The node was removed from the cluster, or its name is misspelled. If the configuration names it, choose another node.",
+			remedy: fmt.Sprintf("To keep a guest that was on it, move its file from /etc/pve/nodes/%[1]s to another node's directory. "+
+				"To give up its guests, delete /etc/pve/nodes/%[1]s. The guide \"When a node fails or is retired\" has the steps.", removed.Node),
 		}, true
 	}
 	return explanation{}, false
+}
+
+// UnreachableNode returns the member of the cluster that an error is due to, or "" if it has another cause.
+func UnreachableNode(err error) string {
+	var (
+		refusal    *proxmox.OwnershipError
+		response   *apierrors.Error
+		connection *apierrors.ConnectionError
+		called     string
+	)
+	switch {
+	case errors.As(err, &refusal) && refusal.Ownership == proxmox.Unreachable && !refusal.NodeRemoved:
+		return refusal.Node
+	case !proxmox.IsNodeLost(err), apierrors.IsNodeRemoved(err):
+	case errors.As(err, &response):
+		called = response.Path
+	case errors.As(err, &connection):
+		called = connection.Path
+	}
+	_, below, _ := strings.Cut(called, "/nodes/")
+	node, _, _ := strings.Cut(below, "/")
+	return node
 }
 
 // RemovedNodeRemedy explains how to recover or give up the guests of a node that has left the cluster.

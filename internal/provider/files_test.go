@@ -1,0 +1,95 @@
+package provider
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// withAndWithout runs a test in a module with the blocks of always, and again with those of quieting too. The
+// test's diagnostics must be one warning with the words, and then none.
+func withAndWithout(t *testing.T, always, quieting string, test func(*testing.T, *protocol.Lab) protocol.Diagnostics, words ...string) {
+	t.Helper()
+	for _, more := range []string{"", quieting} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			p := &proxmoxProvider{version: "test", env: environment(nil).get}
+			serveIn(t.Context(), moduleWith(t, always+"\n"+more), p)
+			block := protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}}
+			if said := test(t, protocol.NewLab(t, p, "full", block)); more == "" {
+				said.Single(t, append(words, "WARNING")...)
+			} else if len(said) > 0 {
+				t.Errorf("want no diagnostics, got: %s", said)
+			}
+		})
+	}
+}
+
+func createdIn(t *testing.T, lab *protocol.Lab, resourceType string, config protocol.Object) *protocol.Resource {
+	t.Helper()
+	r := lab.Manage(t, resourceType)
+	if failed := r.Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(failed) > 0 {
+		t.Fatal(failed)
+	}
+	lab.NextRun(t)
+	return r
+}
+
+func TestReplacementIsQuietAboutWhatItRestores(t *testing.T) {
+	t.Parallel()
+	withAndWithout(t, `resource "proxmox_vm" "web" { name = "web" }`, `
+resource "proxmox_firewall" "web" {
+  scope = { vm = proxmox_vm.web.vmid }
+  rules = []
+}
+resource "proxmox_acl" "web" {
+  path      = "/vms/${proxmox_vm.web.vmid}"
+  role      = "PVEAuditor"
+  principal = "terraform@pve"
+}
+resource "proxmox_backup_job" "web" {
+  id     = "nightly"
+  guests = [proxmox_vm.web.vmid]
+}`, func(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
+		config := protocol.Object{"name": "web", "template": 9000, "power": "stopped"}
+		vm := createdIn(t, lab, "proxmox_vm", config)
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/firewall/rules", byhand.Params{"type": "in", "action": "DROP"}, nil))
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/20000", "roles": "PVEAuditor", "users": "terraform@pve"}, nil))
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "vmid": 20000, "storage": "local"}, nil))
+		return vm.Save(t, protocol.Step{Config: config.With(t, "template", 9001)}).Planning
+	}, "may lose its firewall and its ACL entries and its place in backup jobs")
+}
+
+func TestNewVersionOfAnISOImageInADrive(t *testing.T) {
+	t.Parallel()
+	withAndWithout(t, "", "resource \"proxmox_image\" \"iso\" {\n  lifecycle { create_before_destroy = true }\n}", func(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
+		source := filepath.Join(t.TempDir(), "a.iso")
+		protocol.Must(t, os.WriteFile(source, make([]byte, 1<<16), 0o600))
+		iso := protocol.Object{"storage": "local", "content": "iso", "source_file": source, "file_name": "a.iso"}
+		config := protocol.Object{"name": "web", "template": 9000, "power": "stopped"}.With(t, `cdrom["ide0"].volume_id`, "local:iso/a.iso")
+		image, vm := createdIn(t, lab, "proxmox_image", iso), createdIn(t, lab, "proxmox_vm", config)
+		said := image.Save(t, protocol.Step{Config: iso.With(t, "file_name", "b.iso")}).Planning
+		return append(said, vm.Save(t, protocol.Step{Config: config.With(t, `cdrom["ide0"].volume_id`, "local:iso/b.iso")}).Planning...)
+	}, "The apply will fail", "Set lifecycle { create_before_destroy = true } on the image.")
+}
+
+func TestFirewallWhoseOwnerIsForgotten(t *testing.T) {
+	t.Parallel()
+	removed := "removed {\n  from = proxmox_virtual_environment_firewall_rules.old\n  lifecycle { destroy = false }\n}"
+	withAndWithout(t, "", removed, func(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
+		config := protocol.Object{"scope": protocol.Object{"cluster": true}, "foreign": true, "rules": []any{protocol.Object{"direction": "in", "action": "ACCEPT", "macro": "SSH"}}}
+		createdIn(t, lab, "proxmox_firewall", config)
+		return lab.Manage(t, "proxmox_firewall").Save(t, protocol.Step{Config: config}).Planning
+	}, "takes over an existing firewall")
+}
+
+func TestMoveOfAGroupWhoseACLEntriesAreImported(t *testing.T) {
+	t.Parallel()
+	withAndWithout(t, "", "import {\n  to = module.m.proxmox_acl.ops[each.key]\n  id = each.value\n}", func(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
+		_, said := lab.Move(t, "proxmox_virtual_environment_group", "proxmox_group", `{"group_id": "ops", "acl": [{"path": "/", "role_id": "Look"}]}`)
+		return said
+	}, "are not moved")
+}
