@@ -42,12 +42,14 @@ func main() {
 
 	provider.TuneGC()
 	var options []tf6server.ServeOpt
+	newServer := provider.ServeAsPlugin
 	if *debug {
+		newServer = provider.ServeForDebugging
 		options = append(options, tf6server.WithManagedDebug())
 	} else if err := provider.DisableUnusedLogging(); err != nil {
 		log.Fatal(err)
 	}
-	serve := func() tfprotov6.ProviderServer { return provider.ServeAsPlugin(context.Background(), version) }
+	serve := func() tfprotov6.ProviderServer { return newServer(context.Background(), version) }
 	if err := tf6server.Serve(provider.Address, serve, options...); err != nil {
 		log.Fatal(err)
 	}

@@ -29,6 +29,10 @@ func (c *Config) MayForget(types ...string) bool {
 	return false
 }
 
+// MayCreateFirst reports whether any resource may have create_before_destroy, which also applies to all that
+// it depends on.
+func (c *Config) MayCreateFirst() bool { return c.createsFirst }
+
 // destroys reports whether a block is lifecycle { destroy = true }.
 func destroys(block *hclsyntax.Block) bool {
 	value, isLiteral := argument(block, "destroy").(*hclsyntax.LiteralValueExpr)

@@ -34,7 +34,7 @@ func AnnounceStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.
 // asks the node only about storages that the cluster does not list as available for content.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
-		if c.View.Offers(ctx, config.Node, storage, content) || runfacts.Storages.Expects(c.Facts, storage, config.Node) {
+		if c.View.Offers(ctx, config.Node, storage, content) || runfacts.Storages.ExpectsHere(c.Facts, storage, config.Node) {
 			continue
 		}
 		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {

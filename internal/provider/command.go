@@ -1,57 +1,111 @@
 package provider
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/shirou/gopsutil/v4/process"
+
+	"terraform-provider-proxmox/internal/runfacts/notes"
+	"terraform-provider-proxmox/internal/server"
+	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// command is what the CLI is known to do, which the protocol does not tell. The zero value knows nothing.
-type command struct {
-	// destroys is set for a destroy or its plan. Terraform then refreshes with an ordinary plan, which is never applied.
-	destroys bool
-	// isOrdinary is set for any other plan or apply.
-	isOrdinary bool
-	// appliesSavedPlan is set for the apply of a plan file.
-	appliesSavedPlan bool
+// ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each provider block and
+// each phase of a command.
+func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
+	cli := inspect(ctx, os.Getppid())
+	s := &served{command: cli.command, notes: notes.Store{Command: processName(os.Getppid())}}
+	s.Server = serveIn(s.with(ctx), ".", &proxmoxProvider{version: version, env: os.LookupEnv, isTerraform: cli.isTerraform})
+	return s
 }
 
-// commandOf returns the command of the CLI with a process ID. Only Linux shows it.
-func commandOf(pid int) command {
-	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	if err != nil {
-		return command{}
+// ServeForDebugging is like [Serve] for a process that any number of commands attach to. It knows neither their
+// directories nor their arguments.
+func ServeForDebugging(ctx context.Context, version string) tfprotov6.ProviderServer {
+	return &served{
+		Server:  server.Serve(ctx, New(version)()),
+		command: handover.Command{CreatesFirst: func() bool { return true }}, notes: notes.Store{Command: processName(os.Getpid())},
 	}
-	return parseCommand(strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")[1:], os.Getenv)
 }
 
-// parseCommand reads the CLI's arguments, to which the environment may add flags.
-func parseCommand(args []string, getenv func(string) string) command {
+// served is a server that is configured with what its process knows of the CLI.
+type served struct {
+	rawvalue.Server
+	command handover.Command
+	notes   notes.Store
+}
+
+func (s *served) with(ctx context.Context) context.Context {
+	return notes.WithStore(handover.WithCommand(ctx, s.command), s.notes)
+}
+
+// ConfigureProvider implements tfprotov6.ProviderServer.
+func (s *served) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	return s.Server.ConfigureProvider(s.with(ctx), req)
+}
+
+// processName identifies a running process. Containers may have equal process IDs, but not host names.
+func processName(pid int) string {
+	host, _ := os.Hostname() // The process ID is enough on one machine.
+	return fmt.Sprint(host, "/", pid)
+}
+
+// parent is what the system shows of the CLI's process.
+type parent struct {
+	command handover.Command
+	// isTerraform is set if the program's file has that name. Some versions of OpenTofu and Terraform are equal.
+	isTerraform bool
+}
+
+// inspect returns what it can find out about a process. The command line is read because the refresh before a
+// destroy is an ordinary plan in every request, whose errors would block the destroy and whose warnings are lost.
+func inspect(ctx context.Context, pid int) (found parent) {
+	cli := &process.Process{Pid: int32(pid)} //nolint:gosec // A process ID has 32 bits.
+	program, _ := cli.ExeWithContext(ctx)    // Without it, the CLI's version decides.
+	found.isTerraform = strings.HasPrefix(filepath.Base(program), "terraform")
+	args, err := cli.CmdlineSliceWithContext(ctx)
+	if err != nil || len(args) == 0 {
+		return found
+	}
+	destroys, isKnown := isDestroy(args[1:], os.Getenv)
+	found.command.Destroys = destroys
+	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
+		found.command.ID = fmt.Sprint(processName(pid), "/", started)
+	}
+	return found
+}
+
+// shellWord matches one argument in TF_CLI_ARGS.
+var shellWord = regexp.MustCompile(`(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|\S)+`)
+
+// isDestroy reports whether the CLI's arguments ask for a destroy or its plan. That is known for the commands
+// that plan at most once, and so not for `terraform test`.
+func isDestroy(args []string, getenv func(string) string) (destroys, isKnown bool) {
 	at := slices.IndexFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
-	if at < 0 {
-		return command{}
+	if at < 0 || !slices.Contains([]string{"plan", "apply", "destroy"}, args[at]) {
+		return false, false
 	}
-	name, rest := args[at], args[at+1:]
-	flags := slices.Concat(args, []string{getenv("TF_CLI_ARGS"), getenv("TF_CLI_ARGS_" + name)})
-	mayDestroy := strings.Contains(strings.Join(flags, " "), "-destroy")
-	return command{
-		destroys:         name == "destroy" || slices.Contains(args, "-destroy"),
-		isOrdinary:       (name == "plan" || name == "apply") && !mayDestroy,
-		appliesSavedPlan: name == "apply" && endsWithFile(rest),
+	if args[at] == "destroy" {
+		return true, true
 	}
-}
-
-// switches are the flags of apply that are known to take no value.
-var switches = []string{"auto-approve", "compact-warnings", "concise", "json", "no-color"}
-
-// endsWithFile reports whether the last argument is certainly neither a flag nor a flag's value.
-func endsWithFile(args []string) bool {
-	var isFile, isValueNext bool
-	for _, arg := range args {
-		isFlag := strings.HasPrefix(arg, "-")
-		isFile = !isFlag && !isValueNext
-		isValueNext = isFlag && !strings.Contains(arg, "=") && !slices.Contains(switches, strings.TrimLeft(arg, "-"))
+	var flags []string
+	for _, word := range shellWord.FindAllString(getenv("TF_CLI_ARGS_"+args[at])+" "+getenv("TF_CLI_ARGS"), -1) {
+		flags = append(flags, strings.NewReplacer(`"`, "", "'", "").Replace(word))
 	}
-	return isFile
+	for _, flag := range append(flags, args[at+1:]...) { // The last one counts.
+		if name, value, hasValue := strings.Cut(flag, "="); name == "-destroy" || name == "--destroy" {
+			isTrue, _ := strconv.ParseBool(value) // The CLI rejects any other value.
+			destroys = isTrue || !hasValue
+		}
+	}
+	return destroys, true
 }

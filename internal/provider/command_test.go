@@ -1,35 +1,52 @@
 package provider
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
 
-func TestParseCommand(t *testing.T) {
+func TestEachSpellingOfADestroy(t *testing.T) {
 	t.Parallel()
-	ordinary, saved := command{isOrdinary: true}, command{isOrdinary: true, appliesSavedPlan: true}
-	for line, want := range map[string]command{
-		"":                               {},
-		"test":                           {},
-		"apply --destroy=true":           {},
-		"-chdir=a destroy":               {destroys: true},
-		"plan -destroy":                  {destroys: true},
-		"plan -out saved":                ordinary,
-		"apply":                          ordinary,
-		"apply -no-color -var-file prod": ordinary,
-		"-chdir=a apply saved":           saved,
-		"apply -lock=false saved":        saved,
-		"apply -auto-approve saved":      saved,
-		"apply -parallelism 3 saved":     saved,
+	for _, c := range []struct {
+		line, forAll, forPlan string
+		destroys, isKnown     bool
+	}{
+		{},
+		{line: "test"},
+		{line: "plan -out destroy", isKnown: true},
+		{line: "plan -destroy=false", forAll: "-destroy", isKnown: true},
+		{line: "plan", forPlan: `-var "flags=-a -destroy "`, isKnown: true},
+		{line: "apply", forPlan: "-destroy", isKnown: true},
+		{line: "-chdir=a destroy", destroys: true, isKnown: true},
+		{line: "plan -destroy", destroys: true, isKnown: true},
+		{line: "apply --destroy", destroys: true, isKnown: true},
+		{line: "apply -destroy=1", destroys: true, isKnown: true},
+		{line: "apply", forAll: "-no-color '-destroy'", destroys: true, isKnown: true},
+		{line: "plan", forPlan: "--destroy=true", destroys: true, isKnown: true},
 	} {
-		if got := parseCommand(strings.Fields(line), func(string) string { return "" }); got != want {
-			t.Errorf("%q: got %+v, want %+v", line, got, want)
+		env := map[string]string{"TF_CLI_ARGS": c.forAll, "TF_CLI_ARGS_plan": c.forPlan}
+		if destroys, isKnown := isDestroy(strings.Fields(c.line), func(name string) string { return env[name] }); destroys != c.destroys || isKnown != c.isKnown {
+			t.Errorf("%+v: got %t and %t", c, destroys, isKnown)
 		}
 	}
-	for _, variable := range []string{"TF_CLI_ARGS", "TF_CLI_ARGS_plan"} {
-		env := map[string]string{variable: "-no-color -destroy"}
-		if parseCommand([]string{"plan"}, func(name string) string { return env[name] }).isOrdinary {
-			t.Errorf("a plan with -destroy in %s counts as an ordinary one", variable)
+}
+
+func TestAnotherProgramIsNoCommand(t *testing.T) {
+	t.Parallel()
+	for _, pid := range []int{os.Getpid(), -1} {
+		if got := inspect(t.Context(), pid); got.isTerraform || got.command.Destroys || got.command.ID != "" {
+			t.Errorf("process %d: got %+v", pid, got)
+		}
+	}
+}
+
+func TestTerraformWithAVersionOfOpenTofuIgnoresTofuFiles(t *testing.T) {
+	t.Parallel()
+	for _, isTerraform := range []bool{true, false} {
+		p := &proxmoxProvider{env: environment(nil).get, isTerraform: isTerraform}
+		if got := p.fileOptions("1.11.4").WithoutTofuFiles; got != isTerraform {
+			t.Errorf("WithoutTofuFiles is %t, want %t", got, isTerraform)
 		}
 	}
 }

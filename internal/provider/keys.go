@@ -10,11 +10,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
 	"terraform-provider-proxmox/internal/keycheck"
-	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -30,17 +29,21 @@ const (
 type rootModule struct {
 	dir string
 	// server has the schemas as the CLI sees them, with decoys.
-	server tfprotov6.ProviderServer
+	server rawvalue.Server
 }
 
 // declareFromFiles lets plans find what only the configuration's files show. The first plan that asks reads them.
-func (p *proxmoxProvider) declareFromFiles(facts *runfacts.Store, cliVersion string) {
+func (p *proxmoxProvider) declareFromFiles(data *tfbase.ProviderData, cliVersion string) {
 	if p.module == nil {
 		return
 	}
 	load := sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(p.module.dir, p.fileOptions(cliVersion)) })
-	declareRules(facts, load)
-	declareRemovedBlocks(facts, load)
+	declareRules(data.Facts, load)
+	declareRemovedBlocks(data.Facts, load)
+	data.Command.CreatesFirst = func() bool {
+		config, err := load()
+		return err != nil || config.MayCreateFirst() // A saved plan may be applied without the files.
+	}
 }
 
 // warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
@@ -84,7 +87,7 @@ func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]k
 // fileOptions selects the files that the CLI reads.
 func (p *proxmoxProvider) fileOptions(cliVersion string) keycheck.Options {
 	dataDir, _ := p.env("TF_DATA_DIR")
-	return keycheck.Options{DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion)}
+	return keycheck.Options{DataDir: dataDir, WithoutTofuFiles: p.isTerraform || !replan.MayBeOpenTofu(cliVersion)}
 }
 
 // listOf returns a line for each finding of a kind. They share one warning, because the CLI shows only

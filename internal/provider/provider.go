@@ -22,12 +22,12 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
-	"terraform-provider-proxmox/internal/server/claims"
 	"terraform-provider-proxmox/internal/server/clusters"
-	"terraform-provider-proxmox/internal/server/messages"
+	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Address is the provider's source address. The namespace is defined only here.
@@ -38,10 +38,8 @@ type proxmoxProvider struct {
 	env     lookup
 	// clock is nil for the system clock.
 	clock proxmox.Clock
-	// commandPID is 0 unless the CLI started this process.
-	commandPID int
-	// command is what that CLI is known to do.
-	command command
+	// isTerraform is set if the CLI is known not to be OpenTofu.
+	isTerraform bool
 	// transport is nil for the network.
 	transport http.RoundTripper
 	// module is nil unless the CLI started this process, in the root module's directory.
@@ -76,20 +74,8 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 	return server.Serve(ctx, New(version)())
 }
 
-// ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each alias.
-func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	p := &proxmoxProvider{version: version, env: os.LookupEnv, commandPID: os.Getppid(), command: commandOf(os.Getppid())}
-	if p.command.isOrdinary {
-		ctx = messages.WithoutDestroyHint(ctx)
-	}
-	if p.command.destroys {
-		ctx = claims.WithoutConflicts(ctx)
-	}
-	return serveIn(ctx, ".", p)
-}
-
 // serveIn returns the server of a provider that checks the root module in dir.
-func serveIn(ctx context.Context, dir string, p *proxmoxProvider) tfprotov6.ProviderServer {
+func serveIn(ctx context.Context, dir string, p *proxmoxProvider) rawvalue.Server {
 	p.module = &rootModule{dir: dir}
 	p.module.server = server.Serve(ctx, p)
 	return p.module.server
@@ -136,10 +122,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	if level, _ := p.env(logLevelVariable); level != "off" { // Describing a request takes time even if the log drops it.
 		options.Log = tfbase.Log
 	}
-	options.Clock, options.CommandPID, options.Notes = p.clock, p.commandPID, notes.StoreOf(ctx)
-	if p.command.appliesSavedPlan {
-		options.Notes.AppliesSavedPlan = true
-	}
+	options.Clock, options.Notes = p.clock, notes.StoreOf(ctx)
 	options.VMIDNotes = newVMIDNotes(options.Connection, options.Notes)
 
 	client, err := proxmox.New(options)
@@ -158,9 +141,9 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		return
 	}
 	data.Client, data.Facts = client, client.Facts
-	groups := runfacts.Of[rolling.Run](data.Facts)
-	groups.Transport, groups.DestroysAll = p.transport, p.command.destroys
-	p.declareFromFiles(data.Facts, req.TerraformVersion)
+	runfacts.Of[rolling.Run](data.Facts).Transport = p.transport
+	data.Command = handover.CommandOf(ctx)
+	p.declareFromFiles(data, req.TerraformVersion)
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
@@ -169,9 +152,10 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read}
 	cluster.status, cluster.err = client.StatusAtLogin(ctx)
 	clusters.Connect(ctx, cluster)
+	data.Facts.Connect(options.Notes, cluster.status.Identity())
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
-		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint,
+		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint, Command: data.Command,
 	}
 }
 

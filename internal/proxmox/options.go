@@ -27,9 +27,6 @@ type Options struct {
 	Limits limiter.Limits
 	// Notes is where facts are kept for other processes.
 	Notes notes.Store
-	// CommandPID is the process ID of the CLI command, whose provider aliases share their planned
-	// files. It is 0 if no CLI started this process.
-	CommandPID int
 	// VMIDNotes is nil if only this process knows the configured VMIDs.
 	VMIDNotes VMIDNotes
 }

@@ -27,8 +27,8 @@ var plannedFiles runfacts.Map[filePlace, PlannedFile]
 // aliasNote returns the note that shares a planned file with the other provider aliases of the same
 // CLI command. Each is a process of its own, and the CLI may stop one before it starts the next.
 func (v *View) aliasNote(at filePlace) (fact string, shared bool) {
-	command := v.c.options.CommandPID
-	return fmt.Sprintf("%d/%s/%s", command, at.node, at.volid), command != 0
+	command := v.c.Notes().Command
+	return fmt.Sprintf("%s/%s/%s", command, at.node, at.volid), command != ""
 }
 
 // PlanFile records that this run will create a file.
@@ -36,7 +36,7 @@ func (v *View) PlanFile(file PlannedFile) {
 	at := filePlace{file.Node, file.VolID}
 	plannedFiles.Put(v.c.Facts, at, file)
 	if fact, shared := v.aliasNote(at); shared {
-		_ = v.c.Notes().Add(notes.PlannedFile, fact) // Without it, another alias reports a missing image.
+		_ = v.c.Notes().Add(notes.Planned, fact) // Without it, another alias reports a missing image.
 	}
 }
 
@@ -49,7 +49,7 @@ func (v *View) PlannedFile(node, volid string) (PlannedFile, bool) {
 		}
 	}
 	for _, at := range places {
-		if fact, shared := v.aliasNote(at); shared && v.c.Notes().Has(notes.PlannedFile, fact) {
+		if fact, shared := v.aliasNote(at); shared && v.c.Notes().Has(notes.Planned, fact) {
 			return PlannedFile{VolID: volid}, true
 		}
 	}
@@ -62,7 +62,7 @@ func (v *View) UnplanFile(node, volid string) {
 	for _, at := range []filePlace{{node, volid}, {"", volid}} {
 		plannedFiles.Delete(v.c.Facts, at)
 		if fact, shared := v.aliasNote(at); shared {
-			v.c.Notes().Take(notes.PlannedFile, fact)
+			v.c.Notes().Take(notes.Planned, fact)
 		}
 	}
 }

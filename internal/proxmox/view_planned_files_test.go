@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"strconv"
 	"testing"
 
 	"terraform-provider-proxmox/internal/runfacts"
@@ -12,7 +13,8 @@ func TestAliasesOfOneCommandSharePlannedFiles(t *testing.T) {
 	const image = "local:import/debian.qcow2"
 	store := notes.Store{TempDir: t.TempDir()}
 	process := func(command int) *View {
-		return newView(&Client{Facts: &runfacts.Store{}, options: Options{Notes: store, CommandPID: command}})
+		store.Command = strconv.Itoa(command)
+		return newView(&Client{Facts: &runfacts.Store{}, options: Options{Notes: store}})
 	}
 	sees := func(command int, node string) bool {
 		_, planned := process(command).PlannedFile(node, image)

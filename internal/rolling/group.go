@@ -40,8 +40,6 @@ type Policy struct {
 type Run struct {
 	// Transport carries the requests of ready_url. It is nil for the network.
 	Transport http.RoundTripper
-	// DestroysAll is set if the CLI is known to destroy, so that no guest has a successor.
-	DestroysAll bool
 
 	mu     sync.Mutex
 	groups map[string]*group

@@ -266,6 +266,27 @@ func TestOldMembersAreNotKeptInVain(t *testing.T) {
 	})
 }
 
+func TestSavedDestroyPlanReachesOldMembersFirst(t *testing.T) {
+	t.Parallel()
+	withEditedFleet(t, "on another machine", 1, keepName, func(t *testing.T, f *renamedFleet) {
+		f.broken.Store("new0", true)
+		f.createSuccessors(t)
+		refreshes := func(inDestroy ...bool) protocol.Diagnostics {
+			for _, f.lab.Destroys = range inDestroy {
+				f.lab.Restart(t)
+				f.old[0].Refresh(t)
+			}
+			f.lab.Destroys = false
+			f.lab.Elsewhere(t)
+			return f.destroyOld(t)
+		}
+		f.wantKept(t, refreshes(true, false), "new0")
+		if problems := refreshes(true); f.old[0].State != nil {
+			t.Fatalf("the old member is left: %s", problems)
+		}
+	})
+}
+
 func TestWaysPastAMemberThatIsNoSuccessor(t *testing.T) {
 	t.Parallel()
 	// With -parallelism=1, the first old member cannot tell that the second is to be destroyed too.

@@ -13,6 +13,8 @@ type Store struct {
 	root *Store
 	// keyed has the entries of every [Map] and [Set], and typed the values of [Of].
 	keyed, typed sync.Map
+	// peers is set by [Store.Connect].
+	peers *peers
 }
 
 // Branch returns a store that shares every [Map] and [Set] with s, but has its own values of [Of].

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 func TestKindsOfFactsAreSeparate(t *testing.T) {
@@ -49,5 +50,22 @@ func TestBranchSharesAllButTypedValues(t *testing.T) {
 	}
 	if warnings != 1 {
 		t.Errorf("got %d warnings, want 1", warnings)
+	}
+}
+
+func TestBlocksOfOneCommandAndClusterShareCreatedObjects(t *testing.T) {
+	t.Parallel()
+	directory := t.TempDir()
+	block := func(command, cluster string) *runfacts.Store {
+		s := new(runfacts.Store)
+		s.Connect(notes.Store{TempDir: directory, Command: command}, cluster)
+		return s
+	}
+	runfacts.Pools.Expect(block("plan", "east"), "web")
+	for other, want := range map[[2]string]bool{{"plan", "east"}: true, {"plan", ""}: true, {"plan", "west"}: false, {"next", "east"}: false} {
+		s := block(other[0], other[1])
+		if runfacts.Pools.Expects(s, "web", "") != want || runfacts.Pools.ExpectsHere(s, "web", "") || runfacts.Storages.Expects(s, "web", "") {
+			t.Errorf("%q must expect at most the pool, and that: %t", other, want)
+		}
 	}
 }

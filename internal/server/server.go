@@ -19,19 +19,17 @@ import (
 	"terraform-provider-proxmox/internal/server/replan"
 )
 
-// Serve returns the protocol server of a provider. A request passes messages, decoys, replan, clusters,
-// claims, moves, nullargs and packed before it reaches the framework.
+// Serve returns the protocol server of a provider. A request passes messages, decoys, replan,
+// clusters, claims, moves, nullargs and packed before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
-	run := serveResources(ctx, p)
-	return messages.Wrap(ctx, decoys.Wrap(ctx, run), run.HasRefreshed)
+	return messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p)))
 }
 
 // ServeWithoutDecoys returns a server whose schemas have only real attributes.
 func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Server {
-	run := serveResources(ctx, p)
-	return messages.Wrap(ctx, run, run.HasRefreshed)
+	return messages.Wrap(ctx, serveResources(ctx, p))
 }
 
-func serveResources(ctx context.Context, p provider.Provider) *replan.Server {
+func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
 	return replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p))))))
 }

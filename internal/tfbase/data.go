@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // ProviderData is passed by the provider's Configure to every resource and data source.
@@ -31,6 +32,8 @@ type ProviderData struct {
 	CloneRange proxmox.VMIDRange
 	// RangeIgnored says why a template range that was given is not in effect, or is "".
 	RangeIgnored string
+	// Command is what is known of the CLI's command.
+	Command handover.Command
 	// Endpoint is the configured endpoint, which separates the notes of clusters.
 	Endpoint string
 	// PreviousCluster is the name of a cluster whose resources this one takes over, or "".

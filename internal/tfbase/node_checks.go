@@ -61,6 +61,9 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	switch {
 	case !listed && runfacts.Storages.Expects(client.Facts, name, node):
 		return proxmox.NodeStorage{Storage: name}, true
+	case !listed && !client.Facts.KnowsAllCreated():
+		diags.Append(Missing(client, at, fmt.Sprintf("There is no storage %q on node %s", name, node), "Create it first, or choose another storage."))
+		return proxmox.NodeStorage{Storage: name}, true
 	case !listed && mayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
 		needed := "Datastore.Audit and Datastore.AllocateSpace"

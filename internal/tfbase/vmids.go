@@ -10,34 +10,28 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// automaticVMIDs counts the VMIDs that the plans of a run leave to automatic allocation.
-type automaticVMIDs struct{ count atomic.Int64 }
+// hasAutomaticVMIDs is set if a plan of the run leaves a VMID to automatic allocation. Guests and templates
+// each have their own.
+type hasAutomaticVMIDs struct{ atomic.Bool }
 
 // fewVMIDs is the fraction of the range below which the remaining VMIDs are few: one in ten.
 const fewVMIDs = 10
 
 // PlanVMID records that the plan creates a guest with a configured VMID, which automatic allocation
-// then skips, or with an automatic one if vmid is 0. It warns, once per run, where the two kinds
-// get in each other's way, whichever is planned first.
+// then skips, or with an automatic one if vmid is 0. It warns, once per run, if few
+// automatic ones are left, whichever kind is planned first.
 func (d *ProviderData) PlanVMID(ctx context.Context, vmid int, diags *diag.Diagnostics) {
-	automatic := &runfacts.Of[automaticVMIDs](d.Facts).count
+	automatic := runfacts.Of[hasAutomaticVMIDs](d.Facts)
 	if vmid == 0 {
-		automatic.Add(1)
+		automatic.Store(true)
 	}
 	d.Client.IDs.Keep(vmid)
-	if automatic.Load() == 0 {
+	if !automatic.Load() {
 		return
 	}
-	outlook, err := d.Client.IDs.Outlook(ctx, int(automatic.Load()))
+	outlook, err := d.Client.IDs.Outlook(ctx)
 	if err != nil {
 		return // The VMID check reports it.
-	}
-	if outlook.Contested != 0 {
-		d.Facts.WarnOnce("contested VMIDs", func() {
-			diags.AddWarning("A saved plan with configured and automatic VMIDs needs its .terraform directory",
-				fmt.Sprintf("This plan creates a guest with vmid = %d, and also allocates VMIDs next to it. The apply skips the configured VMIDs, which the plan has noted in .terraform "+
-					"and in the temporary directory. If you apply a saved plan on another machine, copy .terraform with it, or create the guests that set vmid first.", outlook.Contested))
-		})
 	}
 	few := !d.ForTemplates && outlook.Left*fewVMIDs < d.VMIDRange.Size() && outlook.Skipped > outlook.Left
 	if few {

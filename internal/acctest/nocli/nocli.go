@@ -118,7 +118,6 @@ func (c *command) run(args []string) int {
 			return 2
 		}
 	case name == "apply" && c.runner.saved[flags.Arg(0)] != nil:
-		c.notes.AppliesSavedPlan = true
 		c.apply(c.runner.saved[flags.Arg(0)])
 		delete(c.runner.saved, flags.Arg(0))
 	case (name == "apply" || name == "destroy") && flags.NArg() == 0:

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/provider"
@@ -20,6 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/claims"
 	"terraform-provider-proxmox/internal/server/messages"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Server is a provider under test.
@@ -30,9 +32,13 @@ type Server struct {
 	Version string
 	// Notes is where the provider keeps its notes, from the next time that it is configured.
 	Notes notes.Store
+	// Destroys tells the provider that the command is a destroy, from the next time that it is configured.
+	Destroys bool
 
-	provider provider.Provider
-	server   tfprotov6.ProviderServer
+	// createsFirst is set once a step has been applied with create_before_destroy, which the configuration's files would show.
+	createsFirst atomic.Bool
+	provider     provider.Provider
+	server       tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
 	block *tfprotov6.DynamicValue
 	// withoutDecoys are the schemas of the server that [Server.AddDecoys] wraps.
@@ -114,7 +120,8 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 func (s *Server) configure(t testing.TB) Diagnostics {
 	t.Helper()
 
-	configured, err := s.server.ConfigureProvider(notes.WithStore(t.Context(), s.Notes), &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
+	ctx := handover.WithCommand(notes.WithStore(t.Context(), s.Notes), handover.Command{Destroys: s.Destroys, CreatesFirst: s.createsFirst.Load})
+	configured, err := s.server.ConfigureProvider(ctx, &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
 	Must(t, err)
 	return configured.Diagnostics
 }

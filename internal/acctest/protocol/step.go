@@ -54,7 +54,13 @@ type Saved struct {
 
 	step Step
 	plan *Plan
+	// hadUnknown is set if the configuration had an unknown value during the plan.
+	hadUnknown bool
 }
+
+// BecameReplacement is the CLI's error for an update that a formerly unknown value turns into a replacement. The
+// provider does not replace on a guess, so this is the one inconsistent final plan that does not fail a test.
+const BecameReplacement = "Provider produced inconsistent final plan"
 
 // Diagnostics returns the diagnostics of the plan and of the apply.
 func (s *Saved) Diagnostics() Diagnostics {
@@ -179,6 +185,7 @@ func (s *Saved) decide(t testing.TB, r *Resource, config tftypes.Value) Diagnost
 		s.plan, diagnostics = r.request(t, config)
 		return diagnostics
 	}
+	s.hadUnknown = !config.IsFullyKnown()
 	if !same(t, config, r.validated) { // Validation is slow, and depends only on the configuration.
 		r.validated, r.findings = config, r.validate(t, config)
 	}
@@ -267,6 +274,7 @@ func (s *Saved) createThenDelete(t testing.TB, r *Resource) {
 func (s *Saved) createFirst(t testing.TB, r *Resource) (ok bool) {
 	t.Helper()
 
+	r.server.createsFirst.Store(true)
 	deposed := *r
 	*r = *r.absent(nil, nil)
 	if ok = s.repeat(t, r, Create); r.state.IsNull() {
@@ -286,6 +294,10 @@ func (s *Saved) repeat(t testing.TB, r *Resource, verb Verb) (ok bool) {
 	final := &Saved{step: Step{Ignore: s.step.Ignore}}
 	s.Applying = append(s.Applying, final.decide(t, r, config)...)
 	if final.plan == nil {
+		return false
+	}
+	if verb == Update && final.Verb == Replace && s.hadUnknown {
+		s.Applying = append(s.Applying, &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: BecameReplacement})
 		return false
 	}
 	if final.Verb != verb && (final.Verb != NoOp || verb != Update) {

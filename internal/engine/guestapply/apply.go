@@ -27,6 +27,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Apply is one create or update of a guest.
@@ -121,8 +122,8 @@ type Outcome struct {
 	cloudInit guests.PendingCloudInit
 	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
 	hasNamesake bool
-	// replaced has the guests that the plan replaces.
-	replaced guests.ReplacedNotes
+	// command is what is known of the CLI's command.
+	command handover.Command
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
@@ -178,7 +179,7 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	a.newcomers, a.replaced = runfacts.Of[newcomers](r.Data.Facts), guests.ReplacedNotesOf(r.Data)
+	a.newcomers, a.command = runfacts.Of[newcomers](r.Data.Facts), r.Data.Command
 	// The clones that depend on a template are planned after this apply.
 	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)

@@ -18,19 +18,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// warnOfOtherNamesakes warns of the guests with the new one's name, except those that the plan replaces or has warned of.
+// warnOfOtherNamesakes warns of the guests with the new one's name, except the one that the plan has warned of.
+// With create_before_destroy, any of them may be the guest that the new one replaces.
 func (a *Apply) warnOfOtherNamesakes(found []string) {
 	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
-		who, _, _ := strings.Cut(other, ` "`) // The name follows the VMID.
-		isWarnedOf := a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
-		return isWarnedOf || a.replaced.Has(who)
+		return a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
 	})
-	if len(others) == 0 {
+	if len(others) == 0 || a.command.MayCreateFirst() {
 		return
 	}
 	a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", a.Kind),
 		fmt.Sprintf("Another %s has the same name as %s %d. ", a.Kind, a.Kind, a.Guest.VMID)+
-			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if the new guest replaces it, or if another configuration or workspace manages it. "+
+			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if another configuration or workspace manages it. "+
 				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(others, "; ")))
 }
 

@@ -163,7 +163,7 @@ func pairWithOne(ready []*newcomer) bool {
 // checkSuccessor rejects the destroy of a deposed guest whose successor is not ready.
 func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
-	if isDeposed := r.Data.IsDestroyed("guest", vmid); !isDeposed || d.groups.DestroysAll {
+	if isDeposed := r.Data.IsDestroyed("guest", vmid); !isDeposed {
 		return
 	}
 	member := d.depose()
@@ -175,6 +175,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	case isByName:
 	case len(unready) > 0:
 		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
+	case r.Data.Command.Destroys, guests.PrivateInDestroy.Get(ctx, d.private, d.Diags): // No successor stays.
 	default:
 		var err error
 		unready, err = d.unreadyInGroup(ctx, member, successors, isPaired)

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Namesake warns that a new guest gets the name of one that this provider has created, as happens after
@@ -19,18 +19,14 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if name == "" || !isAdditional {
 		return
 	}
-	if c.Client.Notes().AppliesSavedPlan {
-		return // It is too late to advise against the apply, which has a warning of its own.
-	}
 	listed, _ := c.Client.View.Inventory(ctx) // The apply looks for the name again.
 	for other := range listed.Named(name) {
 		isNamesake := other.Type == string(c.Kind.Kind) && other.VMID != c.Config.VMID() && c.Data.VMIDRange.Contains(other.VMID)
 		if !isNamesake || c.Data.IsReplaced(other.VMID) || c.Data.IsDestroyed("guest", strconv.Itoa(other.VMID)) {
 			continue
 		}
-		who := proxmox.NameGuest(c.Kind.Kind, other.VMID, "", "")
-		if guests.ReplacedNotesOf(c.Data).Has(who) {
-			continue
+		if !handover.PlanOf(ctx).Refreshed && c.Data.Command.MayCreateFirst() {
+			return // This may be the plan that an apply repeats, before the CLI mentions the guest that is replaced.
 		}
 		config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, other.Node, other.VMID)
 		if err != nil || config.Name() != name {
@@ -38,7 +34,6 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		}
 		// The apply creates no duplicate of an unfinished guest.
 		if marker, marked := config.Marker(); marked && (!marker.Creating || marker.WasFinished()) {
-			guests.ReplacedNotesOf(c.Data).Drop(who)
 			f.Namesake = proxmox.NameGuest(c.Kind.Kind, other.VMID, name, other.Node)
 			f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), fmt.Sprintf("Another %s has the same name", c.Kind),
 				fmt.Sprintf("This plan creates another %s with the name of %s, which this provider created too. That is expected if the new guest replaces it, "+

@@ -204,8 +204,8 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if !slices.Contains(all, name) && !runfacts.Bridges.Expects(c.Client.Facts, name, c.Node) && canUseBridge(ctx, c, f, name) {
-			f.AddAttributeError(wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
-				"The token can use these bridges on that node: "+strings.Join(all, ", ")+".")
+			f.Append(tfbase.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
+				"The token can use these bridges on that node: "+strings.Join(all, ", ")+"."))
 		}
 	}
 }

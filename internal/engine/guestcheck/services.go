@@ -152,7 +152,7 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 		return
 	}
 	if i < 0 {
-		f.AddAttributeError(here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group.")
+		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
 		return
 	}
 	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {

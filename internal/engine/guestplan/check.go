@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Check judges one plan. It reads the guest before and after the apply from c, and the cluster through c.Client.View,
@@ -117,6 +118,9 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 		}
 	}
 
+	if !c.Creates() || c.Predecessor != 0 || c.Tainted != 0 {
+		tfbase.RejectMissing(f.Diagnostics)
+	}
 	d.Diags.Append(f.Diagnostics...)
 	if f.Migration != nil {
 		d.Diags.AddAttributeWarning(settings.At("node"), "The guest is migrated when this plan is applied",

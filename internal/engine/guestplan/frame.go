@@ -72,7 +72,6 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	planner.Report()
 	d.planInherited()
 	d.Record(ctx, resp)
-	notePredecessor(r, d)
 	d.recordBackup(ctx, resp.Private)
 	d.allowPrior(ctx, req, resp)
 	d.explainDeparture(ctx)

@@ -1,7 +1,6 @@
 package guestplan
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
@@ -110,11 +108,4 @@ func getsPlanned(ctx context.Context, r *guests.Resource, vmid int) bool {
 		}
 	}
 	return true
-}
-
-// notePredecessor records the guest that a new one replaces, unless they share a VMID and so never exist together.
-func notePredecessor(r *guests.Resource, d *Draft) {
-	if old := cmp.Or(d.Predecessor, d.Tainted); d.Client != nil && old != 0 && old != d.Config.VMID() {
-		guests.ReplacedNotesOf(r.Data).Add(proxmox.NameGuest(d.Kind.Kind, old, "", ""))
-	}
 }

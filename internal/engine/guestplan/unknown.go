@@ -31,7 +31,7 @@ func (d *Draft) KeepUndecided(name string, forces bool) bool {
 func (d *Draft) WarnUndecided(at path.Path) {
 	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
 		fmt.Sprintf("%s of %s is unknown, and this plan keeps the guest. If the value turns out to differ, this apply does not change the guest, and the next plan replaces it. "+
-			"The apply fails only if this plan also updates the guest; for a saved plan, the CLI calls that an \"inconsistent final plan\". "+
+			"The apply fails only if this plan also updates the guest, which the CLI calls an \"inconsistent final plan\". "+
 			"To plan the replacement now, use -replace. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State)))
 }
 

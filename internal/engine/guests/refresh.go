@@ -58,7 +58,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if client == nil {
 		return ctx, nil, func() {}
 	}
-	r.RecordRefreshed(ctx, state, req.Private, diags)
+	r.RecordRefreshed(ctx, state, resp.Private, diags)
 	if r.Data.KeepsState(ctx, diags) {
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}

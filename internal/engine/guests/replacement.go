@@ -18,6 +18,9 @@ const (
 	// PrivateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PrivateSuccessor tfbase.PrivateKey[int] = "successor"
+	// PrivateInDestroy passes from the refresh before a destroy to the destroy of a deposed guest, which the CLI
+	// plans again during the apply. A saved plan contains nothing else that reaches it. Any other refresh drops the key.
+	PrivateInDestroy tfbase.PrivateKey[bool] = "in_destroy"
 )
 
 // Managed returns what a destroy and its plan need from a guest's state.
@@ -31,6 +34,7 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 }
 
 // RecordRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
-func (r *Resource) RecordRefreshed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) {
+func (r *Resource) RecordRefreshed(ctx context.Context, state settings.Document, private PrivateState, diags *diag.Diagnostics) {
+	PrivateInDestroy.SetOrDrop(ctx, private, r.Data.Command.Destroys, diags)
 	r.Data.Replacements().Refreshed(r.Kind.Managed(ctx, state, private, diags))
 }

@@ -10,11 +10,25 @@ import (
 
 // Claim returns the object of a state. Resources share one that has [Kind.Sections] by setting.
 func (r *Resource) Claim(state claim.Value) claim.Thing {
-	thing := claim.Named(r.Kind.Noun, r.Kind.idOf(func(name string) string { return state.At(name).Text() }))
-	thing.Overwritable, thing.Recreatable = r.Kind.AlwaysExists(), r.Kind.Recreatable
+	thing := r.Kind.thing(r.Kind.idOf(func(name string) string { return state.At(name).Text() }))
 	if r.Kind.Sections != nil {
 		thing.Parts = map[string][]string{}
 		addParts(thing.Parts, &r.Kind.Settings, nil, state)
+	}
+	return thing
+}
+
+// thing returns the object with an id, without its parts.
+func (k *Kind) thing(id string) claim.Thing {
+	thing := claim.Named(k.Noun, id)
+	thing.Overwritable = k.AlwaysExists()
+	if k.Recreatable && id != "" {
+		thing.Recreatable, thing.ImportID = true, id
+		for i := range k.Settings.Settings {
+			if text, isText := k.Settings.Settings[i].Form.(settings.Text); isText && text.Sensitive {
+				thing.Secrets = append(thing.Secrets, k.Settings.Settings[i].Name)
+			}
+		}
 	}
 	return thing
 }

@@ -48,8 +48,8 @@ type Kind struct {
 	// Guests returns the sorted VMIDs of the guests with which PVE deletes the object, or a part of
 	// it. The object is restored when one of them is replaced.
 	Guests func(settings.Document) []int
-	// Recreatable is set if nothing is lost when an object is deleted and created again, so that a plan may
-	// do that at two addresses.
+	// Recreatable is set if it is ordinary to delete an object and create it again, so that a plan may do
+	// that at two addresses. Its secrets must be settings at the top level.
 	Recreatable bool
 
 	// The API: List and Item, or Sections, or Calls.

@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/claim"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -200,12 +199,12 @@ func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
-	thing := claim.Named(r.Kind.Noun, r.Kind.id(change.Plan))
+	thing := r.Kind.thing(r.Kind.id(change.Plan))
 	if there && !handover.PlanOf(ctx).Recreates(thing, path.Root(r.Kind.IDNames()[0]), change.Diags) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}
-	if there && replaced == "" { // Otherwise this resource deletes another object, which its first plan has checked.
+	if there && replaced == "" && handover.PlanOf(ctx).InState(thing) { // Otherwise this resource deletes another object, which its first plan has checked.
 		r.checkForcedReplacement(ctx, change)
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)

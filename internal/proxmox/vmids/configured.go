@@ -49,14 +49,10 @@ type Outlook struct {
 	// Highest is the highest VMID that is in use, reserved or configured. Left counts the VMIDs
 	// above it, and Skipped the free ones below it.
 	Highest, Left, Skipped int
-	// Contested is the lowest configured VMID that allocation could reach before its guest is
-	// created, or 0.
-	Contested int
 }
 
-// Outlook returns the prospects for a number of automatic VMIDs, according to the shared view of
-// the cluster.
-func (a *Allocator) Outlook(ctx context.Context, automatic int) (Outlook, error) {
+// Outlook returns the prospects for automatic VMIDs, according to the shared view of the cluster.
+func (a *Allocator) Outlook(ctx context.Context) (Outlook, error) {
 	found, err := a.cluster.InUse(ctx)
 	if err != nil {
 		return Outlook{}, err
@@ -69,9 +65,6 @@ func (a *Allocator) Outlook(ctx context.Context, automatic int) (Outlook, error)
 	for _, vmid := range slices.Sorted(maps.Keys(a.kept)) {
 		if vmid <= o.Highest {
 			continue
-		}
-		if gap := bounds.above(o.Highest) - bounds.above(vmid-1); gap < automatic && o.Contested == 0 {
-			o.Contested = vmid
 		}
 		o.Highest = vmid
 		used++

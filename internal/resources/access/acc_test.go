@@ -93,10 +93,9 @@ func TestAccObjects_killed(t *testing.T) {
 func importLeftovers(t *testing.T, workspace *cli.Workspace) {
 	t.Helper()
 	_, output, err := workspace.Plan(t.Context(), "-lock=false")
-	if err == nil {
+	if output = acctest.Unwrap(output); err == nil && !refused.MatchString(output) { // A token or an ACL entry gets only a warning.
 		return
 	}
-	output = acctest.Unwrap(output)
 	address, id := refused.FindStringSubmatch(output), command.FindStringSubmatch(output)
 	if address == nil || id == nil {
 		t.Fatalf("the error does not show how to import the created object:\n%s", output)

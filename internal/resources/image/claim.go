@@ -11,5 +11,7 @@ func thingOf(node, volid string) claim.Thing {
 	if node == "" || volid == "" {
 		return claim.Thing{}
 	}
-	return claim.Named("image", volid+" on "+node)
+	thing := claim.Named("image", volid+" on "+node)
+	thing.Recreatable, thing.ImportID, thing.Secrets = true, node+"/"+volid, []string{"url", "oci_reference"}
+	return thing
 }

@@ -276,7 +276,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	file := d.plan.file()
 	found, there, err := client.View.File(ctx, node, file.VolID())
-	if err != nil && !runfacts.Storages.Expects(client.Facts, storage, node) {
+	if _, listed := storages.Lookup(storage); err != nil && listed && !runfacts.Storages.Expects(client.Facts, storage, node) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
 	switch {

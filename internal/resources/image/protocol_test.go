@@ -244,7 +244,6 @@ func TestInvalidPlansAreRejected(t *testing.T) {
 		"a storage without ISO content": {iso(protocol.Object{"url": url, "storage": "local-lvm"}), `does not allow ISO images`},
 		"no such appliance":             {protocol.Object{"storage": "local", "content": "vztmpl", "appliance": "alpine-3.22-default_2020_amd64.tar.xz"}, "has no alpine-3.22-default_2020"},
 		"an appliance as an ISO image":  {iso(protocol.Object{"appliance": "a.tar.xz"}), "An appliance is a container template"},
-		"a file that already exists":    {iso(protocol.Object{"url": "https://x/debian-13.1.0-amd64-netinst.iso"}), "terraform import <address> pve1/local:iso/debian-13.1.0-amd64-netinst.iso"},
 		"a directory as the local file": {iso(protocol.Object{"source_file": t.TempDir(), "file_name": "a.iso"}), "is not a regular file"},
 	} {
 		plan, diagnostics := lab.Manage(t, kind).Plan(t, test.config)

@@ -32,7 +32,7 @@ func (d *draft) awaitUnknown() {
 	if d.creates || len(d.replaces) > 0 || len(unknown) == 0 {
 		return
 	}
-	outcome := "the apply fails without changing the file, and the next plan replaces it"
+	outcome := `the apply fails with "inconsistent final plan" and keeps the file, and the next plan replaces it`
 	if d.changesOnlyUnknown() {
 		d.plan, outcome = d.state, "this apply does not act on that, and the next plan replaces the file"
 	}

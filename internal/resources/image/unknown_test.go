@@ -62,7 +62,7 @@ func TestUnknownValueThatDiffers(t *testing.T) {
 	apply(t, image, from("one", "one"))
 
 	image.Run(t, protocol.Step{Config: from("two", "two"), Unknown: unknown}).Diagnostics().Single(t, "the next plan replaces the file")
-	image.Run(t, protocol.Step{Config: from("two", "two").With(t, "max_size_gib", 1), Unknown: unknown}).Applying.Single(t, "unknown in the plan forces replacement")
+	image.Run(t, protocol.Step{Config: from("two", "two").With(t, "max_size_gib", 1), Unknown: unknown}).Applying.Single(t, protocol.BecameReplacement)
 	image.State.Want(t, from("one", "one"))
 
 	// A known checksum decides, whatever the URL turns out to be.

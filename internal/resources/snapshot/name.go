@@ -24,11 +24,12 @@ func thingOf(vmid, name string) claim.Thing {
 	if vmid == "" || name == "" {
 		return claim.Thing{}
 	}
-	return claim.Named("snapshot", vmid+"/"+name)
+	thing := claim.Named("snapshot", vmid+"/"+name)
+	thing.Recreatable, thing.ImportID = true, vmid+"/"+name
+	return thing
 }
 
-// checkName rejects a new snapshot whose name is taken. One that a resource of this run manages
-// only gets a warning, because the CLI plans a replacement, also of a tainted resource, as a plain create.
+// checkName rejects a new snapshot whose name is taken, unless the run may destroy the existing one.
 func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
 	client, name, at := r.Data.Client, plan.Name.ValueString(), path.Root("name")
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)

@@ -9,18 +9,19 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestTakenNameIsRejectedInPlan checks new and renamed snapshots of both kinds of guests.
-func TestTakenNameIsRejectedInPlan(t *testing.T) {
+// TestTakenNameIsReportedInPlan checks new and renamed snapshots of both kinds of guests.
+func TestTakenNameIsReportedInPlan(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for vmid, snapshots := range map[int]string{20000: path, 20001: "/nodes/pve1/lxc/20001/snapshot"} {
 		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, snapshots, byhand.Params{"snapname": "before"}))
 		renamed := lab.Manage(t, kind)
 		apply(t, lab, renamed, named(protocol.Object{"vmid": vmid, "name": "mine"}))
-		for _, snapshot := range []*protocol.Resource{lab.Manage(t, kind), renamed} {
-			saved := snapshot.Run(t, protocol.Step{Config: named(protocol.Object{"vmid": vmid})})
-			saved.Planning.Errors().WantContains(t, `already has a snapshot named "before"`, "terraform import")
-		}
+		taken := protocol.Step{Config: named(protocol.Object{"vmid": vmid})}
+		renamed.Run(t, taken).Planning.Errors().WantContains(t, `already has a snapshot named "before"`, "terraform import")
+		added := lab.Manage(t, kind).Run(t, taken)
+		added.Planning.Warnings().Single(t, "already exists", "terraform import")
+		added.Applying.Errors().Single(t, `already has a snapshot named "before"`)
 	}
 }
 

@@ -90,15 +90,15 @@ func TestAccVM_shrinkIsRejected(t *testing.T) {
 }
 
 // TestAccVM_destroyDespitePlanError covers a plan error that also blocks a destroy, because the CLI
-// plans the configuration first. The error names the workaround once the CLI has requested a
-// resource in its state, which here happens before it plans the other VM.
+// plans the configuration first. The error names the workaround.
 func TestAccVM_destroyDespitePlanError(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	one := plain(target, "acc-destroyed", "")
 	workspace, _ := applied(t, target, one)
 	acctest.Must(t, workspace.Write(one+"resource \"proxmox_vm\" \"other\" {\n  name = \"acc-other\"\n  template = 999999\n  depends_on = [proxmox_vm.test]\n}\n"))
-	expectCommandFails(t, workspace, []string{"destroy", "-auto-approve"}, "999999", "terraform apply -refresh-only", "terraform destroy -refresh=false")
+	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider, which sees its command.
+	expectCommandFails(t, workspace, []string{"destroy", "-auto-approve"}, "999999", "terraform apply -refresh-only", "with -refresh=false")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")
 	acctest.Must(t, target.CheckGone("acc-destroyed")(nil))

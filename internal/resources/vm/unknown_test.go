@@ -123,7 +123,7 @@ func TestUnknownValueThatForcesReplacementChangesNothing(t *testing.T) {
 	before, other := d.real(t), config(block{"template": 9001, "description": "new"})
 	saved := d.Run(t, protocol.Step{Config: other, Unknown: []string{"template"}})
 	saved.Planning.Single(t, mayReplace)
-	saved.Applying.Single(t, "A value that was unknown in the plan forces replacement", "the change of template")
+	saved.Applying.Single(t, protocol.BecameReplacement)
 	d.wantChanged(t, before)
 	if next := d.Run(t, protocol.Step{Config: other, NoRefresh: true}); next.Verb != protocol.Replace {
 		t.Errorf("the next plan is %s, want a replacement: %s", next.Verb, next.Planning)

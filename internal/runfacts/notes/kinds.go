@@ -15,15 +15,15 @@ type Kind struct {
 const day = 24 * time.Hour
 
 var (
-	// Undecided improves a message of server/replan: a plan kept a resource although a value was unknown,
-	// which may force its replacement in the repeated plan.
-	Undecided = Kind{Name: "undecided", TTL: 7 * day}
-	// Replaced avoids a false warning in the apply: a plan replaces this guest, so its successor of the same
-	// name is no duplicate. Package engine/guests writes and reads it.
-	Replaced = Kind{Name: "replaced", TTL: 7 * day}
-	// PlannedFile connects the provider aliases of one command: one of them will create a file. Package
-	// proxmox writes and reads it.
-	PlannedFile = Kind{Name: "planned", TTL: 12 * time.Hour}
+	// Planned connects the provider blocks of one command: one of them will create a file, or an object that
+	// is referred to by name. Packages proxmox and runfacts write and read it.
+	Planned = Kind{Name: "planned", TTL: 12 * time.Hour}
+	// Shown keeps one command from printing a warning twice. Its content has digests of what the command's
+	// processes have planned and warned of. Package server/repeats writes and reads it.
+	Shown = Kind{Name: "shown", TTL: 12 * time.Hour}
+	// Recreated lets a create go first: a plan destroys this thing, and creates it again at another address.
+	// Its content is that destroy, without secrets. Package server/claims writes and reads it.
+	Recreated = Kind{Name: "recreated", TTL: 14 * day, InDataDir: true}
 	// VMID avoids a collision: a plan creates a guest with this configured VMID, so allocation skips it.
 	// Package provider writes and reads it.
 	VMID = Kind{Name: "vmid", TTL: 14 * day, InDataDir: true}
@@ -37,4 +37,4 @@ var (
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Undecided, Replaced, PlannedFile, VMID, Command, Group, Receipt}
+var Kinds = []Kind{Planned, Shown, Recreated, VMID, Command, Group, Receipt}

@@ -1,4 +1,4 @@
-// Package notes passes facts between processes of the provider on one machine, as empty files. A
+// Package notes passes facts between processes of the provider on one machine, as files, most of them empty. A
 // saved plan may be applied on another machine, and a discarded one leaves its notes behind. So a
 // change must not need a note to succeed, and a plan must not fail because of one.
 package notes
@@ -22,17 +22,9 @@ import (
 type Store struct {
 	// TempDir replaces the system's temporary directory, and DataDir the CLI's data directory.
 	TempDir, DataDir string
-	// Command replaces what identifies the CLI command that started this process.
+	// Command identifies the CLI command whose provider blocks share what they plan to create. It is "" if
+	// there are no other processes.
 	Command string
-	// AppliesSavedPlan is set if that command is known to apply the plan of an earlier one.
-	AppliesSavedPlan bool
-}
-
-// InCommand returns a fact that only the processes of the same CLI command share, such as the plan
-// and the apply of one `terraform apply`. Containers may have equal process IDs, but not host names.
-func (s Store) InCommand(fact string) string {
-	host, _ := os.Hostname() // The process ID is enough on one machine.
-	return cmp.Or(s.Command, fmt.Sprint(host, "/", os.Getppid())) + " " + fact
 }
 
 type storeKey struct{}
@@ -72,11 +64,23 @@ func (k Kind) file(directory, fact string) string {
 }
 
 // Add records a fact. It returns an error if no directory has the note afterward.
-func (s Store) Add(kind Kind, fact string) error {
+func (s Store) Add(kind Kind, fact string) error { return s.Put(kind, fact, nil) }
+
+// Put is like [Store.Add] for a note with content, which must have no secret.
+func (s Store) Put(kind Kind, fact string, content []byte) error {
+	return s.write(kind, fact, content, os.O_TRUNC)
+}
+
+// Append is like [Store.Put], but keeps what any process has written so far.
+func (s Store) Append(kind Kind, fact string, content []byte) error {
+	return s.write(kind, fact, content, os.O_APPEND)
+}
+
+func (s Store) write(kind Kind, fact string, content []byte, mode int) error {
 	var failures []error
 	all := s.directories(kind)
 	for _, directory := range all {
-		if err := kind.write(directory, fact); err != nil {
+		if err := kind.write(directory, fact, content, mode); err != nil {
 			failures = append(failures, err)
 		}
 	}
@@ -86,7 +90,7 @@ func (s Store) Add(kind Kind, fact string) error {
 	return errors.Join(failures...)
 }
 
-func (k Kind) write(directory, fact string) error {
+func (k Kind) write(directory, fact string, content []byte, mode int) error {
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return err
 	}
@@ -94,7 +98,22 @@ func (k Kind) write(directory, fact string) error {
 		return err
 	}
 	k.sweep(directory)
-	return os.WriteFile(k.file(directory, fact), nil, 0o600) // This renews an existing note.
+	file, err := os.OpenFile(k.file(directory, fact), os.O_WRONLY|os.O_CREATE|mode, 0o600) // This renews an existing note.
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(content)
+	return errors.Join(err, file.Close())
+}
+
+// Content returns the content of a note, or nil if there is none.
+func (s Store) Content(kind Kind, fact string) []byte {
+	for _, file := range s.files(kind, fact) {
+		if content, err := os.ReadFile(file); err == nil && kind.isValid(file) { //nolint:gosec // Its name is a digest.
+			return content
+		}
+	}
+	return nil
 }
 
 // Has reports whether any process has recorded a fact.

@@ -67,11 +67,10 @@ func TestNotesOfReleasesAreHonored(t *testing.T) {
 	s.DataDir = t.TempDir()
 	inData, hash := filepath.Join(s.DataDir, "terraform-provider-proxmox"), fmt.Sprintf("-%x", sha256.Sum256([]byte("fact")))
 	for file, kind := range map[string]Kind{
-		directory + "/undecided" + hash: Undecided, directory + "/planned" + hash: PlannedFile,
-		directory + "/vmid" + hash: VMID, inData + "/vmid" + hash: VMID,
+		directory + "/planned" + hash: Planned,
+		directory + "/vmid" + hash:    VMID, inData + "/vmid" + hash: VMID,
 		directory + "/command" + hash: Command, inData + "/command" + hash: Command,
 		directory + "/group" + hash: Group, inData + "/group" + hash: Group,
-		directory + "/replaced" + hash:                        Replaced,
 		s.TempDir + "/terraform-provider-proxmox-volume-fact": Receipt,
 	} {
 		must(t, os.MkdirAll(filepath.Dir(file), 0o700))

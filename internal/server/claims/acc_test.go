@@ -2,7 +2,6 @@ package claims_test
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -71,7 +70,7 @@ func TestAccRenamedFirewall(t *testing.T) {
 	settle()
 
 	write(firewallBlocks("newer", "exit 0"))
-	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-target=proxmox_firewall.new")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-target=proxmox_firewall.new")
 	settle()
 }
 
@@ -105,9 +104,6 @@ func TestAccImportedAndDestroyed(t *testing.T) {
 
 func TestAccDestroyAfterARename(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux shows the CLI's command")
-	}
 	target := acctest.OnlyLab(t, "enables the cluster's firewall")
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+firewallBlocks("old", "exit 0")))
@@ -116,7 +112,7 @@ func TestAccDestroyAfterARename(t *testing.T) {
 
 	workspace.Setenv("TF_IN_AUTOMATION", "1") // From now on, the CLI starts the provider.
 	wantFailure(t, workspace, "add a moved block", "plan", "-out", "destroy")
-	acctest.MustRun(t, workspace, "plan", "-destroy")
+	acctest.MustRun(t, workspace, "plan", "--destroy=true")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "destroy", "-auto-approve"), "2 destroyed")
 }
 

@@ -25,8 +25,7 @@ func conflictError(thing claim.Thing, parts []string, by verb) *tfprotov6.Diagno
 		cause = "another resource creates it again"
 		remedy = "If you renamed the resource, changed its key or moved it into a module, add a moved block:" + movedBlock +
 			"If an element has left a list behind count, the later elements have new indexes: use for_each instead, with a moved block from each remaining element's old index to its key. " +
-			"To destroy it and create it again, first run `terraform destroy -target=<old address>`. " +
-			"If this error stops `terraform destroy`, add -refresh=false."
+			"To destroy it and create it again, first run `terraform apply -target=<old address>`, which also destroys the removed resources that depend on it."
 	default:
 		cause = "another resource still manages it"
 		remedy = "A moved block no longer helps, because both resources are in the state. Let Terraform forget the old one:" + removedBlock +

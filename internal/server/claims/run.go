@@ -64,6 +64,8 @@ type entry struct {
 	parts map[string]*part
 	// stored is set if a state has the thing. A refresh sets found or gone.
 	stored, imported, found, gone bool
+	// recreation is used only for a recreatable thing.
+	recreation
 }
 
 // visit calls do for each part of a thing, and returns the names of those for which it returns true.
@@ -101,6 +103,12 @@ func (e *entry) set(flag *bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	*flag = true
+}
+
+func (e *entry) is(flag *bool) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return *flag
 }
 
 func (e *entry) isInState() bool {

@@ -3,7 +3,8 @@
 // A plan that destroys what it also imports, keeps or creates is rejected by whichever of the two
 // resources is planned second. The apply could not settle that: it is another process, which may get
 // the destroy first, and hears nothing of an unchanged resource. It handles what no plan shows, which
-// is create_before_destroy and names that were unknown, and a thing that may be created again.
+// is create_before_destroy and names that were unknown. A recreatable thing may be destroyed and created
+// again at two addresses, and the apply puts the destroy first.
 //
 //   - Symptom: the CLI does not notice that two addresses have one object, and does not order their
 //     changes. It plans a tainted resource as a plain create, whose own object then "already exists".
@@ -23,6 +24,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
+	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/tfbase/claim"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -31,12 +33,17 @@ import (
 type server struct {
 	rawvalue.Server
 	claimants map[string]claim.Claimant
-	// unchecked is set by [WithoutConflicts].
-	unchecked bool
+	// neverChecks is set by [WithoutConflicts], and unchecked also in a destroy, whose refresh is a plan that is
+	// never applied.
+	neverChecks bool
+	unchecked   atomic.Bool
+	notes       atomic.Pointer[recreationNotes]
 	// things has the [*entry] of each thing of the run, by name.
 	things sync.Map
 	// applying is set once the run has begun to apply a change.
 	applying atomic.Bool
+	// begun and ended count the destroys of the apply.
+	begun, ended atomic.Int64
 }
 
 type uncheckedKey struct{}
@@ -49,7 +56,8 @@ func WithoutConflicts(ctx context.Context) context.Context {
 
 // Wrap returns a server that compares the claims of a provider's resources.
 func Wrap(ctx context.Context, p provider.Provider, inner rawvalue.Server) rawvalue.Server {
-	s := &server{Server: inner, claimants: map[string]claim.Claimant{}, unchecked: ctx.Value(uncheckedKey{}) != nil}
+	s := &server{Server: inner, claimants: map[string]claim.Claimant{}, neverChecks: ctx.Value(uncheckedKey{}) != nil}
+	s.unchecked.Store(true)
 	var named provider.MetadataResponse
 	p.Metadata(ctx, provider.MetadataRequest{}, &named)
 	for _, constructor := range p.Resources(ctx) {
@@ -91,6 +99,8 @@ func (s *server) configuredThing(typeName string, state, config *tfprotov6.Dynam
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.things.Clear()
 	s.applying.Store(false)
+	s.notes.Store(&recreationNotes{notes.StoreOf(ctx), rawvalue.Of(req.Config).At("endpoint")})
+	s.unchecked.Store(s.neverChecks || handover.CommandOf(ctx).Destroys)
 	return s.Server.ConfigureProvider(ctx, req)
 }
 
@@ -142,17 +152,26 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	prior := s.thingOf(req.TypeName, req.PriorState)
 	e := s.entryOf(prior)
 	e.set(&e.stored)
-	handover.PlanOf(ctx).InState = func(thing claim.Thing) bool { return s.entryOf(thing).isInState() }
+	plan := handover.PlanOf(ctx)
+	plan.InState = func(thing claim.Thing) bool { return s.entryOf(thing).isInState() }
+	plan.FateOf = func(thing claim.Thing) claim.Fate { return s.fateOf(thing, plan.IsSecond) }
 	resp, err := s.Server.PlanResourceChange(ctx, req)
-	if err != nil || s.unchecked {
+	if err != nil {
 		return resp, err
 	}
 	v, thing := s.planned(req, resp, prior)
 	if thing.SurvivesDestroy && (v == destroys || v == replaces) {
 		return resp, nil
 	}
+	contested, by := s.entryOf(thing).record(v, thing)
+	if s.unchecked.Load() {
+		return resp, nil
+	}
+	if thing.Recreatable {
+		s.planRecreation(v, thing, req, resp)
+	}
 	// The apply plans the destroy of a deposed object after it has created the successor.
-	if contested, by := s.entryOf(thing).record(v, thing); len(contested) > 0 && !s.applying.Load() {
+	if len(contested) > 0 && !s.applying.Load() {
 		resp.Diagnostics = append(resp.Diagnostics, conflictError(thing, contested, by))
 	}
 	return resp, nil
@@ -176,17 +195,22 @@ func (s *server) planned(req *tfprotov6.PlanResourceChangeRequest, resp *tfproto
 
 // ApplyResourceChange applies the changes of one thing in turn, and records what was written.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
-	if s.unchecked {
+	if s.unchecked.Load() {
 		return s.Server.ApplyResourceChange(ctx, req)
 	}
 	s.applying.Store(true)
 	if rawvalue.Of(req.PlannedState).IsNull() {
 		return s.destroy(ctx, req)
 	}
-	e := s.entryOf(s.thingOf(req.TypeName, req.PlannedState))
+	thing, apply := s.thingOf(req.TypeName, req.PlannedState), s.Server.ApplyResourceChange
+	e := s.entryOf(thing)
+	if thing.Recreatable && rawvalue.Of(req.PriorState).IsNull() {
+		s.awaitDestroy(ctx, e)
+		apply = s.recreate
+	}
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	resp, err := s.Server.ApplyResourceChange(ctx, req)
+	resp, err := apply(ctx, req)
 	if err == nil {
 		written := s.configuredThing(req.TypeName, resp.NewState, req.Config)
 		s.entryOf(written).record(wrote, written)
@@ -197,11 +221,17 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 // destroy leaves what another resource has written, and fails if another has yet to create it. A
 // replacement's own successor is planned only after this call, or applied before it.
 func (s *server) destroy(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	s.begun.Add(1)
+	defer s.ended.Add(1)
 	thing := s.thingOf(req.TypeName, req.PriorState)
 	e := s.entryOf(thing)
 	e.turn.Lock()
 	defer e.turn.Unlock()
+	defer e.set(&e.hadDestroy)
 	awaited := e.visit(thing, func(p *part) bool { return p.has(creates) && !p.has(wrote) })
+	if thing.Recreatable && !e.is(&e.blockedCreate) {
+		awaited = nil
+	}
 	taken := e.visit(thing, func(p *part) bool { return p.has(wrote) })
 	switch {
 	case thing.SurvivesDestroy, len(awaited)+len(taken) == 0:

@@ -64,7 +64,7 @@ func wantDropped(t *testing.T, summary string, config map[string]any, validate f
 	if found := validate(framework, &tfprotov6.DynamicValue{MsgPack: encoded}); len(found) != 1 || found[0].Summary != summary {
 		t.Errorf("the framework reports %v, not %q: remove the workaround, or follow the new wording", found, summary)
 	}
-	if found := validate(Wrap(t.Context(), framework, func() bool { return false }), &tfprotov6.DynamicValue{MsgPack: encoded}); len(found) != 0 {
+	if found := validate(Wrap(t.Context(), framework), &tfprotov6.DynamicValue{MsgPack: encoded}); len(found) != 0 {
 		t.Errorf("the wrapper reports %v", found[0])
 	}
 }

@@ -13,27 +13,20 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 type server struct {
 	rawvalue.Server
 	// schemas are needed only once a diagnostic names an attribute.
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
-	// hasRefreshed reports whether the CLI has refreshed a resource in its state.
-	hasRefreshed func() bool
-	// mayDestroy is set unless the CLI's command is known to be no destroy.
-	mayDestroy bool
-}
-
-type noDestroyKey struct{}
-
-// WithoutDestroyHint returns the context for [Wrap] if the CLI's command is known to be no destroy.
-func WithoutDestroyHint(ctx context.Context) context.Context {
-	return context.WithValue(ctx, noDestroyKey{}, true)
+	// inDestroy is set if the CLI's command is known to be a destroy.
+	inDestroy atomic.Bool
 }
 
 type schemasKey struct{}
@@ -45,18 +38,19 @@ func WithSchemas(ctx context.Context, schemas func() (*tfprotov6.GetProviderSche
 }
 
 // Wrap returns a server with edited diagnostics.
-func Wrap(ctx context.Context, inner rawvalue.Server, hasRefreshed func() bool) rawvalue.Server {
+func Wrap(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
 	schemas, isShared := ctx.Value(schemasKey{}).(func() (*tfprotov6.GetProviderSchemaResponse, error))
 	if !isShared {
 		schemas = sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 			return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 		})
 	}
-	return &server{Server: inner, hasRefreshed: hasRefreshed, mayDestroy: ctx.Value(noDestroyKey{}) == nil, schemas: schemas}
+	return &server{Server: inner, schemas: schemas}
 }
 
 // ConfigureProvider sanitizes the response's diagnostics.
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
+	s.inDestroy.Store(handover.CommandOf(ctx).Destroys)
 	resp, err := s.Server.ConfigureProvider(ctx, req)
 	if err == nil {
 		s.cleanFor(providerBlock, req.Config, resp.Diagnostics)
@@ -87,14 +81,14 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 	return resp, err
 }
 
-// PlanResourceChange sanitizes the diagnostics, and hints at a destroy if there is anything to destroy.
+// PlanResourceChange sanitizes the diagnostics, and tells a destroy how to get past the configuration's errors.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	resp, err := s.Server.PlanResourceChange(ctx, req)
 	if err != nil {
 		return resp, err
 	}
 	s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
-	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.mayDestroy && s.hasRefreshed() && !destroys {
+	if destroys := rawvalue.Of(req.ProposedNewState).IsNull(); s.inDestroy.Load() && !destroys {
 		hintAtDestroy(resp.Diagnostics)
 	}
 	return resp, nil
@@ -114,8 +108,8 @@ func hintAtDestroy(diagnostics []*tfprotov6.Diagnostic) {
 	}
 	for _, each := range slices.Backward(diagnostics) {
 		if each.Severity == tfprotov6.DiagnosticSeverityError {
-			each.Detail += "\n\nIf this error blocks `terraform destroy`, which plans the configuration first, " +
-				"run `terraform apply -refresh-only` and then `terraform destroy -refresh=false`."
+			each.Detail += "\n\nTerraform plans the configuration before it destroys. To skip that plan, " +
+				"run `terraform apply -refresh-only`, and then repeat this command with -refresh=false."
 			return
 		}
 	}

@@ -224,21 +224,13 @@ func TestDiscardedPlanFailsNoLaterOne(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	r := create(t, lab, "proxmox_vm", vm)
-	run := func(command string, s step) *protocol.Saved {
-		lab.Notes.Command = command
+	run := func(s step) *protocol.Saved {
 		lab.Restart(t)
 		return r.Save(t, s)
 	}
-	other := vm.With(t, "template", 9001)
-	run("first", step{Config: other, Unknown: []string{"template"}})
-	next := run("second", step{Config: other, NoRefresh: true})
-	if next.Planning.WantContains(t, "unknown in an earlier plan"); next.Verb != protocol.Replace {
-		t.Errorf("got %s, want a replacement: %s", next.Verb, next.Planning)
-	}
-
 	moved := vm.With(t, "node", "pve2").With(t, "allowed_nodes", list("pve2"))
-	saved := run("third", step{Config: moved})
-	run("fourth", step{Config: moved, Unknown: []string{"allowed_nodes"}})
+	saved := run(step{Config: moved})
+	run(step{Config: moved, Unknown: []string{"allowed_nodes"}})
 	lab.Restart(t)
 	saved.Apply(t)
 	r.State.Want(t, object{"node": "pve2"})

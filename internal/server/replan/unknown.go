@@ -3,7 +3,6 @@ package replan
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/vmihailenco/msgpack/v5"
@@ -68,21 +67,4 @@ func isNewTemplate(value rawvalue.Value) bool {
 	return d.Decode(&refinements) == nil &&
 		msgpack.Unmarshal(refinements[keyLowerBound], &lower) == nil && lower.Limit == leastVMID &&
 		msgpack.Unmarshal(refinements[keyUpperBound], &upper) == nil && upper.Limit == mostVMID
-}
-
-// canonical returns a known value in an encoding that does not depend on the order of its keys.
-// It omits null attributes.
-func canonical(value rawvalue.Value) rawvalue.Value {
-	members := value.Members()
-	if members == nil {
-		return value
-	}
-	if !value.IsList() {
-		members = slices.DeleteFunc(members, func(each rawvalue.Member) bool { return each.Value.IsNull() })
-		slices.SortFunc(members, func(a, b rawvalue.Member) int { return strings.Compare(a.Key, b.Key) })
-	}
-	for i, each := range members {
-		members[i].Value = canonical(each.Value)
-	}
-	return rawvalue.Join(members, value.IsList())
 }

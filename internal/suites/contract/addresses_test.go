@@ -12,6 +12,8 @@ import (
 var (
 	// allocated are the kinds whose create makes a new thing for the same configuration.
 	allocated = []string{"vm", "container", "template", "volume", "seed_iso"}
+	// recreatable are the kinds whose thing may be destroyed at one address and created at another.
+	recreatable = []string{"acl", "image", "snapshot", "user_token"}
 	// overwritten are the kinds whose create succeeds although their thing exists.
 	overwritten = []string{"firewall", "fence_action", "cluster_options", "node_settings", "apt_repository"}
 )
@@ -90,10 +92,7 @@ func (w *world) rename(t *testing.T, destroysFirst bool) {
 	h, renamed := w.harness(), w.lab.Manage(t, w.subject.resource())
 	var gone, made *protocol.Saved
 	w.lab.Restart(t)
-	recreates := w.subject.kind == "acl"
-	if recreates { // Until the CLI has loaded the old state, the entry "already exists".
-		wantNoError(t, h.Refresh(t))
-	}
+	recreates := slices.Contains(recreatable, w.subject.kind)
 	inOrder(destroysFirst, func() { gone = h.Save(t, protocol.Step{}) }, func() { made = renamed.Save(t, protocol.Step{Config: w.subject.config}) })
 	planning := slices.Concat(gone.Planning, made.Planning)
 	if !w.subject.createsAnother() && !recreates {
@@ -102,12 +101,10 @@ func (w *world) rename(t *testing.T, destroysFirst bool) {
 		return
 	}
 	wantNoError(t, planning)
-	w.lab.Elsewhere(t)
 	if recreates && !destroysFirst {
-		made.Apply(t).Errors().WantContains(t, "already exists")
-		gone.Apply(t).Errors().WantContains(t, "moved {")
-		w.wantUnchanged(t)
-		return
+		w.lab.Restart(t) // The create needs the plan's note.
+	} else {
+		w.lab.Elsewhere(t)
 	}
 	inOrder(destroysFirst, func() { wantNoError(t, gone.Apply(t)) }, func() { wantNoError(t, made.Apply(t)) })
 	h.Resource = renamed

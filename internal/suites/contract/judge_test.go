@@ -151,7 +151,7 @@ func (r *round) mayRefuse(a *attribute, c change) bool {
 		return r.Verb == protocol.Refused || c.how == unknown && r.Applying.Errors()[0].Attribute != nil
 	}
 	// The provider does not replace on a guess, and the CLI does not let an update become a replacement.
-	return c.how == unknown && !c.keepsValue() && r.Applying.Contains("unknown in the plan forces replacement")
+	return c.how == unknown && !c.keepsValue() && r.Applying.Contains(protocol.BecameReplacement)
 }
 
 func (r *round) warnsOf(a *attribute) bool {

@@ -42,8 +42,6 @@ func (s subject) at(vmid int) subject {
 
 var volume = subject{resource: "proxmox_volume", config: object{"name": "data", "storage": "local-zfs", "size_gib": 1}}
 
-const contested = "needs its .terraform directory"
-
 func TestAutomaticVMIDsSkipConfiguredOnes(t *testing.T) {
 	t.Parallel()
 	for name, pair := range map[string][2]subject{
@@ -56,8 +54,7 @@ func TestAutomaticVMIDsSkipConfiguredOnes(t *testing.T) {
 				lab := newLab(t, object{"pool": pool})
 				applied(t, lab, "proxmox_pool", object{"name": "ids"})
 				order := map[any][2]int{nil: {0, 1}, "ids": {1, 0}}[pool]
-				plans, diagnostics := planAll(t, lab, pair[order[0]], pair[order[1]])
-				diagnostics.WantContains(t, contested)
+				plans, _ := planAll(t, lab, pair[order[0]], pair[order[1]])
 				applyAll(t, lab, plans[order[0]], plans[order[1]])
 			})
 		}
@@ -118,9 +115,8 @@ func TestWarningsOfVMIDs(t *testing.T) {
 	lab := newLab(t, object{"pool": "ids"})
 	applied(t, lab, "proxmox_pool", object{"name": "ids"})
 	for want, runs := range map[string][][]subject{
-		"":        {{vm.at(20060), vm.at(20070), vm.at(20095)}, {vm, container, vm.at(20002)}, {vm, volume}},
-		few:       {{vm, vm.at(20095), container}, {vm.at(20095), volume}},
-		contested: {{vm, container, vm.at(20001)}, {vm.at(20010), vm.at(20011), vm, vm}},
+		"":  {{vm.at(20060), vm.at(20070), vm.at(20095)}, {vm, container, vm.at(20002)}, {vm, volume}, {vm, container, vm.at(20001)}},
+		few: {{vm, vm.at(20095), container}, {vm.at(20095), volume}},
 	} {
 		for _, all := range runs {
 			switch _, diagnostics := planAll(t, lab, all...); {

@@ -18,12 +18,6 @@ func applySays(words string, times int, afterPlan ...action) action {
 	}
 }
 
-// fromFile leaves the apply of a plan to another command.
-func fromFile(u *user) {
-	u.lab.Notes.Command += " saved"
-	u.lab.Notes.AppliesSavedPlan = true
-}
-
 func TestAReplacedGuestIsNoDuplicate(t *testing.T) {
 	t.Parallel()
 	const named = `"web" on pve1`
@@ -31,14 +25,8 @@ func TestAReplacedGuestIsNoDuplicate(t *testing.T) {
 	elsewhere := func(u *user) { u.lab.Elsewhere(u.t) }
 	for _, s := range []subject{vm, container, template} {
 		t.Run(s.resource, func(t *testing.T) {
-			for _, how := range []action{do(), fromFile} {
-				isQuiet := do(createsFirst, applySays(named, 0, how))
-				story(t, s, apply, replace, isQuiet, later, replace, isQuiet, later, taint, isQuiet,
-					// A discarded plan hides no duplicate, and neither does the replacement of another guest.
-					later, replace, isNotTold(named), loseState, planSays(named), applySays(named, 1, how),
-					later, replace, createsFirst, applySays(named, 1, how))
-			}
-			story(t, s, apply, later, replace, createsFirst, applySays("do not apply", 0, fromFile, elsewhere))
+			isQuiet := do(createsFirst, applySays(named, 0, elsewhere))
+			story(t, s, apply, replace, isQuiet, later, replace, isQuiet, later, taint, isQuiet)
 		})
 	}
 }

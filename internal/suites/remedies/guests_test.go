@@ -88,7 +88,7 @@ func TestGuests(t *testing.T) {
 			},
 			{"configure at least size_gib =", do(withData, apply, set(size, 1)), either(set(size, 2))},
 			{"or list size_gib in lifecycle", do(withData, apply, grown(g.slot)), either(set(size, 20), ignore(size))},
-			{"If this error blocks", do(withData, apply, grown(g.slot), set("pool", "missing")), either(do(refreshOnly, remove, noRefresh))},
+			{"To skip that plan", do(withData, apply, grown(g.slot), set("pool", "missing"), inDestroy), either(do(refreshOnly, remove, noRefresh))},
 			{"If you need that flag", do(withData, apply, grown(g.slot), remove, noRefresh), either(apply, do(refreshOnly, noRefresh))},
 			{"Remove ha.state, so that HA follows", do(stopped, set("ha.state", "started")), either(omit("ha.state"))},
 			{"and remove ha.group", set("ha.group", "old"), either(omit("ha.group"))},

@@ -75,7 +75,6 @@ func TestImage(t *testing.T) {
 			do(source("a.raw", disk), apply, loseState),
 			either(imports("pve1/local:import/a.raw"), set("file_name", "b.raw")),
 		},
-		{"the object is destroyed and recreated", do(source("a.raw", disk), apply, taint), either(do(untaint, isSettled))},
 		{
 			"To replace the file now, use -replace",
 			do(source("a.raw", disk), applied("file_name", "a.raw"), unknown("source_file")),

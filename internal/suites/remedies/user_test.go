@@ -2,7 +2,6 @@
 package remedies
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/http"
 	"strings"
@@ -122,6 +121,7 @@ func applied(pairs ...any) action { return do(set(pairs...), apply) }
 func ignore(paths ...string) action { return func(u *user) { u.next.Ignore = paths } }
 
 func replace(u *user)   { u.next.Replace = true }
+func inDestroy(u *user) { u.lab.Destroys = true }
 func noRefresh(u *user) { u.next.NoRefresh = true }
 func taint(u *user)     { u.managed.Tainted = true }
 func untaint(u *user)   { u.managed.Tainted = false }
@@ -135,7 +135,6 @@ func remove(u *user) { u.config = nil }
 func (u *user) plan() *protocol.Saved {
 	step := u.next
 	step.Config, u.next = u.config, protocol.Step{Ignore: step.Ignore}
-	u.lab.Notes.Command, u.lab.Notes.AppliesSavedPlan = rand.Text(), false
 	u.lab.Restart(u.t)
 	return u.managed.Save(u.t, step)
 }

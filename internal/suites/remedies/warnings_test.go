@@ -55,9 +55,14 @@ func TestAnApplyWarnsOnceOfADuplicateName(t *testing.T) {
 	}
 }
 
+func TestAnOrdinaryErrorAdvisesNoDestroy(t *testing.T) {
+	t.Parallel()
+	story(t, vm, apply, set("pool", "missing"), planSays("There is no pool"), isNotTold("-refresh=false"))
+}
+
 func TestTheRefusalOfADestroyAdvisesNoFlag(t *testing.T) {
 	t.Parallel()
-	story(t, vm, applied("protection", true), set("template", 9001), planSays("it is protected", "hold back"), isNotTold("-refresh=false"))
+	story(t, vm, applied("protection", true), set("template", 9001), inDestroy, planSays("it is protected", "hold back"), isNotTold("-refresh=false"))
 }
 
 func TestAGuestThatIsGoneIsNamedOnce(t *testing.T) {

@@ -51,6 +51,11 @@ type Plan struct {
 	Refreshed bool
 	// InState reports whether one of the states that the CLI has loaded so far manages a thing.
 	InState func(claim.Thing) bool
+	// IsSecond is set for the second plan of a replacement, whose warnings the CLI drops, and may be set for the
+	// plan of a resource that the refresh has found gone.
+	IsSecond bool
+	// FateOf tells the run that a create has found its recreatable thing in Proxmox VE, and returns what becomes of that.
+	FateOf func(claim.Thing) claim.Fate
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
 
@@ -61,16 +66,27 @@ type Plan struct {
 	NewTemplate bool
 }
 
-// Recreates reports whether an existing thing that is planned as new is in the state, and warns if so.
-// It may be this resource's own, because the CLI plans a tainted resource as a plain create.
+// Recreates reports whether a thing that exists may be planned as new, and warns unless that is known to work.
+// The thing may be this resource's own, because the CLI plans a tainted resource as a plain create.
 func (p *Plan) Recreates(thing claim.Thing, at path.Path, diags *diag.Diagnostics) bool {
-	if !p.InState(thing) {
-		return false
+	fate := claim.Unmanaged
+	if thing.Recreatable {
+		fate = p.FateOf(thing)
+	} else if p.InState(thing) {
+		fate = claim.Managed
 	}
-	diags.AddAttributeWarning(at, "An existing object is planned to be created again",
-		"The "+thing.Name+" is already in the Terraform state, possibly under another address. If this resource is tainted, the object is "+
-			"destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the resource, add a moved block.")
-	return true
+	switch fate {
+	case claim.Managed:
+		diags.AddAttributeWarning(at, "An existing object is planned to be created again",
+			"The "+thing.Name+" is already in the Terraform state, possibly under another address. If this resource is tainted, the object is "+
+				"destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the resource, add a moved block.")
+	case claim.Unseen:
+		diags.AddAttributeWarning(at, "An object that is to be created already exists",
+			"The "+thing.Name+" already exists, so the apply fails unless this plan also destroys it at another address. "+
+				"If it does not, choose another name. Or import it, for example because the run that created it was killed:\n  terraform import <address> '"+thing.ImportID+"'")
+	case claim.Unmanaged, claim.Destroyed:
+	}
+	return fate != claim.Unmanaged
 }
 
 // WithPlan returns the context for a plan.
@@ -83,5 +99,8 @@ func PlanOf(ctx context.Context) *Plan {
 	if plan, exists := ctx.Value(planKey{}).(*Plan); exists {
 		return plan
 	}
-	return &Plan{IsNewTemplate: func(string) bool { return false }, InState: func(claim.Thing) bool { return false }}
+	return &Plan{
+		IsNewTemplate: func(string) bool { return false }, InState: func(claim.Thing) bool { return false },
+		FateOf: func(claim.Thing) claim.Fate { return claim.Unmanaged },
+	}
 }

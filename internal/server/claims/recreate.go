@@ -1,0 +1,167 @@
+package claims
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/runfacts/notes"
+	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase/claim"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// A new for_each key destroys a recreatable thing at one address and creates it at another, in any order. A
+// create that comes first waits for the destroy. The CLI may hold that back until the create has ended, so the
+// plan leaves the destroy in a note, and the create then applies it. The later destroy leaves the new thing.
+//
+// Only that note allows a create to delete anything. Every plan of the create takes it, and only a plan that
+// also has the destroy writes it again. So the apply never finds the note of a discarded plan.
+
+// recreation is the part of an [entry] that concerns a recreatable thing.
+type recreation struct {
+	// planned is the destroy that this process has planned, and noted the one that an earlier process has.
+	planned, noted *destruction
+	// isInTheWay is set if the plan of a create has found the thing in Proxmox VE.
+	isInTheWay bool
+	// hadDestroy is set once a destroy has ended, and blockedCreate if a create has failed before any.
+	hadDestroy, blockedCreate bool
+}
+
+// destruction is a planned destroy, as the protocol encodes it.
+type destruction struct{ State, Private []byte }
+
+// recreationNotes passes destroys from a plan to its apply.
+type recreationNotes struct {
+	store notes.Store
+	// endpoint keeps the provider blocks of different clusters apart.
+	endpoint rawvalue.Value
+}
+
+func (n *recreationNotes) fact(thing claim.Thing) string {
+	return fmt.Sprintf("%x %s", n.endpoint, thing.Name)
+}
+
+func (n *recreationNotes) put(thing claim.Thing, d *destruction) {
+	if content, err := json.Marshal(d); err == nil {
+		_ = n.store.Put(notes.Recreated, n.fact(thing), content) // Without it, the create only waits.
+	}
+}
+
+// takeInto moves a thing's note, if there is one, into its entry. The caller holds the entry's lock.
+func (n *recreationNotes) takeInto(e *entry, thing claim.Thing) {
+	content, d := n.store.Content(notes.Recreated, n.fact(thing)), new(destruction)
+	if n.store.Take(notes.Recreated, n.fact(thing)) && json.Unmarshal(content, d) == nil {
+		e.noted = d
+	}
+}
+
+// fateOf implements [handover.Plan.FateOf]. The CLI may load the state that has the thing only after this plan,
+// so the plan fails only for a thing that is known to be another one, or if it would destroy its own first.
+func (s *server) fateOf(thing claim.Thing, replacesAnother bool) claim.Fate {
+	e := s.entryOf(thing)
+	isKept, isInState := len(e.visit(thing, func(p *part) bool { return p.has(keeps) })) > 0, e.isInState()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.isInTheWay = true
+	if !s.unchecked.Load() {
+		s.notes.Load().takeInto(e, thing)
+	}
+	switch {
+	case isInState && isKept:
+		return claim.Managed
+	case isInState:
+		return claim.Destroyed // It is tainted, or no longer configured.
+	case e.gone, replacesAnother:
+		return claim.Unmanaged
+	case e.noted != nil:
+		return claim.Destroyed
+	}
+	return claim.Unseen
+}
+
+// planRecreation writes the note once the run has planned both the destroy and the create of a thing.
+func (s *server) planRecreation(v verb, thing claim.Thing, req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
+	e := s.entryOf(thing)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch {
+	case v == creates:
+		s.notes.Load().takeInto(e, thing)
+	case v == destroys && !hasError(resp.Diagnostics):
+		state, secrets := rawvalue.Of(req.PriorState), paths{}
+		for _, name := range thing.Secrets {
+			secrets.add([]string{name})
+		}
+		if len(secrets) > 0 {
+			state = secrets.nullIn(state)
+		}
+		e.planned = &destruction{State: state, Private: resp.PlannedPrivate}
+	}
+	if other, conflicts := e.parts[whole].conflict(e.imported); conflicts && other == creates && e.planned != nil {
+		s.notes.Load().put(thing, e.planned)
+	}
+}
+
+// The CLI starts a destroy as soon as those of its dependents have ended. So a create waits for it until the apply
+// has destroyed nothing for destroyGrace.
+const (
+	destroyGrace     = 2 * time.Second
+	destroyGraceStep = 20 * time.Millisecond
+)
+
+// awaitDestroy waits for the destroy of a thing that is in the way of a create.
+func (s *server) awaitDestroy(ctx context.Context, e *entry) {
+	for quiet := time.Duration(0); quiet < destroyGrace && e.is(&e.isInTheWay) && !e.is(&e.hadDestroy); quiet += destroyGraceStep {
+		ended := s.ended.Load()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(destroyGraceStep):
+		}
+		if s.begun.Load() > ended {
+			quiet = 0
+		}
+	}
+}
+
+// recreate applies a create, after the noted destroy if that is still due. The caller holds the thing's turn.
+func (s *server) recreate(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	e := s.entryOf(s.thingOf(req.TypeName, req.PlannedState))
+	e.mu.Lock()
+	noted, isInTheWay := e.noted, e.isInTheWay && !e.hadDestroy
+	e.mu.Unlock()
+
+	var before []*tfprotov6.Diagnostic
+	if noted != nil && isInTheWay && ctx.Err() == nil {
+		null := &tfprotov6.DynamicValue{MsgPack: rawvalue.Null}
+		destroyed, err := s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, noted.Private), &tfprotov6.ApplyResourceChangeRequest{
+			TypeName: req.TypeName, PriorState: &tfprotov6.DynamicValue{MsgPack: noted.State}, PlannedState: null, Config: null,
+			PlannedPrivate: noted.Private, ProviderMeta: req.ProviderMeta,
+		})
+		if err != nil {
+			return nil, err
+		}
+		if before, isInTheWay = destroyed.Diagnostics, false; hasError(before) {
+			e.set(&e.blockedCreate)
+			return &tfprotov6.ApplyResourceChangeResponse{NewState: null, Diagnostics: before}, nil
+		}
+	}
+	resp, err := s.Server.ApplyResourceChange(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if isInTheWay && hasError(resp.Diagnostics) {
+		e.set(&e.blockedCreate)
+	}
+	resp.Diagnostics = append(before, resp.Diagnostics...)
+	return resp, nil
+}
+
+func hasError(diagnostics []*tfprotov6.Diagnostic) bool {
+	return slices.ContainsFunc(diagnostics, func(d *tfprotov6.Diagnostic) bool { return d.Severity == tfprotov6.DiagnosticSeverityError })
+}

@@ -1,0 +1,29 @@
+package handover
+
+import "context"
+
+// Command is what the provider knows of the CLI's command beyond the protocol. The zero value knows nothing.
+type Command struct {
+	// ID is shared by the processes of one plan, apply or destroy, and by no others. It is "" for any other command.
+	ID string
+	// Destroys is set for a destroy or its plan. The CLI then refreshes with an ordinary plan, which it discards.
+	Destroys bool
+	// CreatesFirst reports whether the configuration may use create_before_destroy. It is nil if it does not.
+	CreatesFirst func() bool
+}
+
+// MayCreateFirst reports whether an apply may create a resource before it mentions the one that is replaced.
+func (c Command) MayCreateFirst() bool { return c.CreatesFirst != nil && c.CreatesFirst() }
+
+type commandKey struct{}
+
+// WithCommand returns the context in which a provider is served or configured for a command.
+func WithCommand(ctx context.Context, c Command) context.Context {
+	return context.WithValue(ctx, commandKey{}, c)
+}
+
+// CommandOf returns the command of a context.
+func CommandOf(ctx context.Context) Command {
+	c, _ := ctx.Value(commandKey{}).(Command)
+	return c
+}

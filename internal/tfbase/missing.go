@@ -1,0 +1,38 @@
+package tfbase
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// Missing returns the error for a name that neither the cluster nor the run has. It is only a warning if the
+// provider cannot learn what its other blocks create.
+func Missing(client *proxmox.Client, at path.Path, summary, detail string) diag.Diagnostic {
+	if client.Facts.KnowsAllCreated() {
+		return diag.NewAttributeErrorDiagnostic(at, summary, detail)
+	}
+	const unless = "The apply fails unless another provider block creates it. To find that out, the provider needs a directory of its own in TMPDIR."
+	return unconfirmed{
+		DiagnosticWithPath: diag.NewAttributeWarningDiagnostic(at, "An object that the plan refers to does not exist yet", summary+". "+unless),
+		refusal:            diag.NewAttributeErrorDiagnostic(at, summary, detail+" If another provider block creates it, apply that resource first, with -target."),
+	}
+}
+
+// unconfirmed is a warning of [Missing].
+type unconfirmed struct {
+	diag.DiagnosticWithPath
+
+	refusal diag.Diagnostic
+}
+
+// RejectMissing turns the warnings of [Missing] into errors, for a plan whose apply may destroy something
+// before it fails.
+func RejectMissing(diags diag.Diagnostics) {
+	for i, each := range diags {
+		if missing, isMissing := each.(unconfirmed); isMissing {
+			diags[i] = missing.refusal
+		}
+	}
+}
