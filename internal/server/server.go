@@ -16,13 +16,14 @@ import (
 	"terraform-provider-proxmox/internal/server/nullargs"
 	"terraform-provider-proxmox/internal/server/packed"
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/server/repeats"
 	"terraform-provider-proxmox/internal/server/replan"
 )
 
-// Serve returns the protocol server of a provider. A request passes messages, decoys, replan,
+// Serve returns the protocol server of a provider. A request passes repeats, messages, decoys, replan,
 // clusters, claims, moves, nullargs and packed before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p)))
+	return repeats.Wrap(ctx, messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p))))
 }
 
 // ServeWithoutDecoys returns a server whose schemas have only real attributes.
