@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Check judges one plan. It reads the guest before and after the apply from c, and the cluster through c.Client.View,
@@ -117,6 +118,9 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 		}
 	}
 
+	if !c.Creates() || c.Predecessor != 0 || c.Tainted != 0 {
+		tfbase.RejectMissing(f.Diagnostics)
+	}
 	if c.Targets != nil {
 		c.Targets = d.Decided.Nodes
 	}

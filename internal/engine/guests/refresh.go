@@ -58,7 +58,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if client == nil {
 		return ctx, nil, func() {}
 	}
-	r.RecordRefreshed(ctx, state, req.Private, diags)
+	r.RecordRefreshed(ctx, state, resp.Private, diags)
 	if r.Data.KeepsState(ctx, diags) {
 		SaveIdentity(ctx, resp.Identity, state, diags)
 		return ctx, nil, func() {}
@@ -98,7 +98,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		state.Save(ctx, &f.resp.State.Raw, diags)
 		if !RestoresMarker(state) {
 			diags.AddWarning("A guest has lost its marker", "The provider cannot change "+who+" until the marker is back. "+
-				"For a VM or container, restore_marker = true writes it again.\n\n"+explain.Sentence(problem.Error()))
+				"For a VM or container, restore_marker = true writes it again.\n\n"+problem.Error())
 		}
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.

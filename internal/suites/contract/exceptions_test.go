@@ -79,8 +79,8 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"The plan keeps the prior value, since another would force replacement. The next only drops it from the state.",
 	},
 	{
-		`vm\+inherited/(disks|network)[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
-		"A VM keeps its boot disk and its first network device.",
+		`vm\+inherited/disks[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
+		"A VM keeps its boot disk.",
 	},
 	{
 		`vm\+inherited/disks\["scsi0"\]\.storage/.*`, `^the plan did not show storage:`,

@@ -185,7 +185,7 @@ func TestADestroyRestoresTheMarker(t *testing.T) {
 	}
 	eachGuest(t, func(t *testing.T, g guest) {
 		story(t, g.subject, applied("restore_marker", true), later, unmarked, announces(), destroy, isGone)
-		story(t, g.subject, applied("restore_marker", true), later, unmarked, replace, ends, isGone)
+		story(t, g.subject, applied("restore_marker", true), later, unmarked, replace, verbIs(protocol.Replace), replace, ends, has("marked", "true"))
 		story(t, g.subject, apply, later, unmarked, remove, planSays("it has lost its marker"))
 	})
 }
