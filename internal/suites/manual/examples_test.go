@@ -7,11 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
@@ -20,7 +18,8 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 // internal/docgen checks them too.
 var needsActions = regexp.MustCompile(`/actions/|/import-by-identity\.tf$|\.tfquery\.hcl$`)
 
-// TestAccExamplesAreValid validates every example against the schema, and checks its formatting.
+// TestAccExamplesAreValid checks the formatting of every example, and validates against the schema
+// those that internal/suites/quiet does not apply as they are written.
 func TestAccExamplesAreValid(t *testing.T) {
 	t.Parallel()
 
@@ -32,8 +31,9 @@ func TestAccExamplesAreValid(t *testing.T) {
 	hasActions := first.HasActions(t.Context())
 
 	var batches []*batch
+	applied := samples.AppliedAsWritten(t)
 	for _, file := range checkout.FilesMatching(t, regexp.MustCompile(`\.(tf|tfquery\.hcl)$`)) {
-		if hasActions || !needsActions.MatchString(file) {
+		if !applied[file] && (hasActions || !needsActions.MatchString(file)) {
 			batches = addToBatch(t, batches, file)
 		}
 	}
@@ -95,7 +95,7 @@ func addToBatch(t *testing.T, batches []*batch, file string) []*batch {
 func declaredIn(t *testing.T, file, text string) (names []string) {
 	t.Helper()
 
-	for _, block := range blocksOf(t, file, text) {
+	for _, block := range samples.Blocks(t, file, text) {
 		switch block.Type {
 		case "variable":
 			names = append(names, "var."+block.Labels[0])
@@ -112,42 +112,29 @@ func declaredIn(t *testing.T, file, text string) (names []string) {
 	return names
 }
 
-// blocksOf returns the top-level blocks of a configuration.
-func blocksOf(t *testing.T, file, text string) hclsyntax.Blocks {
-	t.Helper()
-
-	parsed, problems := hclsyntax.ParseConfig([]byte(text), file, hcl.InitialPos)
-	if problems.HasErrors() {
-		t.Fatal(problems)
-	}
-	body, ok := parsed.Body.(*hclsyntax.Body)
-	if !ok {
-		t.Fatalf("%s has a configuration that is not in native HCL syntax", file)
-	}
-	return body.Blocks
-}
-
-// TestAccGuidesAreValid validates each guide's configurations, taken together, against the schema.
-// internal/docgen checks the blocks that this CLI does not support.
+// TestAccGuidesAreValid validates each guide's configurations, taken together, against the schema,
+// unless internal/suites/quiet applies them as they are written. internal/docgen checks the blocks
+// that this CLI does not support.
 func TestAccGuidesAreValid(t *testing.T) {
 	t.Parallel()
 
 	target := acctest.New(t)
 	hasActions := target.Workspace(t).HasActions(t.Context())
+	applied := samples.AppliedAsWritten(t)
 	for _, file := range checkout.FilesMatching(t, regexp.MustCompile(`\.md$`)) {
-		if !strings.HasPrefix(file, "templates/") || filepath.Base(file) == filepath.Base(firstVMGuide) {
+		if !strings.HasPrefix(file, "templates/") || applied[file] || filepath.Base(file) == filepath.Base(firstVMGuide) {
 			continue // TestAccFirstVM applies the configurations of the first guide.
 		}
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 
-			configuration := shownIn(t, file, hasActions)
+			configuration := samples.ShownIn(t, file, hasActions)
 			switch {
 			case configuration == "":
 				return
 			case strings.Contains(configuration, "required_providers"):
 			case strings.Contains(configuration, "provider \"proxmox\""):
-				configuration = requiresProvider + configuration
+				configuration = samples.RequiresProvider + configuration
 			default:
 				configuration = target.Provider() + configuration
 			}
@@ -156,36 +143,4 @@ func TestAccGuidesAreValid(t *testing.T) {
 			acctest.MustRun(t, workspace, "validate", "-no-color")
 		})
 	}
-}
-
-const requiresProvider = `terraform {
-  required_providers {
-    proxmox = { source = "holdfast/proxmox" }
-  }
-}
-`
-
-// shownIn returns a guide's configurations. It omits list blocks, which do not belong in a
-// configuration, and, unless actions is set, the blocks that need a CLI with actions.
-func shownIn(t *testing.T, file string, actions bool) string {
-	t.Helper()
-
-	var all strings.Builder
-	for _, shown := range terraformBlock.FindAllStringSubmatch(string(checkout.Read(t, file)), -1) {
-		for _, block := range blocksOf(t, file, shown[1]) {
-			if block.Type != "list" && (actions || !isNewer(block)) {
-				all.WriteString(shown[1][block.Range().Start.Byte:block.Body.EndRange.End.Byte] + "\n")
-			}
-		}
-	}
-	return all.String()
-}
-
-// isNewer reports whether the block needs a CLI that supports actions.
-func isNewer(block *hclsyntax.Block) bool {
-	_, byIdentity := block.Body.Attributes["identity"]
-	triggers := slices.ContainsFunc(block.Body.Blocks, func(inner *hclsyntax.Block) bool {
-		return slices.ContainsFunc(inner.Body.Blocks, func(each *hclsyntax.Block) bool { return each.Type == "action_trigger" })
-	})
-	return block.Type == "action" || byIdentity || triggers
 }

@@ -11,11 +11,10 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 const firstVMGuide = "../../../templates/guides/first-vm.md"
-
-var terraformBlock = regexp.MustCompile("(?s)```terraform\n(.*?)```")
 
 // TestAccFirstVM follows the guide: it runs the script on a fresh node, and applies the guide's
 // configuration with the script's files.
@@ -25,7 +24,7 @@ func TestAccFirstVM(t *testing.T) {
 	t.Parallel()
 
 	target := acctest.OnlyLab(t, "the script runs on a simulated node")
-	blocks := terraformBlock.FindAllStringSubmatch(string(content(t, firstVMGuide)), -1)
+	blocks := samples.TerraformBlock.FindAllStringSubmatch(string(content(t, firstVMGuide)), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the guide shows %d configurations, not 2", len(blocks))
 	}

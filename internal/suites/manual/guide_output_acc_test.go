@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 var (
@@ -58,7 +59,7 @@ func TestAccGuidesShowRealOutput(t *testing.T) {
 func exampleWith(t *testing.T, guide, text string) string {
 	t.Helper()
 
-	for _, block := range terraformBlock.FindAllStringSubmatch(guide, -1) {
+	for _, block := range samples.TerraformBlock.FindAllStringSubmatch(guide, -1) {
 		if strings.Contains(block[1], text) {
 			return block[1]
 		}

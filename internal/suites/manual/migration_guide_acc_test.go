@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 // TestAccMigrationGuide follows the import in the guide for switching providers. A running VM
@@ -24,7 +25,7 @@ func TestAccMigrationGuide(t *testing.T) {
 	acctest.Must(t, target.Hand.Power(t.Context(), vmid, "start"))
 	before := target.Proxy.Count()
 
-	shown := shownIn(t, "templates/guides/switching.md", false)
+	shown := samples.ShownIn(t, "templates/guides/switching.md", false)
 	_, recipe, found := strings.Cut(shown, "import {")
 	if !found {
 		t.Fatal("the guide imports nothing")

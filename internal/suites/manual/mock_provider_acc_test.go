@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/samples"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -29,13 +30,13 @@ func TestAccMockProvider(t *testing.T) {
 	t.Parallel()
 
 	workspace := acctest.OnlyLab(t, "a mock provider reaches no node").Workspace(t)
-	root, examples := requiresProvider, []byte{}
+	root, examples := samples.RequiresProvider, []byte{}
 	for name := range protocol.New(t, provider.New("test")()).Schemas.ResourceSchemas {
 		example := checkout.Read(t, filepath.Join("examples", "resources", name, "resource.tf"))
 		examples = append(examples, example...)
 		dir := filepath.Join(workspace.Dir(), name)
 		acctest.Must(t, os.Mkdir(dir, 0o700))
-		write(t, dir, "main.tf", append([]byte(requiresProvider), example...))
+		write(t, dir, "main.tf", append([]byte(samples.RequiresProvider), example...))
 		root += fmt.Sprintf("module %q {\n  source = \"./%[1]s\"\n", name)
 		for _, match := range declaredVariable.FindAllSubmatch(example, -1) {
 			value := "example-value"

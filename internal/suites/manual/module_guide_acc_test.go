@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 // TestAccModuleGuide runs the module and the test from the guide on testing modules, with the
@@ -17,7 +18,7 @@ func TestAccModuleGuide(t *testing.T) {
 	t.Parallel()
 
 	guide := string(checkout.Read(t, "templates/guides/testing-modules.md"))
-	modules := terraformBlock.FindAllStringSubmatch(guide, -1)
+	modules := samples.TerraformBlock.FindAllStringSubmatch(guide, -1)
 	tests := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	if len(modules) != 2 || len(tests) != 2 {
 		t.Fatalf("the guide shows %d configurations and %d tests, want 2 of each", len(modules), len(tests))

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 var (
@@ -28,7 +29,7 @@ func TestRecordRelease(t *testing.T) {
 	if !workspace.HasActions(t.Context()) {
 		t.Fatal("recording needs Terraform 1.14 or newer as TF_CLI, which shows the schemas of actions")
 	}
-	example{Variables: json.RawMessage("{}")}.write(t, workspace, newLab(t, ""))
+	example{Variables: json.RawMessage("{}")}.write(t, workspace, samples.NewLab(t, ""))
 	features := sourceFeatures(t, *recordSource)
 	features.addSchemas(t, []byte(acctest.MustRun(t, workspace, "providers", "schema", "-json")))
 
@@ -42,7 +43,7 @@ func TestRecordRelease(t *testing.T) {
 		}
 	})
 	if t.Failed() {
-		t.Fatal("nothing was recorded: add the prerequisites of the failed examples to fixtures_test.go")
+		t.Fatal("nothing was recorded: add the prerequisites of the failed examples to internal/acctest/samples/fixtures.go")
 	}
 	save(t, *recordName, interfaceFile, features)
 	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))
@@ -77,12 +78,12 @@ func releasedWorkspace(t *testing.T) *cli.Workspace {
 func (e *example) record(t *testing.T) {
 	t.Helper()
 
-	fixture := fixtureOf(t, e.Name)
-	e.Version, e.Provider, e.Variables = fixture.version, fixture.provider, fixture.variablesOf(t, *e)
-	e.Configuration = strings.NewReplacer(fixture.names...).Replace(e.Configuration)
-	target, workspace := newLab(t, e.Version), releasedWorkspace(t)
-	replay(t, target, fixture.requests)
-	acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), bootTime))
+	fixture := samples.FixtureOf(t, e.Name)
+	setup := fixture.Setup(t, e.Name, e.Configuration)
+	e.Version, e.Provider, e.Variables, e.Configuration = fixture.Version, setup.Provider, setup.Variables, setup.Configuration
+	target, workspace := samples.NewLab(t, e.Version), releasedWorkspace(t)
+	samples.Replay(t, target, fixture.Requests)
+	acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), samples.BootTime))
 	recorder := startRecorder(t, target)
 	e.write(t, workspace, target)
 	_, err := workspace.Apply(t.Context())
@@ -97,7 +98,7 @@ func (e *example) record(t *testing.T) {
 	e.Guests = guestsOf(t, target)
 	settle(t, target, e.Guests)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only") // Pick up the addresses of guests that have booted since.
-	e.Requests = pinRandomValues(t, target, append(fixture.requests, recorder.recorded(t)...))
+	e.Requests = pinRandomValues(t, target, append(fixture.Requests, recorder.recorded(t)...))
 
 	state, err := os.ReadFile(filepath.Join(workspace.Dir(), "terraform.tfstate"))
 	if os.IsNotExist(err) {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 var (
@@ -37,7 +38,7 @@ type recorder struct {
 	transport http.RoundTripper
 
 	mu       sync.Mutex
-	requests []request
+	requests []samples.Request
 	tasks    []string // one per request; empty if it started no task.
 }
 
@@ -47,7 +48,7 @@ func startRecorder(t *testing.T, target *acctest.Target) *recorder {
 
 	lab, err := url.Parse(target.Direct)
 	acctest.Must(t, err)
-	r := &recorder{target: target, transport: labTransport(t, target)}
+	r := &recorder{target: target, transport: samples.Transport(t, target)}
 	server := httptest.NewTLSServer(&httputil.ReverseProxy{Rewrite: func(each *httputil.ProxyRequest) { each.SetURL(lab) }, Transport: r})
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
@@ -59,7 +60,7 @@ func startRecorder(t *testing.T, target *acctest.Target) *recorder {
 // RoundTrip forwards changes one at a time, so that they are recorded in the order the lab received
 // them.
 func (r *recorder) RoundTrip(sent *http.Request) (*http.Response, error) {
-	path := strings.TrimPrefix(strings.TrimPrefix(sent.URL.EscapedPath(), apiPrefix), "/api2/extjs")
+	path := strings.TrimPrefix(strings.TrimPrefix(sent.URL.EscapedPath(), samples.APIPrefix), "/api2/extjs")
 	if sent.Method == http.MethodGet || changesNothing.MatchString(path) {
 		return r.transport.RoundTrip(sent)
 	}
@@ -80,11 +81,11 @@ func (r *recorder) RoundTrip(sent *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	content, err := peek(&response.Body)
-	task, secret := generated(content)
+	task, secret := samples.Generated(content)
 	if task != "" && !at.IsZero() {
 		_ = r.target.Hand.Wait(sent.Context(), task) // The provider checks the result.
 	}
-	kept := request{Method: sent.Method, Path: strings.TrimSuffix(path+"?"+withoutDigest(sent.URL.RawQuery), "?"), Secret: secret, At: at}
+	kept := samples.Request{Method: sent.Method, Path: strings.TrimSuffix(path+"?"+withoutDigest(sent.URL.RawQuery), "?"), Secret: secret, At: at}
 	if kind := sent.Header.Get("Content-Type"); strings.HasPrefix(kind, "multipart/") {
 		kept.Type, kept.Upload = kind, body
 	} else {
@@ -111,12 +112,12 @@ func withoutDigest(form string) string {
 }
 
 // recorded returns the requests whose tasks succeeded.
-func (r *recorder) recorded(t *testing.T) []request {
+func (r *recorder) recorded(t *testing.T) []samples.Request {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	var succeeded []request
+	var succeeded []samples.Request
 	for i, each := range r.requests {
 		if r.tasks[i] == "" || r.target.Hand.Wait(t.Context(), r.tasks[i]) == nil {
 			succeeded = append(succeeded, each)
@@ -127,14 +128,14 @@ func (r *recorder) recorded(t *testing.T) []request {
 
 // pinRandomValues adds a request for each guest that sets the MAC addresses and UUIDs it has in
 // this lab. The request precedes the guest's first start, so that nothing is left pending.
-func pinRandomValues(t *testing.T, target *acctest.Target, requests []request) []request {
+func pinRandomValues(t *testing.T, target *acctest.Target, requests []samples.Request) []samples.Request {
 	t.Helper()
 
 	guests, err := target.Hand.LiveGuests(t.Context())
 	acctest.Must(t, err)
 	for _, guest := range guests {
 		id := strconv.Itoa(guest.VMID)
-		if !slices.ContainsFunc(requests, func(each request) bool { return strings.Contains(each.Form, "id="+id) }) {
+		if !slices.ContainsFunc(requests, func(each samples.Request) bool { return strings.Contains(each.Form, "id="+id) }) {
 			continue // One of the lab's own templates.
 		}
 		var config map[string]json.RawMessage
@@ -149,14 +150,14 @@ func pinRandomValues(t *testing.T, target *acctest.Target, requests []request) [
 		if len(form) == 0 {
 			continue
 		}
-		at := slices.IndexFunc(requests, func(each request) bool {
+		at := slices.IndexFunc(requests, func(each samples.Request) bool {
 			return each.Path == guest.Path()+"/status/start" || each.Path == guest.Path()+"/template" ||
 				each.Path == "/cluster/ha/resources" && strings.Contains(each.Form, id)
 		})
 		if at < 0 {
 			at = len(requests)
 		}
-		requests = slices.Insert(requests, at, request{Method: http.MethodPut, Path: guest.Path() + "/config", Form: form.Encode()})
+		requests = slices.Insert(requests, at, samples.Request{Method: http.MethodPut, Path: guest.Path() + "/config", Form: form.Encode()})
 	}
 	return requests
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 const (
@@ -29,7 +30,7 @@ type example struct {
 	// Provider has the expressions of provider settings that the example needs.
 	Provider map[string]string
 	State    json.RawMessage
-	Requests []request
+	Requests []samples.Request
 	// Guests has the node and power state of each guest after the apply, by VMID.
 	Guests map[int]string
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 // TestAccReleasedSeeds deletes each release's seeds, and applies its state again. Their inputs are the
@@ -67,7 +68,7 @@ func exampleOf(t *testing.T, release, name string) example {
 }
 
 // uploads returns the sorted checksums of the uploaded files.
-func uploads(t *testing.T, requests []request) []string {
+func uploads(t *testing.T, requests []samples.Request) []string {
 	t.Helper()
 
 	var sums []string

@@ -2,18 +2,14 @@ package releases
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/samples"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -27,78 +23,12 @@ func readdressed(text string) string {
 	return recordedSource.ReplaceAllString(text, "${1}"+acctest.Source)
 }
 
-// write copies an example unchanged into a workspace. An override file points each of its provider
-// blocks at the target.
+// write copies an example into a workspace, with the provider's current address.
 func (e example) write(t *testing.T, workspace *cli.Workspace, target *acctest.Target) {
 	t.Helper()
 
-	var missing, override strings.Builder
-	if !strings.Contains(e.Configuration, "required_providers") {
-		fmt.Fprintf(&missing, "terraform {\n  required_providers {\n    proxmox = { source = %q }\n  }\n}\n", acctest.Source)
-	}
-	providers := e.blocks(t, "provider")
-	if len(providers) == 0 {
-		missing.WriteString("provider \"proxmox\" {}\n")
-		providers = append(providers, &hclsyntax.Body{})
-	}
-	for _, block := range providers {
-		override.WriteString("provider \"proxmox\" {\n")
-		for name, value := range e.overrides(block, target) {
-			fmt.Fprintf(&override, "  %s = %s\n", name, value)
-		}
-		override.WriteString("}\n")
-	}
-	acctest.Must(t, workspace.Write(readdressed(e.Configuration)))
-	writeFile(t, workspace.Dir(), "lab.tf", []byte(missing.String()))
-	writeFile(t, workspace.Dir(), "lab_override.tf", []byte(override.String()))
-	writeFile(t, workspace.Dir(), "terraform.tfvars.json", e.Variables)
-}
-
-// overrides returns the endpoint, the credentials, and the defaults that a provider block lacks.
-func (e example) overrides(block *hclsyntax.Body, target *acctest.Target) map[string]string {
-	values := map[string]string{
-		"vmid_range": "{ first = 20000, last = 20999 }",
-		"defaults":   `{ node = "pve1", storage = "local-lvm", bridge = "vmbr0" }`,
-	}
-	if strings.Contains(e.Configuration, `resource "proxmox_template"`) {
-		values["template_range"] = "{ first = 9100, last = 9199 }"
-	}
-	maps.Copy(values, e.Provider)
-	maps.DeleteFunc(values, func(name, _ string) bool { return block.Attributes[name] != nil })
-
-	source := func(name string) string {
-		if block.Attributes[name] == nil {
-			return ""
-		}
-		return string(block.Attributes[name].Expr.Range().SliceBytes([]byte(e.Configuration)))
-	}
-	if alias := source("alias"); alias != "" {
-		values["alias"] = alias
-	}
-	values["endpoint"], values["fallback_endpoints"], values["ca_file"] = fmt.Sprintf("%q", target.Endpoint), "null", fmt.Sprintf("%q", target.CAFile)
-	if values["username"] != "" {
-		values["password"] = fmt.Sprintf("%q", target.Lab.RootPassword())
-	} else if !strings.HasPrefix(source("token_id"), "proxmox_user_token.") {
-		values["token_id"], values["token_secret"], values["token_secret_file"] = fmt.Sprintf("%q", target.TokenID), fmt.Sprintf("%q", target.TokenSecret), "null"
-	}
-	return values
-}
-
-// blocks returns the bodies of the configuration's top-level blocks of a type.
-func (e example) blocks(t *testing.T, kind string) []*hclsyntax.Body {
-	t.Helper()
-
-	file, problems := hclsyntax.ParseConfig([]byte(e.Configuration), e.Name, hcl.InitialPos)
-	if problems.HasErrors() {
-		t.Fatal(problems)
-	}
-	var bodies []*hclsyntax.Body
-	for _, block := range file.Body.(*hclsyntax.Body).Blocks {
-		if block.Type == kind {
-			bodies = append(bodies, block.Body)
-		}
-	}
-	return bodies
+	setup := samples.Setup{Name: e.Name, Configuration: readdressed(e.Configuration), Variables: e.Variables, Provider: e.Provider}
+	setup.Write(t, workspace, target)
 }
 
 // open returns a lab that contains what the example's state describes, and a workspace with that
@@ -106,14 +36,14 @@ func (e example) blocks(t *testing.T, kind string) []*hclsyntax.Body {
 func (e example) open(t *testing.T) (*acctest.Target, *cli.Workspace) {
 	t.Helper()
 
-	target := newLab(t, e.Version)
+	target := samples.NewLab(t, e.Version)
 	workspace := target.Workspace(t)
-	if len(e.blocks(t, "action")) != 0 {
+	if len(samples.Blocks(t, e.Name, e.Configuration, "action")) != 0 {
 		acctest.NeedActions(t, workspace)
 	}
 	e.write(t, workspace, target)
 
-	renamed := replay(t, target, e.Requests)
+	renamed := samples.Replay(t, target, e.Requests)
 	settle(t, target, e.Guests)
 	// OpenTofu uses a different registry than the Terraform that recorded the state.
 	registry, _, _ := strings.Cut(provider.Address, "/")

@@ -45,6 +45,7 @@ var arrows = map[string][]string{
 	"porting":      {},
 	"tree":         {},
 	"manual":       {},
+	"quiet":        {},
 	"functions":    {},
 	"provider":     {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
 	"resources":    {"seedconfig", "fenceconfig", "storagefiles", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},

@@ -1,4 +1,4 @@
-package releases
+package samples
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,20 +14,20 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/pvelab"
 )
 
 const (
-	apiPrefix = "/api2/json"
+	// APIPrefix precedes the path of a [Request].
+	APIPrefix = "/api2/json"
 	formType  = "application/x-www-form-urlencoded"
 	labSpeed  = 500
-	// bootTime is longer than a lab guest needs to start its agent and get addresses.
-	bootTime = time.Minute
+	// BootTime is longer than a lab guest needs to start its agent and get addresses.
+	BootTime = time.Minute
 )
 
-// request is an API request that changed something.
-type request struct {
+// Request is an API request that changed something.
+type Request struct {
 	Method string
 	// Path is below /api2/json, with the query.
 	Path string
@@ -43,27 +42,29 @@ type request struct {
 	At time.Time `json:",omitzero"`
 }
 
-func newLab(t *testing.T, version string) *acctest.Target {
+// NewLab starts a fast lab. The version and the nodes default to the lab's own.
+func NewLab(t *testing.T, version string, nodes ...string) *acctest.Target {
 	t.Helper()
-	return acctest.OnlyLab(t, "recorded requests are replayed", pvelab.Options{Version: version, Speed: labSpeed})
+	return acctest.OnlyLab(t, "the prerequisites are requests to a new lab", pvelab.Options{Version: version, Nodes: nodes, Speed: labSpeed})
 }
 
-func labTransport(t *testing.T, target *acctest.Target) *http.Transport {
+// Transport returns a transport that trusts the lab.
+func Transport(t *testing.T, target *acctest.Target) *http.Transport {
 	t.Helper()
 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(target.Lab.CAPEM())
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: 2 * time.Second}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, IdleConnTimeout: 2 * time.Second}
 	t.Cleanup(transport.CloseIdleConnections)
 	return transport
 }
 
-// replay sends requests one by one and waits for their tasks. It returns pairs of a
+// Replay sends requests one by one and waits for their tasks. It returns pairs of a
 // recorded secret and the one that this lab generated instead.
-func replay(t *testing.T, target *acctest.Target, requests []request) (renamed []string) {
+func Replay(t *testing.T, target *acctest.Target, requests []Request) (renamed []string) {
 	t.Helper()
 
-	client := &http.Client{Transport: labTransport(t, target)}
+	client := &http.Client{Transport: Transport(t, target)}
 	started := map[string]bool{}
 	for _, each := range requests {
 		if guest, is := strings.CutSuffix(each.Path, "/status/start"); is {
@@ -76,7 +77,7 @@ func replay(t *testing.T, target *acctest.Target, requests []request) (renamed [
 		rename := strings.NewReplacer(renamed...).Replace
 		body := append([]byte(rename(each.Form)), each.Upload...)
 		send := func() (int, []byte) {
-			sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+apiPrefix+rename(each.Path), bytes.NewReader(body))
+			sent, err := http.NewRequestWithContext(t.Context(), each.Method, target.Direct+APIPrefix+rename(each.Path), bytes.NewReader(body))
 			acctest.Must(t, err)
 			target.Lab.Clock().Pin(each.At)
 			signAsRoot(t, target, sent)
@@ -97,7 +98,7 @@ func replay(t *testing.T, target *acctest.Target, requests []request) (renamed [
 		if status != http.StatusOK {
 			t.Fatalf("the lab rejects %s %s %s: %d %s", each.Method, each.Path, each.Form, status, content)
 		}
-		task, secret := generated(content)
+		task, secret := Generated(content)
 		if task != "" {
 			if err := target.Hand.Wait(t.Context(), task); err != nil {
 				t.Fatalf("the task of %s %s %s failed: %v", each.Method, each.Path, each.Form, err)
@@ -117,13 +118,15 @@ func signAsRoot(t *testing.T, target *acctest.Target, sent *http.Request) {
 
 	data, err := target.Lab.Do(http.MethodPost, "/access/ticket", map[string]string{"username": "root@pam", "password": target.Lab.RootPassword()})
 	acctest.Must(t, err)
-	login := data.(map[string]any)
-	sent.Header.Set("Cookie", "PVEAuthCookie="+url.QueryEscape(login["ticket"].(string)))
-	sent.Header.Set("CSRFPreventionToken", login["CSRFPreventionToken"].(string))
+	login, _ := data.(map[string]any)
+	ticket, _ := login["ticket"].(string)
+	token, _ := login["CSRFPreventionToken"].(string)
+	sent.Header.Set("Cookie", "PVEAuthCookie="+url.QueryEscape(ticket))
+	sent.Header.Set("CSRFPreventionToken", token)
 }
 
-// generated returns the task ID or the secret in a response.
-func generated(response []byte) (task, secret string) {
+// Generated returns the task ID or the secret in a response.
+func Generated(response []byte) (task, secret string) {
 	var token struct{ Data struct{ Value string } }
 	if json.Unmarshal(response, &token) == nil {
 		return "", token.Data.Value
@@ -133,34 +136,4 @@ func generated(response []byte) (task, secret string) {
 		return text.Data, ""
 	}
 	return "", text.Data
-}
-
-// settle waits until the HA manager has placed the guests on their recorded nodes and they have
-// booted.
-func settle(t *testing.T, target *acctest.Target, want map[int]string) {
-	t.Helper()
-
-	for begun := time.Now(); !maps.Equal(guestsOf(t, target), want); time.Sleep(byhand.Pause(begun)) {
-		if time.Since(begun) > time.Minute {
-			t.Fatalf("the lab has the guests %v, want the recorded %v", guestsOf(t, target), want)
-		}
-	}
-	for _, state := range want {
-		if strings.HasSuffix(state, " running") {
-			acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), bootTime))
-			return
-		}
-	}
-}
-
-func guestsOf(t *testing.T, target *acctest.Target) map[int]string {
-	t.Helper()
-
-	guests, err := target.Hand.LiveGuests(t.Context())
-	acctest.Must(t, err)
-	states := map[int]string{}
-	for _, guest := range guests {
-		states[guest.VMID] = guest.Node + " " + guest.Status
-	}
-	return states
 }

@@ -1,0 +1,186 @@
+//make:test-all
+package quiet
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/samples"
+)
+
+func TestMain(m *testing.M) { acctest.Main(m) }
+
+// step is one command of a configuration's life.
+type step string
+
+const (
+	create  step = "create"
+	edit    step = "edit"
+	plan    step = "plan"
+	destroy step = "destroy"
+)
+
+var arguments = map[step][]string{
+	create:  {"apply", "-json", "-auto-approve"},
+	edit:    {"apply", "-json", "-auto-approve"},
+	plan:    {"plan", "-json", "-detailed-exitcode"}, // A plan that is not empty exits with an error.
+	destroy: {"destroy", "-json", "-auto-approve"},
+}
+
+// plainVM is added to a guide that shows only a provider block, because the CLI does not configure a
+// provider that nothing uses.
+const plainVM = `
+resource "proxmox_vm" "plain" {
+  name     = "plain"
+  node     = "pve1"
+  template = 9000
+}
+`
+
+func TestAccQuiet(t *testing.T) {
+	acctest.Long(t, "it applies every example and guide")
+
+	for _, each := range samples.All(t, samples.NewLab(t, "").Workspace(t).HasActions(t.Context())) {
+		t.Run(each.Name, func(t *testing.T) {
+			t.Parallel()
+			if each.NotOnTheLab != "" {
+				t.Skip(each.NotOnTheLab)
+			}
+			if len(samples.Blocks(t, each.Name, each.Text, "resource", "data")) == 0 {
+				each.Text += plainVM
+			}
+			live(t, each)
+		})
+	}
+}
+
+// TestTablesNameConfigurations finds the entries that a renamed or removed configuration leaves behind.
+func TestTablesNameConfigurations(t *testing.T) {
+	t.Parallel()
+
+	all := samples.All(t, true)
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(needed)), slices.Collect(maps.Keys(ownEdits))) {
+		if !slices.ContainsFunc(all, func(each samples.Configuration) bool { return each.Name == name && each.NotOnTheLab == "" }) {
+			t.Errorf("%s is not applied: remove it from needed and ownEdits", name)
+		}
+	}
+}
+
+// live takes a configuration through all steps, and compares its warnings with the list.
+func live(t *testing.T, shown samples.Configuration) {
+	t.Helper()
+
+	fixture := samples.FixtureOf(t, shown.Name)
+	target := samples.NewLab(t, fixture.Version, fixture.Nodes...)
+	target.Endpoint = target.Direct // The proxy would double the TLS handshakes.
+	u := newUser(t, target)
+	configuration := fixture.Install(t, shown, u.workspace, target)
+
+	u.run(t, create)
+	// Without resources there is nothing to edit or destroy, and a plan would repeat the same reads.
+	if len(samples.Blocks(t, shown.Name, shown.Text, "resource")) != 0 {
+		acctest.Must(t, u.workspace.Write(edited(t, shown.Name, configuration)))
+		if changes := u.run(t, edit); changes == 0 {
+			t.Error("the edit changes no resource: give the configuration another in ownEdits")
+		}
+		u.run(t, plan)
+		u.run(t, destroy)
+	}
+
+	listed := needed[shown.Name]
+	for seen, detail := range u.warnings {
+		if listed[seen] == "" {
+			t.Errorf("unlisted warning {%s, %q}: remove its cause, or add it to needed with the reason why the user needs it\n%s", seen.step, seen.summary, detail)
+		}
+	}
+	for each := range listed {
+		if _, appeared := u.warnings[each]; !appeared {
+			t.Errorf("the warning {%s, %q} no longer appears: remove it from needed", each.step, each.summary)
+		}
+	}
+}
+
+// user runs the CLI, and keeps the details of the warnings that it prints.
+type user struct {
+	workspace *cli.Workspace
+	warnings  map[warning]string
+}
+
+// newUser returns a user with an SSH key and without a network. Because its workspace has an
+// environment, the CLI starts the provider as a process. Only then does the provider read the
+// configuration's files and drop repeated warnings.
+func newUser(t *testing.T, target *acctest.Target) *user {
+	t.Helper()
+
+	workspace, home := target.Workspace(t), t.TempDir()
+	acctest.Must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
+	acctest.Must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519.pub"), []byte(samples.SSHKey+"\n"), 0o600))
+	workspace.Setenv("HOME", home)
+	workspace.Setenv("PROXMOX_POOL", "terraform") // Both the bootstrap script and pvelab set it.
+
+	// Requests to the loopback interface do not use a proxy, so this one gets all others.
+	outside := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("the provider contacts %s: let the fixture serve that", r.Host)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(outside.Close)
+	for name, value := range map[string]string{"HTTP_PROXY": outside.URL, "HTTPS_PROXY": outside.URL, "NO_PROXY": "localhost"} {
+		workspace.Setenv(name, value)
+	}
+	return &user{workspace: workspace, warnings: map[warning]string{}}
+}
+
+// message is a line of the CLI's output.
+type message struct {
+	Text       string `json:"@message"`
+	Type       string
+	Diagnostic struct{ Severity, Summary, Detail string }
+	Change     struct{ Action string }
+}
+
+// fromTheHarness is the CLI's warning about the way in which tests install the provider.
+const fromTheHarness = "Provider development overrides are in effect"
+
+// allocatedVMID matches the VMIDs that the provider chooses, which depend on the order of creation.
+var allocatedVMID = regexp.MustCompile(`\b20\d{3}\b`)
+
+// run runs a step, which must succeed, and returns the number of resources that it plans to change.
+func (u *user) run(t *testing.T, s step) (changes int) {
+	t.Helper()
+
+	output, err := u.workspace.Run(t.Context(), arguments[s]...)
+	var report []string
+	for line := range strings.Lines(output) {
+		var m message
+		if json.Unmarshal([]byte(line), &m) != nil {
+			t.Fatalf("%s prints a line that is not JSON:\n%s", s, output)
+		}
+		switch {
+		case m.Diagnostic.Summary == fromTheHarness:
+		case m.Diagnostic.Severity == "warning":
+			u.warnings[warning{s, allocatedVMID.ReplaceAllString(m.Diagnostic.Summary, "VMID")}] = m.Diagnostic.Detail
+		case m.Type == "planned_change" && m.Change.Action != "read":
+			changes++
+			report = append(report, m.Text)
+		case m.Type == "diagnostic" || m.Type == "change_summary" || m.Type == "resource_drift":
+			report = append(report, m.Text, m.Diagnostic.Detail)
+		}
+	}
+	if err != nil && s == plan {
+		t.Fatalf("the plan after the edit fails, or changes a resource or an output:\n%s", strings.Join(report, "\n"))
+	}
+	if err != nil {
+		t.Fatalf("%s fails:\n%s", s, strings.Join(report, "\n"))
+	}
+	return changes
+}

@@ -1,0 +1,57 @@
+package quiet
+
+// warning is a summary that a step prints. An allocated VMID in it is written as VMID.
+type warning struct {
+	step    step
+	summary string
+}
+
+const (
+	pending      = "Changes are pending until the VM is rebooted"
+	userDataRuns = "The next boot runs the user data again, and creates new SSH host keys"
+	lockout      = "The certificate change may lock the provider out of the node"
+)
+
+// The reasons that several warnings share.
+const (
+	needsReboot = "The edit has no effect until the user reboots the VM, although the apply succeeds."
+	goesDown    = "The diff shows an update in place, but the guest's service is interrupted."
+	newHostKeys = "The diff does not show that the commands run again, and that SSH clients will reject the VM."
+	losesAccess = "The endpoint is an address that the new certificate lacks, so the user must change it to keep access."
+)
+
+// needed has each warning that a configuration gets, with the reason why the user needs it. A warning
+// is needed if it asks something of the user, or announces what the diff does not show. Otherwise,
+// correct the configuration or the provider.
+var needed = map[string]map[warning]string{
+	"kubernetes-nodes/main.tf": {
+		{edit, `VM VMID "k8s-control-0" will be restarted`}: goesDown,
+		{edit, `VM VMID "k8s-worker-0" will be restarted`}:  goesDown,
+	},
+	"provider/provider.tf": {{edit, pending}: needsReboot},
+	"rolling-update/main.tf": {
+		{create, "Placement skips some of allowed_nodes"}:                     "The servers are not spread as configured until the user puts the image on a shared storage.",
+		{edit, `VM VMID "web-1" will be reinstalled`}:                         goesDown,
+		{edit, `The update deletes volumes with their data: VM VMID "web-1"`}: "The diff shows an update in place, but the data on the system disk is lost.",
+	},
+	"windows/main.tf": {{edit, pending}: needsReboot},
+
+	"resources/proxmox_certificate/resource.tf": {{create, lockout}: losesAccess, {edit, lockout}: losesAccess},
+	"resources/proxmox_fence_action/resource.tf": {
+		{destroy, "Destroying the fence does not undo it"}: "The diff shows that the fence goes, but the VM stays stopped until the user starts it.",
+	},
+	"resources/proxmox_seed_iso/import-by-string-id.tf": {{edit, userDataRuns}: newHostKeys},
+	"resources/proxmox_seed_iso/resource.tf": {
+		{edit, pending}:      needsReboot,
+		{edit, userDataRuns}: newHostKeys,
+		{edit, "Changes may be pending until the VM is rebooted"}: "TODO",
+	},
+	"resources/proxmox_vm/resource.tf": {{edit, `VM VMID "web-1" will be restarted`}: goesDown},
+
+	"guides/first-vm.md": {{edit, `VM VMID "first" will be restarted`}: goesDown, {edit, userDataRuns}: newHostKeys},
+	"guides/rolling-out-a-new-image.md": {
+		{edit, `VM VMID "etcd-0" will be restarted`}: goesDown,
+		{edit, `VM VMID "etcd-1" will be restarted`}: goesDown,
+		{edit, `VM VMID "etcd-2" will be restarted`}: goesDown,
+	},
+}
