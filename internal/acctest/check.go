@@ -3,6 +3,8 @@ package acctest
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -215,6 +217,26 @@ func EmptyPlan(t *testing.T, workspace *cli.Workspace) {
 		t.Errorf("the plan is not empty: %v\n%s", err, output)
 	}
 }
+
+// RecordsOnly checks the first plan after an import: it updates exactly these attributes of a guest, which Proxmox VE
+// does not report, without a warning about that guest. It applies the plan, and expects the next one to be empty.
+func RecordsOnly(t *testing.T, workspace *cli.Workspace, address string, attributes ...string) {
+	t.Helper()
+	output := MustRun(t, workspace, "apply", "-auto-approve")
+	var changed []string
+	for _, match := range changedAttribute.FindAllStringSubmatch(output, -1) {
+		if match[1] != "applied" {
+			changed = append(changed, match[1])
+		}
+	}
+	if !slices.Equal(changed, attributes) || !strings.Contains(output, "0 added, 1 changed, 0 destroyed") || strings.Contains(output, "with "+address) {
+		t.Errorf("the plan changes %v, want a quiet update of %v:\n%s", changed, attributes, output)
+	}
+	EmptyPlan(t, workspace)
+}
+
+// changedAttribute matches the line of a plan in which a top-level attribute changes.
+var changedAttribute = regexp.MustCompile(`(?m)^ {6}[-+~] (\w+) +=`)
 
 // Eventually polls for up to five minutes until the condition is true.
 func Eventually(t *testing.T, what string, condition func() bool) {

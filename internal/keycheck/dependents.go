@@ -14,6 +14,31 @@ func (m *module) resources(resourceType string) []*hclsyntax.Block {
 	return slices.DeleteFunc(slices.Clone(m.blocks), func(block *hclsyntax.Block) bool { return typeOf(block) != "resource."+resourceType })
 }
 
+// candidates returns a module's resource blocks of one type whose arguments may be the given texts. "" stands for any value.
+func (m *module) candidates(resourceType string, arguments map[string]string) []*hclsyntax.Block {
+	return slices.DeleteFunc(m.resources(resourceType), func(block *hclsyntax.Block) bool {
+		for name, text := range arguments {
+			if text != "" && !mayBe(argument(block, name), text) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// MayReferTo reports whether a module has a dependent that refers to a resource, where the arguments of each may be the given texts.
+func (c *Config) MayReferTo(dependentType string, dependent map[string]string, resourceType string, arguments map[string]string) bool {
+	for _, m := range c.modules {
+		dependents := m.candidates(dependentType, dependent)
+		for _, resource := range m.candidates(resourceType, arguments) {
+			if slices.ContainsFunc(dependents, func(block *hclsyntax.Block) bool { return refersTo(block, resource) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // HasDependent reports whether a resource certainly refers to a guest in the argument named by reference.
 // The guest is recognized by its name, so every block that may have that name must have such a dependent.
 // The dependent's arguments must be the given texts, where "" stands for an omitted argument and "*" for any value.
@@ -135,14 +160,7 @@ const maxResolvedBytes = 256
 // The CLI also sets that for everything that such a resource depends on, which is followed within a module.
 func (c *Config) MayCreateFirst(resourceType string, arguments map[string]string) bool {
 	for _, m := range c.modules {
-		reached := slices.DeleteFunc(m.resources(resourceType), func(block *hclsyntax.Block) bool {
-			for name, text := range arguments {
-				if text != "" && !mayBe(argument(block, name), text) {
-					return true
-				}
-			}
-			return false
-		})
+		reached := m.candidates(resourceType, arguments)
 		for i := 0; i < len(reached); i++ {
 			if slices.ContainsFunc(reached[i].Body.Blocks, createsFirst) {
 				return true

@@ -69,8 +69,8 @@ func TestAccRolling(t *testing.T) {
 		next()
 		write(t, target, workspace, group)
 		output := acctest.MustRun(t, workspace, "plan", "-out", "rollout.plan")
-		if strings.Count(output, `Members of the group "web" go down 1 at a time`) != 1 {
-			t.Errorf("want one folded warning about the group:\n%s", output)
+		if strings.Count(output, `Members of the group "web" go down 1 at a time`) != group.size {
+			t.Errorf("want the warning of each member to mention the group:\n%s", output)
 		}
 		since := watchTarget(t, target)
 		acctest.MustRun(t, workspace, "apply", "rollout.plan")

@@ -18,6 +18,11 @@ import (
 // KeepHostKeys is the [NextBoot.KeepHostKeys] of a seed.
 const KeepHostKeys = "To keep the host keys, add ssh_deletekeys: false to the user data."
 
+// KeepCurrentInstance returns the [NextBoot.KeepInstance] of the seed at a path, if the plan does not know the guest's ID.
+func KeepCurrentInstance(at path.Path) string {
+	return fmt.Sprintf("To run nothing again, set %s to the current one, which is in the guest's /var/lib/cloud/data/instance-id.", at.AtName("instance_id"))
+}
+
 // Login returns the configured user and keys.
 func (m Model) Login() Login {
 	files, _ := m.files() // The attribute's validator reports an error.
@@ -84,6 +89,8 @@ type Change struct {
 	OtherContents bool
 	// OtherMAC is set if a network device that the guest configures gets another MAC address.
 	OtherMAC bool
+	// IsUnread is set if the guest has not booted with the state's seed yet.
+	IsUnread bool
 	Windows  bool
 }
 
@@ -173,9 +180,9 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 }
 
 // wasLegacy reports whether the state's image has the legacy format. Without a record, it has unless
-// the state's values give its digest in the current format.
+// the state's values give its digest in the current format. An import does not read those values.
 func (c Change) wasLegacy() bool {
-	if c.CurrentFormat {
+	if c.CurrentFormat || c.State.isImported() {
 		return false
 	}
 	image, err := c.State.Image(c.Prior)
@@ -223,6 +230,8 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	switch {
 	case isSet(c.Config.MetaData) || isSet(c.Config.MetaDataWOVersion):
 		boot.Renew, boot.KeepInstance = "change the instance-id in the meta data", "To run nothing again, keep the former instance-id in the meta data."
+	case c.IsUnread:
+		boot.KeepInstance = KeepCurrentInstance(c.At)
 	case before != "":
 		boot.KeepInstance = fmt.Sprintf("To run nothing again, set %s = %q.", c.At.AtName("instance_id"), before)
 	}

@@ -24,11 +24,14 @@ type Draft struct {
 	Context *Context
 	// SameContext is set if the image in the state was built with the same Context.
 	SameContext bool
+
+	// Digest is set by Plan to that of a changed image, if its inputs are known.
+	Digest string
 }
 
 // Plan returns the planned seed. An image that matches the configuration is kept. A new image's
 // attributes are unknown until it is uploaded.
-func (d Draft) Plan(ctx context.Context) (Model, error) {
+func (d *Draft) Plan(ctx context.Context) (Model, error) {
 	planned := d.Config
 	planned.HideSecrets()
 	planned.VolumeID, planned.SHA256, planned.Size = d.State.VolumeID, d.State.SHA256, d.State.Size
@@ -46,6 +49,7 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 	if err != nil {
 		return planned, err
 	}
+	d.Digest = image.Digest
 	stays := d.Exists && !d.Moved && image.Digest != "" && image.Digest == d.State.SHA256.ValueString()
 	if !stays {
 		planned.markImageUnknown()
@@ -62,7 +66,7 @@ func (d Draft) Plan(ctx context.Context) (Model, error) {
 }
 
 // same reports whether all inputs of the image are unchanged.
-func (d Draft) same() bool {
+func (d *Draft) same() bool {
 	given := !d.Config.InstanceID.IsNull()
 	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.HadInstanceID {
 		return false
@@ -72,12 +76,12 @@ func (d Draft) same() bool {
 
 // importedWithoutContent reports whether the image was imported and no contents are configured. An import cannot
 // read the contents, so a generated configuration has none. Such an image is kept.
-func (d Draft) importedWithoutContent() bool {
+func (d *Draft) importedWithoutContent() bool {
 	return !slices.ContainsFunc(d.Config.content(), isSet) && d.State.isImported()
 }
 
 // image builds the configured image. It has no digest while any input is unknown.
-func (d Draft) image(ctx context.Context) (Image, error) {
+func (d *Draft) image(ctx context.Context) (Image, error) {
 	if d.Context == nil || !d.Config.Known(ctx) {
 		return Image{}, nil
 	}

@@ -13,7 +13,7 @@ import (
 // WarnOfUnsentFiles warns if the plan keeps an image although its write-only files would give another
 // digest. The digest does not tell which file has changed, and does not depend on the password. seed
 // names the seed within a sentence.
-func (d Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.Diagnostics) {
+func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.Diagnostics) {
 	if !d.Exists || d.Moved {
 		return
 	}

@@ -38,7 +38,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 func mustInvoke(t *testing.T, lab *protocol.Lab, name string, config protocol.Object) string {
 	t.Helper()
 
-	if d := lab.PlanAction(t, name, config); len(d) != 0 {
+	if d := lab.PlanAction(t, name, config).Without("erases all newer data"); len(d) != 0 {
 		t.Fatalf("plan of %s: %s", name, d)
 	}
 	progress, d := lab.InvokeAction(t, name, config)
@@ -77,6 +77,7 @@ func TestRollback(t *testing.T) {
 			protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path+"/snapshot", byhand.Params{"snapname": "before"}))
 			protocol.Must(t, lab.Hand.Call(ctx, http.MethodPut, path+"/config", byhand.Params{"cores": 2}, nil))
 			protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, path+"/status/start", nil))
+			lab.PlanAction(t, "proxmox_rollback", protocol.Object{"vmid": vmid, "snapshot": "before"}).Single(t, "erases all newer data", "is stopped for that")
 			mustInvoke(t, lab, "proxmox_rollback", protocol.Object{"vmid": vmid, "snapshot": "before"})
 			var config struct{ Cores int }
 			var status struct{ Status string }

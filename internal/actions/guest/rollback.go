@@ -67,6 +67,7 @@ var rollback = &operation{
 					stringAttr(ctx, config, "snapshot_created"), volumes.SnapshotTime(all[at])))
 		default:
 			checkRollback(ctx, client, guest, all, name, diags)
+			announceRollback(ctx, client, guest, all[at], diags)
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
@@ -77,6 +78,18 @@ var rollback = &operation{
 		}
 		return err
 	},
+}
+
+// announceRollback warns of what the rollback does to the guest, because the plan of an action has no diff.
+func announceRollback(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot proxmox.Snapshot, diags *diag.Diagnostics) {
+	if diags.HasError() {
+		return
+	}
+	detail := fmt.Sprintf("Its disks and its configuration go back to the snapshot %q of %s.", snapshot.Name, volumes.SnapshotTime(snapshot))
+	if status, err := client.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID); err != nil || status.Running() {
+		detail += " A running guest is stopped for that, and started again."
+	}
+	diags.AddWarning(fmt.Sprintf("The rollback erases all newer data of %s", guest), detail)
 }
 
 // meantSnapshot returns a test of snapshot_created. Any snapshot passes if that is null or unknown.

@@ -2,33 +2,10 @@ package guestapply
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"maps"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
-
-// withChanges returns the hashes of the booted values that still differ after changes.
-func withChanges(booted map[string]string, changes map[string]guests.CloudInitChange) map[string]string {
-	hash := func(value string) string {
-		const enough = 8
-		sum := sha256.Sum256([]byte(value))
-		return hex.EncodeToString(sum[:enough])
-	}
-	pending := map[string]string{}
-	maps.Copy(pending, booted)
-	for key, change := range changes {
-		if pending[key] == "" {
-			pending[key] = hash(change.Before)
-		}
-		if pending[key] == hash(change.After) {
-			delete(pending, key)
-		}
-	}
-	return pending
-}
 
 // RecordCloudInit records the cloud-init changes that were written to a running VM. It makes one API
 // call if any is pending.
@@ -49,5 +26,5 @@ func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitCha
 			return
 		}
 	}
-	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
+	p.Add(changes)
 }

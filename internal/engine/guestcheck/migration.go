@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 )
 
@@ -51,11 +52,16 @@ func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move 
 
 // warnOfMovedAlong names the guests that HA migrates together with this one. Their own plans do not show that.
 func warnOfMovedAlong(c *guestplan.Change, f *guestplan.Findings, move lifecycle.HAMove) {
-	if len(move.Along) > 0 {
-		f.AddWarning("HA will migrate other guests too: "+move.AlongNames(),
-			fmt.Sprintf("A running container among them is restarted. Their node or allowed_nodes must allow %s, or the next apply migrates them all back. "+
-				"A positive HA affinity rule ties them to %s.", c.Plan.Node(), c.Kind.Describe(c.State)))
+	if len(move.Along) == 0 {
+		return
 	}
+	detail := fmt.Sprintf("Their node or allowed_nodes must allow %s, or the next apply migrates them all back. A positive HA affinity rule ties them to %s.",
+		c.Plan.Node(), c.Kind.Describe(c.State))
+	if slices.ContainsFunc(move.Along, func(guest proxmox.Guest) bool { return guest.Kind == guestconfig.KindContainer }) {
+		f.AddWarning("HA will migrate other guests too, and restart running containers: "+move.AlongNames(), detail)
+		return
+	}
+	f.AddWarning("HA will migrate other VMs too", "They are "+move.AlongNames()+". "+detail)
 }
 
 // checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one

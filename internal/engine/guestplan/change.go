@@ -34,6 +34,8 @@ type Change struct {
 	Adopting string
 	// Jobs are those that the state's replication stands for.
 	Jobs proxmox.KnownJobs
+	// PendingCloudInit has the earlier changes that the running VM has not read yet.
+	PendingCloudInit guests.PendingCloudInit
 
 	// Source is the template, container or backup that a new guest is copied from, and Inherited what the guest keeps
 	// of it. Both are nil if there is none, or it is not known. SourceError is why a backup cannot be read.

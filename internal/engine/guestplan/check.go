@@ -42,6 +42,8 @@ type Findings struct {
 	Migration Migration
 	// CloudInitChanges are the attributes that change what cloud-init reads at a VM's next boot.
 	CloudInitChanges []string
+	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso in one of its drives.
+	ChangesSharedSeed bool
 	// Backup is where the backup of a new guest was found.
 	Backup guests.BackupPlace
 	// Namesake is the guest with the same name that a warning names, or "".

@@ -41,7 +41,7 @@ func (c *Change) statements(ctx context.Context, f *Findings) []consequences.Sta
 	var others []consequences.Statement
 	if guests.WasSeenUp(c.State) {
 		outages = append(outages, c.restart(), c.migrationWithDowntime(f), c.disconnection())
-		others = []consequences.Statement{c.shutdown(), c.liveMigration(f), c.pendingChanges(f.CloudInitChanges)}
+		others = []consequences.Statement{c.shutdown(), c.liveMigration(f), c.pendingChanges(f)}
 	}
 	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
 		outages[i].Detail += c.describeTurn()
@@ -65,6 +65,10 @@ func (c *Change) restart() consequences.Statement {
 		s.Detail = fmt.Sprintf("A value is unknown until apply. If the running %s cannot take %s, %s", c.Kind, cause, allowed)
 	default:
 		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, c.Kind, allowed)
+	}
+	unread := slices.DeleteFunc(c.State.RebootRequired(), func(key string) bool { return !c.Kind.IsCloudInitKey(key) })
+	if len(unread) > 0 && !guests.RebootsForCloudInit(c.Plan) {
+		s.Detail += " cloud-init then also reads the pending change of " + strings.Join(unread, ", ") + ", which may run the user data again."
 	}
 	return s
 }

@@ -14,10 +14,9 @@ import (
 )
 
 // pendingChanges is about the changes that a running guest gets only at its next start. The next plan will be empty, as
-// if they were in effect. Changes that were pending before are only listed beside new ones. cloudInit lists the
-// attributes that change what cloud-init reads.
-func (c *Change) pendingChanges(cloudInit []string) consequences.Statement {
-	before, after := c.Before(), c.After()
+// if they were in effect. Changes that were pending before are only listed beside new ones.
+func (c *Change) pendingChanges(f *Findings) consequences.Statement {
+	before, after, cloudInit := c.Before(), c.After(), f.CloudInitChanges
 	if c.Unfinished() || c.RunsReinstall || !c.KeepsRunning() || after.Restarts == predict.Yes || after.Up == predict.No {
 		return consequences.Statement{}
 	}
@@ -29,7 +28,7 @@ func (c *Change) pendingChanges(cloudInit []string) consequences.Statement {
 	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) && before.Pending[key] == predict.No })
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
-		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]))
+		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]) || f.ChangesSharedSeed)
 		if isKnown && after.Restarts == predict.No {
 			certain = append(certain, name)
 		} else {
@@ -44,7 +43,11 @@ func (c *Change) pendingChanges(cloudInit []string) consequences.Statement {
 	if holds == predict.No && len(possible) > 0 || holds == predict.Yes && after.Up == predict.Maybe {
 		holds = predict.Maybe
 	}
-	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(earlier, certain, possible))))
+	names := slices.Concat(certain, possible)
+	earlier = slices.DeleteFunc(earlier, func(key string) bool { // One that changes again is named by its attribute.
+		return slices.ContainsFunc(c.changedAttributes(func(each string) bool { return each == key }), func(name string) bool { return slices.Contains(names, name) })
+	})
+	names = slices.Compact(slices.Sorted(slices.Values(append(names, earlier...))))
 	power := c.State.Status()
 	if guests.ChangesPower(c.Plan, c.State) {
 		power = c.Plan.Power()

@@ -59,6 +59,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.Imported = guests.PrivateImported.Get(ctx, req.Private, d.Diags)
 	d.ownership = guests.PrivateOwnership.Get(ctx, req.Private, d.Diags)
 	d.Jobs = guests.PrivateJobs.Get(ctx, req.Private, d.Diags)
+	d.PendingCloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, d.Diags)
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)

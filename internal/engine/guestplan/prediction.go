@@ -26,7 +26,7 @@ type Predictor interface {
 	// NewDevice returns the initial value of a slot that the apply fills.
 	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
 	// AddSteps adds what the kind does beyond the settings of its table.
-	AddSteps(c *Change, steps *predict.Steps)
+	AddSteps(c *Change, start predict.Guest, steps *predict.Steps)
 }
 
 // prediction is computed when it is first read.

@@ -118,7 +118,7 @@ func (d *Draft) planRemovals() {
 	}
 	if len(detached) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
 		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
-			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. It cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
+			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
 				`on_destroy = { unknown_disks = "destroy" }. %s`, d.Kind.Describe(d.State), strings.Join(detached, ", "), remedy))
 	}
 }

@@ -16,7 +16,7 @@ import (
 func (c *Change) steps(start predict.Guest) predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
-		Swap: c.Swap, Write: c.write, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
+		Swap: c.Swap, Write: c.WriteSettings, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)
@@ -32,12 +32,12 @@ func (c *Change) steps(start predict.Guest) predict.Steps {
 		}
 	}
 	c.addPowerSteps(&steps)
-	c.predictor.AddSteps(c, &steps)
+	c.predictor.AddSteps(c, start, &steps)
 	return steps
 }
 
-// write writes the configured settings, as the apply does.
-func (c *Change) write(values *predict.Values) {
+// WriteSettings writes the configured settings, as the apply does.
+func (c *Change) WriteSettings(values *predict.Values) {
 	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged}
 	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
 		return c.predictor.NewDevice(c, g, slot)

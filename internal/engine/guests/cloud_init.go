@@ -2,6 +2,8 @@ package guests
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -50,7 +52,7 @@ type CloudInitChanges struct {
 }
 
 // PrivateCloudInit contains the pending cloud-init changes and the disconnected devices. The apply and the
-// refresh both read and write it.
+// refresh both read and write it, and the plan reads it.
 const PrivateCloudInit tfbase.PrivateKey[PendingCloudInit] = "cloud_init"
 
 // PendingCloudInit records the cloud-init changes that a running VM has not read yet.
@@ -76,6 +78,37 @@ func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, di
 
 // SortedKeys returns the pending keys, sorted.
 func (p *PendingCloudInit) SortedKeys() []string { return slices.Sorted(maps.Keys(p.Keys)) }
+
+// BootedWith reports whether a key is pending, and had a value when the VM booted.
+func (p *PendingCloudInit) BootedWith(key, value string) bool {
+	return p.Keys[key] == hashOfInput(value)
+}
+
+// Add records changes, and forgets those that they revert.
+func (p *PendingCloudInit) Add(changes CloudInitChanges) {
+	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
+}
+
+// withChanges returns the hashes of the booted values that still differ after changes.
+func withChanges(booted map[string]string, changes map[string]CloudInitChange) map[string]string {
+	pending := map[string]string{}
+	maps.Copy(pending, booted)
+	for key, change := range changes {
+		if pending[key] == "" {
+			pending[key] = hashOfInput(change.Before)
+		}
+		if pending[key] == hashOfInput(change.After) {
+			delete(pending, key)
+		}
+	}
+	return pending
+}
+
+func hashOfInput(value string) string {
+	const enough = 8
+	sum := sha256.Sum256([]byte(value))
+	return hex.EncodeToString(sum[:enough])
+}
 
 // Observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
 // nothing, because a live migration starts one too.

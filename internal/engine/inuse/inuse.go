@@ -28,6 +28,8 @@ type GuestUse struct {
 	Names    []string
 	// OnNode selects guests by their node. If nil, all guests are checked.
 	OnNode func(node string) bool
+	// MovesAlong is set if the guests that refer to a renamed object come to no harm.
+	MovesAlong bool
 }
 
 // AttachedTo returns the use of bridges or VNets by guests' network interfaces.
@@ -54,8 +56,8 @@ const configReads = 8
 
 // guests returns the visible guests that use the object. If a guest cannot be read, it
 // returns the others along with the error.
-func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]objects.User, error) {
-	all, err := client.View.Guests(ctx)
+func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	all, err := c.Client.View.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -68,9 +70,10 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]objects
 			continue
 		}
 		reads.Go(func() error {
-			config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
+			config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
 				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
+				found[i].Follows = u.MovesAlong && follows(c, config)
 			}
 			if apierrors.IsNotFound(err) {
 				return nil
@@ -82,10 +85,18 @@ func (u GuestUse) guests(ctx context.Context, client *proxmox.Client) ([]objects
 	return slices.DeleteFunc(found, func(user objects.User) bool { return user.Name == "" }), err
 }
 
+// follows reports whether a guest's resource refers to the object.
+func follows(c *objects.Change, config *guestconfig.Config) bool {
+	if config.Kind == guestconfig.KindContainer {
+		return c.IsFollowedBy("container", map[string]string{"hostname": config.Current["hostname"]})
+	}
+	return c.IsFollowedBy("vm", map[string]string{"name": config.Current["name"]})
+}
+
 // Warn warns of the guests that use the object, and that the plan does not destroy. The summary is
 // the consequence for them.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
-	guests, err := u.guests(ctx, c.Client)
+	guests, err := u.guests(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
 	c.WarnOfUsers(ctx, guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy})
 }

@@ -61,7 +61,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
 		r.warnOfUnsentSecrets(&change)
-		if r.Kind.Guests == nil || !r.IsReplaced(r.Kind.Guests(change.State)...) {
+		// An ACL entry has nothing to lose, and the objects of a replaced guest are lost anyway.
+		if r.Kind.Guests == nil || !r.Kind.Recreatable && !r.IsReplaced(r.Kind.Guests(change.State)...) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
 	}

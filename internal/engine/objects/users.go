@@ -20,6 +20,8 @@ type User struct {
 	Name string
 	// Label stands for it in a warning's list: "110 (web)".
 	Label string
+	// Follows is set if its resource moves on to the object's replacement in the same apply.
+	Follows bool
 }
 
 func (u User) resources() []tfbase.ResourceID { return []tfbase.ResourceID{u.Resource, u.Part} }
@@ -77,7 +79,7 @@ func (c *Change) WarnOfUsers(ctx context.Context, users []User, effect Effect) {
 		return
 	}
 	// The CLI has already planned the destroys that it will apply before this one.
-	users = slices.DeleteFunc(slices.Clone(users), c.isDestroyed)
+	users = slices.DeleteFunc(slices.Clone(users), func(user User) bool { return user.Follows || c.isDestroyed(user) })
 	staying := c.Staying(ctx, users)
 	if effect.IfUnordered != "" && slices.ContainsFunc(users, c.isDestroyed) {
 		c.Diags.AddWarning(effect.IfUnordered, "Let the resources that use "+c.kind.describe(c.State)+" refer to this resource, or name it in their depends_on, "+

@@ -104,7 +104,6 @@ func TestAccContainer_markerLost(t *testing.T) {
 func TestAccContainer_import(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
-	ctx := context.Background()
 	first := target.Workspace(t)
 	acctest.Must(t, first.Write(block(target, oldTemplate, lifecycleImported)))
 	acctest.MustRun(t, first, "apply", "-auto-approve")
@@ -114,11 +113,7 @@ func TestAccContainer_import(t *testing.T) {
 		second := target.Workspace(t)
 		acctest.Must(t, second.Write(block(target, oldTemplate, lifecycleImported)))
 		acctest.MustRun(t, second, "import", address, id)
-		changes, output, err := second.Plan(ctx)
-		acctest.Must(t, err)
-		if changes {
-			t.Errorf("import by %q: the plan is not empty:\n%s", id, output)
-		}
+		acctest.RecordsOnly(t, second, address, "template")
 	}
 	third := target.Workspace(t)
 	acctest.Must(t, third.Write(block(target, oldTemplate, "")))

@@ -301,7 +301,7 @@ func TestMembersThatLeaveANodeAreSpread(t *testing.T) {
 				f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
 				plans := f.plan(t)
 				for _, plan := range plans[:3] {
-					if said := plan.Planning.String(); strings.Count(said, "from pve3 to pve1 or pve2 when") != 1 || strings.Contains(said, "share a node") {
+					if said := plan.Planning.String(); strings.Count(said, "from pve3 to pve1 or pve2") != 1 || strings.Contains(said, "share a node") {
 						t.Errorf("the plan has: %s", said)
 					}
 				}
@@ -324,7 +324,7 @@ func TestTiedGuestsLeaveForTheSameNode(t *testing.T) {
 		f.apply(t, nil, f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(object{"affinity": "positive"})))
 		f.set(object{"node": nil, "placement": "spread", "allowed_nodes": []any{"pve1", "pve2"}})
 		for _, plan := range f.plan(t) {
-			if said := plan.Planning.String(); !strings.Contains(said, "from pve3 to pve1 when") {
+			if said := plan.Planning.String(); !strings.Contains(said, "from pve3 to pve1.") {
 				t.Errorf("the plan has: %s", said)
 			}
 		}

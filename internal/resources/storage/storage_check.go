@@ -270,7 +270,8 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
 // with it.
 func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	summary, remedy := "Guests cannot start or be destroyed without a deleted storage", inuse.MoveGuestsFirst(c)
+	summary := "Guests cannot start or be destroyed without a deleted storage"
+	remedy := "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply."
 	if !c.Plan.Exists() {
 		remedy = "Move their volumes in an earlier apply. Guests that are destroyed too must refer to this resource, or name it in depends_on."
 	}

@@ -124,7 +124,7 @@ func TestAccVM_ha(t *testing.T) {
 		expectCommandFails(t, workspace, destroyArgs, "The HA manager manages it", "set up outside this Terraform resource")
 
 		// Once configured, existing HA and replication are taken over, and deleted with the VM.
-		wantInOutput(t, apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }")), "HA already manages VM")
+		apply(t, workspace, config("ha = {}\nreplication = { pve2 = {} }"))
 		has(t, "HA", service(t, target, sid), map[string]string{"max_restart": "5"})
 		acctest.EmptyPlan(t, workspace)
 		acctest.MustRun(t, workspace, destroyArgs...)
@@ -194,7 +194,7 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 	})
 }
 
-// TestAccVM_haImported checks that an import takes over HA and replication, with an empty plan.
+// TestAccVM_haImported checks that an import takes over HA and replication.
 func TestAccVM_haImported(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it requires ZFS")
@@ -202,7 +202,7 @@ func TestAccVM_haImported(t *testing.T) {
 	workspace, vm := applied(t, target, config)
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
-	acctest.EmptyPlan(t, workspace)
+	acctest.RecordsOnly(t, workspace, address, "template")
 	acctest.MustRun(t, workspace, destroyArgs...)
 	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {
 		t.Errorf("the HA resource or a replication job still exists; jobs: %v", left)

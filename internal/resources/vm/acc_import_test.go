@@ -19,7 +19,6 @@ func TestAccVM_import(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
-	ctx := context.Background()
 	config := lifecycleConfig(target, facts, "acc-import", settings{
 		cores: 1, memory: 128, size: facts.SizeGiB + 1, tags: `"a", "b"`, description: "imported", bridge: facts.Bridges[0],
 	})
@@ -34,11 +33,7 @@ func TestAccVM_import(t *testing.T) {
 		second := target.Workspace(t)
 		acctest.Must(t, second.Write(config))
 		acctest.MustRun(t, second, "import", address, id)
-		changes, output, err := second.Plan(ctx)
-		acctest.Must(t, err)
-		if changes {
-			t.Errorf("import by %q: the plan is not empty:\n%s", id, output)
-		}
+		acctest.RecordsOnly(t, second, address, "template")
 	}
 
 	acctest.MustRun(t, first, "destroy", "-auto-approve")

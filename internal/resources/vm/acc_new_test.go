@@ -57,7 +57,7 @@ func TestAccVM_createFromImage(t *testing.T) {
 	// PVE does not record the disk's source image.
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))
-	acctest.EmptyPlan(t, workspace)
+	acctest.RecordsOnly(t, workspace, address, "boot_order", "disks", "wait_for")
 	wantInOutput(t, apply(t, workspace, vmFromImageConfig(t, target, "acc-new", `tags = ["a"]`)), "1 changed")
 	acctest.EmptyPlan(t, workspace)
 	acctest.MustRun(t, workspace, destroyArgs...)

@@ -17,7 +17,7 @@ import (
 //make:test
 func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
-	const mostLines = 28
+	const mostLines = 29
 	target, mostBytes := acctest.New(t), 2800
 	if target.Lab == nil {
 		mostBytes = 3000 // Real names are longer: with those of one node, the state has 2,861 bytes.

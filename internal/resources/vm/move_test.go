@@ -138,9 +138,9 @@ func TestPowerByHA(t *testing.T) {
 func TestMoveOfALockedVM(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	d.apply(t, config(block{"node": "pve1", "storage": "shared-nfs"}))
+	d.apply(t, config(block{"node": "pve1", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
 	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
-	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs"}))
+	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
 	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "will be migrated live") {
 		t.Errorf("got %s, want a successful plan that announces the migration", diagnostics)
 	}

@@ -203,9 +203,9 @@ func TestDraftChanges(t *testing.T) {
 				"addresses": "?", "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
 			},
 		},
-		"an import changes nothing": {
+		"an import without a source changes nothing": {
 			config: o{
-				"name": "web", "template": 9000, "wait_for": "agent", "stop": o{"shutdown_timeout": "5m"}, "reboot": "auto",
+				"name": "web", "wait_for": "agent", "stop": o{"shutdown_timeout": "5m"}, "reboot": "auto",
 				"disks": o{"scsi0": o{"on_removal": "destroy"}, "scsi5": o{}}, "network": o{"net0": o{}},
 			},
 			change: imports,

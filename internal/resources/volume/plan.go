@@ -416,7 +416,7 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 		return inUse
 	case len(tfbase.Staying(ctx, r.Data, users, guestOf)) > 0:
 		diags.AddWarning("The apply may fail to delete a volume that is still in use",
-			"Detach it in an earlier apply, unless this plan destroys its guest. "+explain.Sentence(inUse.Error()))
+			"Detach it in an earlier apply, unless this plan destroys its guest: "+inUse.Error())
 	}
 	return nil
 }

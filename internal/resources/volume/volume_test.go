@@ -315,7 +315,7 @@ func TestImportAndList(t *testing.T) {
 
 	user, _ := lab.Import(t, "proxmox_vm", "20001", nil)
 	user.State.At(t, "disks", "scsi0").Want(t, object{"volume": nil})
-	wantEmpty(t, lab, user, vmWith(volid, nil))
+	wantEmpty(t, lab, user, vmWith(volid, object{"template": nil}))
 
 	own, _, _ := strings.Cut(configOf(t, lab, 20001)["scsi0"], ",")
 	for id, words := range map[string]string{

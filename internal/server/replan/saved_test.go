@@ -143,6 +143,7 @@ func TestUnknownAllowedNodesDecideElsewhere(t *testing.T) {
 	t.Parallel()
 	for resource, guest := range map[string]object{"proxmox_vm": vm, "proxmox_container": container} {
 		lab := newLab(t)
+		guest = guest.With(t, "power", "running").With(t, "wait_for", "none")
 		r := create(t, lab, resource, guest)
 		for _, allowed := range [][]any{{"pve1", "pve2"}, {"pve2"}} {
 			config := guest.With(t, "node", "pve2").With(t, "allowed_nodes", allowed)

@@ -1,10 +1,12 @@
 package destroying
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
 // TestAccDestroyDoesNotWarnOfItself fails if the CLI no longer plans a destroy after those of its dependents.
@@ -39,5 +41,60 @@ resource "proxmox_acl" "family" {
 	output += acctest.MustRun(t, workspace, "apply", "-auto-approve", "-parallelism=1")
 	if strings.Count(output, "4 to destroy") != 2 || strings.Contains(output, "with proxmox_") {
 		t.Errorf("want two plans without a resource's warning:\n%s", output)
+	}
+}
+
+// TestAccRenamesDoNotWarnOfWhatFollows replaces objects whose users refer to them, and one ACL entry that does not.
+func TestAccRenamesDoNotWarnOfWhatFollows(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "It maps a USB device.")
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+`
+variable "n" { default = 1 }
+resource "proxmox_usb_mapping" "stick" {
+  name    = "stick${var.n}"
+  devices = [{ node = "pve1", id = "0627:0001" }]
+  lifecycle { create_before_destroy = true }
+}
+resource "proxmox_pool" "prod" {
+  name = "prod${var.n}"
+  lifecycle { create_before_destroy = true }
+}
+resource "proxmox_vm" "home" {
+  name     = "home"
+  template = 9000
+  power    = "stopped"
+  pool     = proxmox_pool.prod.name
+  usb      = { usb0 = { mapping = proxmox_usb_mapping.stick.name } }
+}
+resource "proxmox_group" "ops" {
+  name = "ops${var.n}"
+}
+resource "proxmox_user" "ci" {
+  user_id = "ci@pve"
+  groups  = [proxmox_group.ops.name]
+}
+resource "proxmox_user_token" "deploy" {
+  user_id     = proxmox_user.ci.user_id
+  name        = "deploy"
+  rotate_when = var.n
+}
+resource "proxmox_acl" "audit" {
+  for_each  = { token = proxmox_user_token.deploy.token_id, group = "@${proxmox_group.ops.name}" }
+  principal = each.value
+  role      = "PVEAuditor"
+  path      = "/vms"
+}
+`))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	workspace.Setenv("TF_VAR_n", "2")
+	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(output, "with proxmox_") {
+		t.Errorf("want no resource's warning:\n%s", output)
+	}
+	acctest.EmptyPlan(t, workspace)
+
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/storage", "roles": "PVEAuditor", "groups": "ops2"}, nil))
+	if output := acctest.MustRun(t, workspace, "plan", "-var=n=3"); !strings.Contains(output, "/storage") || strings.Count(output, "with proxmox_") != 1 {
+		t.Errorf("want one warning, of the unmanaged ACL entry:\n%s", output)
 	}
 }

@@ -44,7 +44,6 @@ var needed = map[string]map[warning]string{
 	"resources/proxmox_seed_iso/resource.tf": {
 		{edit, pending}:      needsReboot,
 		{edit, userDataRuns}: newHostKeys,
-		{edit, "Changes may be pending until the VM is rebooted"}: "TODO",
 	},
 	"resources/proxmox_vm/resource.tf": {{edit, `VM VMID "web-1" will be restarted`}: goesDown},
 

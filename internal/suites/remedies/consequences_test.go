@@ -106,6 +106,36 @@ func TestTakingBackAPendingChangeOfCoresIsQuiet(t *testing.T) {
 	story(t, vm, applied("cpu.cores", 2), later, applied("cpu.cores", 4), set("cpu.cores", 2), announces(), appliesQuietly, has("reboot_required", "[]"))
 }
 
+func TestTakingBackAChangeOfCloudInitIsQuiet(t *testing.T) {
+	t.Parallel()
+	const runs, waits = "and creates new SSH host keys", "Changes are pending until the VM is rebooted"
+	address := func(text string) object { return object{"net0": object{"ipv4": object{"address": text}}} }
+	seeded := set("seed.storage", "seeds")
+	for _, test := range []struct {
+		first        action
+		name         string
+		booted, next any
+	}{
+		{do(), "cloud_init.user", "ops", "admin"},
+		{do(), "cloud_init.interfaces", address("10.0.0.11/24"), address("10.0.0.12/24")},
+		{do(), "name", "web", "www"},
+		{seeded, "seed.user_data", "#cloud-config\npackages: [nginx]\n", "#cloud-config\npackages: [git]\n"},
+		{seeded, "seed.interfaces", address("10.0.0.11/24"), address("10.0.0.12/24")},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			edited := do(test.first, applied(test.name, test.booted), later, applied(test.name, test.next), later)
+			story(t, vm, edited, set(test.name, test.booted), announces(), noRefresh, announces(), appliesQuietly, has("reboot_required", "[]"))
+			story(t, vm, edited, set(test.name, test.booted, "reboot", "auto-cloud-init"), announces(), appliesQuietly, has("reboot_required", "[]"))
+		})
+	}
+	story(t, vm, applied("cloud_init.dns.domain", "a.example"), later, applied("cloud_init.dns.domain", "b.example", "name", "www"), later,
+		set("cloud_init.dns.domain", "a.example"), announces(waits, runs),
+		apply, later, set("reboot", "auto", "memory.mib", 4096), planSays("cloud-init then also reads the pending change of name"))
+	// The ID in the state is not the one that the guest has.
+	story(t, vm, seeded, applied("seed.user_data", "#cloud-config\n"), later, applied("seed.user_data", "#cloud-config\npackages: [git]\n"), later,
+		set("seed.user_data", "#cloud-config\npackages: [vim]\n"), planSays("/var/lib/cloud/data/instance-id"))
+}
+
 func TestAGuestInAnotherPowerStateIsNamed(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {

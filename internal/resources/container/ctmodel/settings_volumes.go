@@ -65,7 +65,7 @@ var MountGroup = &settings.Group{
 		},
 		{
 			Name: "in_backup", Source: settings.Reported, Place: InBackup{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether backups actually include the mount point. Always `false` for bind mounts and devices.",
+			Doc: "Whether backups include the mount point, once its pending changes are applied. Always `false` for bind mounts and devices.",
 		},
 		{
 			Name: "read_only", Place: settings.Prop{Name: "ro"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

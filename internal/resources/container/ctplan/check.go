@@ -160,7 +160,7 @@ func checkCreateOnly(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 		return
 	}
 	f.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",
-		"Proxmox VE sets them only when a container is created or reinstalled. Change the keys inside the container, or change reinstall.trigger to reinstall the container.")
+		"Edit /root/.ssh/authorized_keys inside the container. Proxmox VE writes the keys only when it creates or reinstalls a container, which erases its root volume.")
 }
 
 // checkTemplate checks that the OS template exists.

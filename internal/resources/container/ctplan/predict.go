@@ -57,7 +57,7 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 }
 
 // AddSteps adds what a container gets from its OS template, and a reinstall.
-func (p predictor) AddSteps(c *guestplan.Change, steps *predict.Steps) {
+func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])
 	steps.Recreate = predict.Recreate{
 		Happens: predict.Known(c.RunsReinstall).Unless(c.RunsReinstall && !c.Decided.ReplacesVolumes || mayResume),

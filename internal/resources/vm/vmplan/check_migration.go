@@ -61,7 +61,7 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 	}
 	migration, target := afterReleases(c, query), c.Plan.Node()
 	if disks := migration.Copied(); len(disks) > 0 {
-		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", disks)
+		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(disks, ", "))
 	}
 	foreign := slices.DeleteFunc(migration.Images(), func(volid string) bool { return isOwnSeed(c, volid) || ejectsImage(c, volid) })
 	if released := slices.Concat(c.Decided.Ejects, c.Decided.Unplugs); len(released) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -17,7 +18,7 @@ import (
 
 // warnNextBoot warns of what cloud-init does with the update at the next boot of the VM's present system.
 func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Changes() || !c.State.Provisioned() || c.RunsReinstall || len(c.Replaces) > 0 {
+	if !c.Changes() || !c.State.Provisioned() || c.RunsReinstall || len(c.Replaces) > 0 || v.undoesCloudInitChanges(c, c.Before()) {
 		return
 	}
 	warnSharedSeedMACs(ctx, c, f)
@@ -50,6 +51,7 @@ func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestp
 		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: prior.Model, Plan: planned.Model,
 		Prior:         seedconfig.Context{Scope: c.Plan.UID(), HostName: c.State.Name(), MACs: guestnet.MACs(c.State)},
 		CurrentFormat: v.seed.CurrentFormat, OtherContents: v.getsOtherSeed, Windows: plansWindows(c),
+		IsUnread: slices.Contains(c.State.RebootRequired(), guests.SeedKey),
 		OtherMAC: changesFallbackMAC(c) || changesMAC(c, maps.Keys(given.Interfaces.Elements())),
 	}
 }
@@ -72,7 +74,7 @@ func describeFirstSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		return
 	}
 	boot.Instance = seedconfig.NewInstance
-	boot.KeepInstance = "To run nothing again, set seed.instance_id to the current one, which is in the guest's /var/lib/cloud/data/instance-id."
+	boot.KeepInstance = seedconfig.KeepCurrentInstance(boot.At)
 }
 
 // formerMACs returns the MAC addresses that the update is known to replace.

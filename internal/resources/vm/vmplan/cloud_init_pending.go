@@ -17,7 +17,7 @@ import (
 // noteCloudInitChanges finds the attributes that change what cloud-init reads at the VM's next boot.
 func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var names []string
-	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() {
+	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() && !v.undoesCloudInitChanges(c, c.Before()) {
 		before, after := c.Before(), c.After()
 		changes := len(c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtCloudInit)) > 0 || before.CloudInitDrive() != after.CloudInitDrive()
 		if c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan) || v.changesPassword(c) {
@@ -31,6 +31,10 @@ func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f
 		}
 	}
 	f.CloudInitChanges = names
+	f.ChangesSharedSeed = slices.ContainsFunc(plannedDrives(c), func(slot string) bool {
+		change, _ := sharedSeedPlan(c, slot)
+		return change.OtherContents
+	})
 }
 
 // changesBootData reports whether cloud-init reads something else at the next boot that no key of the configuration shows.

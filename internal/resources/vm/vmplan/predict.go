@@ -51,7 +51,7 @@ func (v *vmFacts) NewDevice(c *guestplan.Change, g *settings.Group, slot string)
 }
 
 // AddSteps adds the drives of cloud-init and of the seed, and the disks of a reinstall.
-func (v *vmFacts) AddSteps(c *guestplan.Change, steps *predict.Steps) {
+func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *predict.Steps) {
 	writeSettings := steps.Write
 	steps.Write = func(values *predict.Values) {
 		before := values.Texts()
@@ -69,7 +69,11 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, steps *predict.Steps) {
 		}
 	}
 	steps.KeepsBootOrder = !settings.IsNull(c.Config.Values["boot_order"]) || c.Applied.Has(settings.At("boot_order"))
-	if steps.RebootsFor != nil && v.changesBootData(c) {
+	switch {
+	case steps.RebootsFor == nil:
+	case v.undoesCloudInitChanges(c, start):
+		steps.RebootsFor, steps.AwaitsBoot = nil, predict.No
+	case v.changesBootData(c):
 		steps.AwaitsBoot = max(steps.AwaitsBoot, predict.Yes.Unless(!c.Config.IsFullyKnown()))
 	}
 	if c.RunsReinstall {
