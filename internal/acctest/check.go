@@ -222,16 +222,17 @@ func EmptyPlan(t *testing.T, workspace *cli.Workspace) {
 // does not report, without a warning about that guest. It applies the plan, and expects the next one to be empty.
 func RecordsOnly(t *testing.T, workspace *cli.Workspace, address string, attributes ...string) {
 	t.Helper()
-	output := MustRun(t, workspace, "apply", "-auto-approve")
+	output := MustRun(t, workspace, "plan", "-out=record.plan")
 	var changed []string
 	for _, match := range changedAttribute.FindAllStringSubmatch(output, -1) {
 		if match[1] != "applied" {
 			changed = append(changed, match[1])
 		}
 	}
-	if !slices.Equal(changed, attributes) || !strings.Contains(output, "0 added, 1 changed, 0 destroyed") || strings.Contains(output, "with "+address) {
+	if !slices.Equal(changed, attributes) || !strings.Contains(output, "0 to add, 1 to change, 0 to destroy") || strings.Contains(output, "with "+address) {
 		t.Errorf("the plan changes %v, want a quiet update of %v:\n%s", changed, attributes, output)
 	}
+	MustRun(t, workspace, "apply", "record.plan")
 	EmptyPlan(t, workspace)
 }
 

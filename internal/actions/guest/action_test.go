@@ -42,7 +42,7 @@ func mustInvoke(t *testing.T, lab *protocol.Lab, name string, config protocol.Ob
 		t.Fatalf("plan of %s: %s", name, d)
 	}
 	progress, d := lab.InvokeAction(t, name, config)
-	if len(d) != 0 || len(progress) == 0 {
+	if len(d.Without("erases all newer data")) != 0 || len(progress) == 0 {
 		t.Fatalf("%s: %q %s", name, progress, d)
 	}
 	return progress[len(progress)-1]

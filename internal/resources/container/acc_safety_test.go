@@ -118,7 +118,7 @@ func TestAccContainer_import(t *testing.T) {
 	third := target.Workspace(t)
 	acctest.Must(t, third.Write(block(target, oldTemplate, "")))
 	for id, want := range map[string]string{"adopt:" + vmid: "marker", fmt.Sprint(target.Template): "range", "x/y/z": "not a valid import ID"} {
-		if output, err := third.Run(ctx, "import", address, id); err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), want) {
+		if output, err := third.Run(t.Context(), "import", address, id); err == nil || !strings.Contains(acctest.Unwrap(output+err.Error()), want) {
 			t.Errorf("import of %q: %v, want %q", id, err, want)
 		}
 	}

@@ -165,7 +165,7 @@ func TestRollbackShrinksAVolumeAndThePlanGrowsIt(t *testing.T) {
 		do(t, lab, "POST", userPath+"/snapshot", "snapname", "before")
 		grown := protocol.Step{Config: volumeOn(storage, object{"size_gib": 2.0})}
 		wantVerb(t, volume, grown, protocol.Update)
-		if _, diagnostics := lab.InvokeAction(t, "proxmox_rollback", object{"vmid": 20001, "snapshot": "before"}); len(diagnostics) != 0 {
+		if _, diagnostics := lab.InvokeAction(t, "proxmox_rollback", object{"vmid": 20001, "snapshot": "before"}); len(diagnostics.Without("erases all newer data")) != 0 {
 			t.Fatal(diagnostics)
 		}
 		if detaches {

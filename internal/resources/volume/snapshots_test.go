@@ -64,7 +64,7 @@ func (s snapshotted) wantRollbackWorks(t *testing.T, name string) {
 		t.Fatal(diagnostics)
 	}
 	s.write(t)
-	if _, diagnostics := s.lab.InvokeAction(t, "proxmox_rollback", object{"vmid": s.vm.State["vmid"], "snapshot": name}); len(diagnostics) != 0 {
+	if _, diagnostics := s.lab.InvokeAction(t, "proxmox_rollback", object{"vmid": s.vm.State["vmid"], "snapshot": name}); len(diagnostics.Without("erases all newer data")) != 0 {
 		t.Fatal(diagnostics)
 	}
 	if lost := s.lab.LostSince(saved); len(lost) != 0 {
@@ -132,7 +132,7 @@ func TestRollbackToANameOfAnEarlierVMIsRefused(t *testing.T) {
 	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, snapshotLine) })
 	do(t, s.lab, "PUT", holderPath+"/config", "description", strings.Join(lines, ""))
 	s.lab.NextRun(t)
-	if diagnostics := s.lab.PlanAction(t, "proxmox_rollback", rollback); len(diagnostics) != 0 {
+	if diagnostics := s.lab.PlanAction(t, "proxmox_rollback", rollback); len(diagnostics.Without("erases all newer data")) != 0 {
 		t.Error(diagnostics)
 	}
 }
