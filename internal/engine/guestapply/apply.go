@@ -122,6 +122,8 @@ type Outcome struct {
 	cloudInit guests.PendingCloudInit
 	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
 	hasNamesake bool
+	// namesakes is their number, in the run that creates it.
+	namesakes int
 	// command is what is known of the CLI's command.
 	command handover.Command
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
@@ -254,6 +256,7 @@ func (e *lastWriteError) Unwrap() error { return e.err }
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
+	defer a.announceRunning()()
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
@@ -349,7 +352,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	warn(a.Diags, summary, heading, created.Warnings)
 	if len(created.SameName) > 0 {
-		a.hasNamesake = !a.State.Exists()
+		a.hasNamesake, a.namesakes = !a.State.Exists(), len(created.SameName)
 		a.warnOfOtherNamesakes(created.SameName)
 	}
 	return err

@@ -2,141 +2,106 @@ package guestapply
 
 import (
 	"context"
-	"errors"
-	"maps"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// With create_before_destroy, the old guest stays until its successor is ready. The CLI tells neither of
-// the other, but it does three things, in the run of the replacement and in each later one:
+// A guest outlives a successor that has never been ready. The CLI tells neither of the other, so a destroy finds its
+// successors among the guests that the run has created or finished, and among those that it was kept for before.
 //
-//   - It destroys the old guest, a deposed object, only after the create or update of the same resource.
-//   - It skips the destroy after an error. So only a successor that ends with a warning needs a guard.
+// With create_before_destroy, the old guest of a replacement is a deposed object, for which the CLI does three things
+// in the run of the replacement and in each later one:
+//
+//   - It destroys the old guest only after the create or update of the same resource.
+//   - It skips the destroy after an error.
 //   - It plans that destroy again during the apply, which it does for no other destroy.
 //
-// An unfinished successor always has an update planned, so the run knows how it has ended. A finished member
-// of a rolling update group may have none, so the destroy reads the group.
+// Under another for_each key or address, the old guest is not deposed. The CLI then keeps that order only while a
+// dependent resource changes too, so the destroy waits for the applies of its successors.
 
-// privateNamesake marks an unfinished guest that was created beside a managed guest of the same name. The
-// apply that creates it writes the key for the one that finishes it.
-const privateNamesake tfbase.PrivateKey[bool] = "namesake"
+const reasonStopped = "It is not running, and no apply has seen it ready. Start it"
 
-// newcomers has the guests that this run has provisioned, or tried to, without an error, and the members
-// that it has seen ready after an earlier run did not.
-type newcomers struct {
-	mu     sync.Mutex
-	byVMID map[int]*newcomer
-}
-
-type newcomer struct {
-	kind             *guests.Kind
-	who, name, group string
-	// unfinished is why it is not fully provisioned, or nil.
-	unfinished error
-	// check waits for the checks of a member that has not passed them yet, or is nil.
-	check func(context.Context) error
-	// isPaired is set once a deposed guest counts it as its successor.
-	isPaired atomic.Bool
-}
-
-// expectReady makes a started member pass its checks if it replaces one of the same name. Other new
-// members may get their service from a later step of the run.
-func (a *Apply) expectReady(ctx context.Context) error {
-	if !a.hasNamesake || a.turn.member == nil {
-		return nil
-	}
-	if replaces, err := a.turn.member.HasNamesake(ctx); err != nil || !replaces {
-		return err
-	}
-	return a.tagNotReady(ctx)
-}
-
-// releaseName completes the marker of a successor that only failed its wait. The state keeps it as not
-// provisioned. Its own successor would otherwise mistake it for the leftover of a killed run.
-func (a *Apply) releaseName(expired context.Context, err error) {
-	if waited := new(WaitError); a.hasNamesake && errors.As(err, &waited) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
-		defer cancel()
-		_, _ = a.Client.Complete(ctx, a.Guest, nil) // If it fails, the error of that create has a remedy.
-	}
-}
-
-// announceNewcomer records how the provisioning of a guest has ended.
-func (a *Apply) announceNewcomer(err error) {
-	hasRecovered := a.turn.served && !a.turn.taken
-	if a.newcomers == nil || a.State.Provisioned() && !hasRecovered || a.Diags.HasError() {
+// checkSuccessor rejects the destroy of a guest whose successor is not ready.
+func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
+	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
+	isDeposed := r.Data.IsDestroyed("guest", vmid)
+	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, d.private, d.Diags) // No successor stays.
+	isRemoved := guests.PrivateRemoved.Get(ctx, d.private, d.Diags)
+	if !isDeposed && (!isRemoved || isInDestroy || !d.State.Provisioned()) {
 		return
 	}
-	name := a.Plan.Text(a.Kind.NameAttribute)
-	n := &newcomer{
-		kind: a.Kind, who: proxmox.NameGuest(a.Kind.Kind, a.Guest.VMID, name, ""), name: name, group: guests.PolicyOf(a.Plan).Group,
-		unfinished: err,
+	s := succession{Deletion: d, all: runfacts.Of[newcomers](r.Data.Facts), name: d.State.Text(r.Kind.NameAttribute)}
+	if !isInDestroy {
+		s.keptFor = guests.PrivateKeptFor.Get(ctx, d.private, d.Diags)
 	}
-	if err == nil && a.turn.member != nil && !a.turn.served && a.Status() == guests.PowerRunning {
-		n.check = a.lateCheck()
-	}
-	a.newcomers.mu.Lock()
-	defer a.newcomers.mu.Unlock()
-	if a.newcomers.byVMID == nil {
-		a.newcomers.byVMID = map[int]*newcomer{}
-	}
-	a.newcomers.byVMID[a.Guest.VMID] = n
-}
-
-// lateCheck returns a function that waits for a member's checks after its apply, once for all callers. If
-// they fail, the member stays tagged as not ready, so the next run plans an update that waits again.
-func (a *Apply) lateCheck() func(context.Context) error {
-	late := &Apply{
-		Approved: a.Approved, Kind: a.Kind, Client: a.Client, Diags: new(diag.Diagnostics),
-		Outcome: Outcome{Guest: a.Guest, Unprovisioned: true, reached: guests.PowerRunning, turn: turn{run: a.turn.run}},
-	}
-	var isBegun atomic.Bool // A caller that waits in a sync.Once would stop the clock of testing/synctest.
+	var member *rolling.Deposed
 	var err error
-	done := make(chan struct{})
-	return func(ctx context.Context) error {
-		if !isBegun.Swap(true) {
-			late.interrupted = ctx.Done()
-			bounded, cancel := late.withDeadline(ctx)
-			defer cancel()
-			err = late.inGroup(bounded, late.tagNotReady)
-			close(done)
-		}
-		<-done
-		return err
+	if isDeposed {
+		member = d.depose()
+		s.findForDeposed()
+	} else {
+		err = s.findForRemoved(ctx, r)
 	}
+	unready, doubt := s.unready(ctx, isDeposed), ""
+	switch isByName := len(s.found) > 0 && s.found[0].Name == s.name; {
+	case isByName, len(s.found) == 0 && len(unready) > 0:
+	case len(unready) > 0:
+		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
+	case isDeposed && !isInDestroy: // A finished member of a rolling update group may date from an earlier run.
+		unready, err = d.unreadyInGroup(ctx, member, s.found, s.isPaired)
+		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again, with a -parallelism above their number. " +
+			"If none of them is the successor, repair them, or destroy the old guest in Proxmox VE."
+	}
+	explain.AddError(d.Diags, "check the successor of "+who, err)
+	if len(unready) == 0 {
+		return
+	}
+	detail, remedy := "The guest was not stopped or destroyed, because the guest that replaces it is not ready:\n\n"+rolling.Lines(unready), successorRemedy(vmid)
+	if !isDeposed {
+		doubt, remedy = "", removedRemedy
+	}
+	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+remedy, d.Diags)
 }
 
-// successorsOf returns the newcomers that may replace a deposed guest: those with its name, or else those
-// in its group, or else all that are unfinished or unchecked. A guest without a group that is paired with a
-// finished newcomer without one does not wait for unchecked members, whose service may be installed later.
-func (all *newcomers) successorsOf(kind *guests.Kind, old settings.Document) (_ []*newcomer, isPaired bool) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	delete(all.byVMID, old.VMID())
+// succession is the search for the guests that replace one which is destroyed.
+type succession struct {
+	*Deletion
+
+	all  *newcomers
+	name string
+	// keptFor are the successors of earlier runs, and found those of this run.
+	keptFor []guests.Successor
+	found   []*newcomer
+	// isPaired is set if a ready guest of this run may be the successor.
+	isPaired bool
+}
+
+// findForDeposed finds the newcomers with the guest's name, or else those in its group, or else all that may not be ready.
+// A guest without a group that is paired with a finished newcomer without one does not wait for unchecked members, whose
+// service may be installed later.
+func (s *succession) findForDeposed() {
 	var byName, byGroup, unfinished, unchecked, ungrouped []*newcomer
-	name, group := old.Text(kind.NameAttribute), guests.PolicyOf(old).Group
-	for _, vmid := range slices.Sorted(maps.Keys(all.byVMID)) {
-		switch n := all.byVMID[vmid]; {
-		case n.kind != kind:
-		case n.name == name:
+	group := guests.PolicyOf(s.State).Group
+	for _, n := range s.all.ofKind(s.kind, s.State.VMID()) {
+		switch {
+		case n.hasFailed: // The CLI would have skipped this destroy if it were the successor.
+		case n.Name == s.name:
 			byName = append(byName, n)
 		case n.group == group && group != "":
 			byGroup = append(byGroup, n)
-		case n.unfinished != nil:
+		case n.unfinished != nil, n.evadesChecks(s.State):
 			unfinished = append(unfinished, n)
 		case n.check != nil:
 			unchecked = append(unchecked, n)
@@ -146,13 +111,14 @@ func (all *newcomers) successorsOf(kind *guests.Kind, old settings.Document) (_ 
 	}
 	switch {
 	case len(byName) > 0:
-		return byName, false
+		s.found = byName
 	case len(byGroup) > 0:
-		return byGroup, false
+		s.found = byGroup
 	case group == "" && pairWithOne(ungrouped):
-		return unfinished, true
+		s.found, s.isPaired = unfinished, true
+	default:
+		s.found = slices.Concat(unfinished, unchecked)
 	}
-	return append(unfinished, unchecked...), false
 }
 
 // pairWithOne takes a newcomer that no other deposed guest counts as its successor, if there is one.
@@ -160,52 +126,99 @@ func pairWithOne(ready []*newcomer) bool {
 	return slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
 }
 
-// checkSuccessor rejects the destroy of a deposed guest whose successor is not ready.
-func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
-	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
-	if isDeposed := r.Data.IsDestroyed("guest", vmid); !isDeposed {
-		return
+// findForRemoved finds the newcomers with the name of a guest that has left the configuration, or of a successor that it was
+// kept for. Failing that, it finds those that have no namesake, if the configuration's files give both create_before_destroy.
+func (s *succession) findForRemoved(ctx context.Context, r *guests.Resource) error {
+	createsFirst := func(name string) bool {
+		return r.Data.Files().MayCreateFirst("proxmox_"+r.Name, map[string]string{s.kind.NameAttribute: name})
 	}
-	member := d.depose()
-	successors, isPaired := runfacts.Of[newcomers](r.Data.Facts).successorsOf(r.Kind, d.State)
-	isByName := len(successors) > 0 && successors[0].name == d.State.Text(r.Kind.NameAttribute)
-
-	unready, doubt := unreadyAmong(ctx, successors), ""
-	switch {
-	case isByName:
-	case len(unready) > 0:
-		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
-	case r.Data.Command.Destroys, guests.PrivateInDestroy.Get(ctx, d.private, d.Diags): // No successor stays.
-	default:
-		var err error
-		unready, err = d.unreadyInGroup(ctx, member, successors, isPaired)
-		explain.AddError(d.Diags, "check the successor of "+who, err)
-		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again, with a -parallelism above their number. " +
-			"If none of them is the successor, repair them, or destroy the old guest in Proxmox VE."
+	isNamed := func(other guests.Successor) bool {
+		return other.Name == s.name || slices.ContainsFunc(s.keptFor, func(earlier guests.Successor) bool { return earlier.VMID == other.VMID || earlier.Name == other.Name })
 	}
-	if len(unready) == 0 {
-		return
+	isIntended := createsFirst(s.name)
+	isAlike := func(other guests.Successor) bool { return isIntended && other.Name != "" && createsFirst(other.Name) }
+	if isIntended || len(s.keptFor) > 0 {
+		if err := s.all.await(ctx, s.Client, func(other guests.Successor) bool { return isNamed(other) || isAlike(other) }); err != nil {
+			return err
+		}
 	}
-	detail := "The guest was not stopped or destroyed, because the guest that replaces it with create_before_destroy is not ready:\n\n" + rolling.Lines(unready)
-	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+successorRemedy(vmid), d.Diags)
+	var alike []*newcomer
+	for _, n := range s.all.ofKind(s.kind, s.State.VMID()) {
+		switch {
+		case n.hasFailed && !isIntended && len(s.keptFor) == 0: // It may need something that the old guest has to give up.
+		case isNamed(n.Successor):
+			s.found = append(s.found, n)
+		case n.namesakes == 0 && isAlike(n.Successor):
+			alike = append(alike, n)
+		}
+	}
+	if len(s.found) == 0 {
+		s.found = alike
+	}
+	return nil
 }
 
-// unreadyAmong waits for the checks that are due, and returns the newcomers that are not ready.
-func unreadyAmong(ctx context.Context, successors []*newcomer) (unready []rolling.Obstacle) {
-	failures := make([]error, len(successors))
+// unready returns the successors that are not ready. It records those that a later run would not find: it updates an
+// unfinished successor before a deposed guest's destroy, but has no reason to update a stopped one.
+func (s *succession) unready(ctx context.Context, isDeposed bool) (unready []rolling.Obstacle) {
+	earlier := slices.DeleteFunc(s.keptFor, func(guest guests.Successor) bool {
+		return slices.ContainsFunc(s.found, func(n *newcomer) bool { return n.VMID == guest.VMID })
+	})
+	reasons := make([]string, len(s.found))
 	var checks sync.WaitGroup
-	for i, n := range successors {
-		if failures[i] = n.unfinished; n.check != nil {
-			checks.Go(func() { failures[i] = n.check(ctx) })
-		}
+	for i, n := range s.found {
+		checks.Go(func() { reasons[i] = n.whyNotReady(ctx, s.State) })
 	}
 	checks.Wait()
-	for i, failure := range failures {
-		if failure != nil {
-			unready = append(unready, rolling.Obstacle{Name: successors[i].who, Reason: describeFailure(failure)})
+
+	var keptFor []guests.Successor
+	report := func(guest guests.Successor, reason string, isRecorded bool) {
+		if reason == "" {
+			return
+		}
+		unready = append(unready, rolling.Obstacle{Name: guest.Describe(s.kind), Reason: reason})
+		if isRecorded {
+			keptFor = append(keptFor, guest)
 		}
 	}
+	for i, n := range s.found {
+		report(n.Successor, reasons[i], !isDeposed || n.isStopped)
+	}
+	for _, guest := range earlier {
+		guest.WaitFor = s.all.plannedWaitFor(guest)
+		report(guest, s.whyStillNotReady(ctx, guest), true)
+	}
+	guests.SaveKeptFor(ctx, s.private, keptFor, s.Diags)
 	return unready
+}
+
+// whyStillNotReady tests the successor of an earlier run once, and returns "" if it is ready or gone.
+func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successor) string {
+	found, err := s.Client.Inspect(ctx, proxmox.Guest{Kind: s.kind.Kind, VMID: guest.VMID, UID: guest.UID})
+	switch {
+	case err != nil:
+		return "It cannot be read: " + err.Error()
+	case found.Ownership.Lost():
+		return ""
+	case found.Config == nil:
+		return "It cannot be read: " + found.Detail
+	}
+	_, groups := records.SplitTags(found.Config.Wanted(guests.TagsName))
+	status, err := s.Client.Status(ctx, s.kind.Kind, found.Node, guest.VMID)
+	switch {
+	case err != nil:
+		return "It cannot be read: " + err.Error()
+	case !status.Running():
+		return reasonStopped
+	case groups.NotReady:
+		return "It has not passed the checks of rolling_update"
+	case guest.WaitFor == "" || guest.WaitFor == guestschema.WaitNone:
+		return ""
+	}
+	if holds, err := s.kind.Awaited(ctx, s.Client, found.Config, settings.Document{}, guest.WaitFor); err != nil || !holds {
+		return fmt.Sprintf("It does not pass wait_for = %q", guest.WaitFor)
+	}
+	return ""
 }
 
 // depose tells the guest's rolling update group, if it has one, that it is deposed.
@@ -251,3 +264,6 @@ func keepRemedy(oldVMID string) string {
 	return "To keep the old guest and its data instead, revert the configuration, run `terraform state rm <address>` and " +
 		"`terraform import <address> " + oldVMID + "`, and destroy the new guest in Proxmox VE. A revert alone would replace both guests."
 }
+
+const removedRemedy = "To go on, repair the new guest, or correct its source or its checks, and apply again. The old guest is destroyed once a new one is ready. " +
+	"To keep the old guest instead, revert the configuration. To destroy it regardless, run `terraform destroy -target=<its address>`."

@@ -23,6 +23,7 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	}
 	run := r.Data.Replacements()
 	if !d.Creates() {
+		guests.PrivateRemoved.Drop(ctx, resp.Private, d.Diags) // A refused destroy has left it.
 		run.Planned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
 		guests.PrivatePlanned.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
