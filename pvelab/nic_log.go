@@ -38,8 +38,11 @@ func (f *Faults) FailNICPlugs(vmid, times int) {
 	f.lab.locked(func() { f.lab.failingPlugs[vmid] = times })
 }
 
-// disconnect records the downtime of a network device.
+// disconnect records the downtime of a network device, unless its link was down.
 func (l *Lab) disconnect(g *guest, slot string) {
+	if guestconf.ParseProps(g.conf[slot], "")["link_down"] == "1" {
+		return
+	}
 	l.disconnects = append(l.disconnects, Disconnect{Time: l.clock.Now(), VMID: g.vmid, Slot: slot})
 }
 
@@ -70,7 +73,8 @@ func (ch *ctChange) plugNIC(slot, value string) error {
 	old, n := guestconf.ParseProps(g.conf[slot], ""), guestconf.ParseProps(value, "")
 	isCreated := !sameProps(old, n, "name", "hwaddr")
 	isMoved := !sameProps(old, n, "bridge", "tag", "firewall", "link_down")
-	if g.conf[slot] != "" && (isCreated || isMoved || !sameProps(old, n, "ip", "ip6", "gw", "gw6")) {
+	losesAddress := slices.ContainsFunc([]string{"ip", "ip6", "gw", "gw6"}, func(name string) bool { return old[name] != "" && old[name] != n[name] })
+	if g.conf[slot] != "" && (isCreated || isMoved || losesAddress) {
 		l.disconnect(g, slot)
 	}
 	if n["bridge"] == "" || !isCreated && !isMoved || l.connect(g, slot, n["bridge"]) {

@@ -39,6 +39,14 @@ func (c *Config) MayReferTo(dependentType string, dependent map[string]string, r
 	return false
 }
 
+// MaySet reports whether a resource whose arguments may be the given texts has another argument, be it in a nested block.
+func (c *Config) MaySet(resourceType string, arguments map[string]string, name string) bool {
+	sets := func(block *hclsyntax.Block) bool { return argument(block, name) != nil }
+	return slices.ContainsFunc(c.modules, func(m *module) bool {
+		return slices.ContainsFunc(m.candidates(resourceType, arguments), func(block *hclsyntax.Block) bool { return sets(block) || slices.ContainsFunc(block.Body.Blocks, sets) })
+	})
+}
+
 // HasDependent reports whether a resource certainly refers to a guest in the argument named by reference.
 // The guest is recognized by its name, so every block that may have that name must have such a dependent.
 // The dependent's arguments must be the given texts, where "" stands for an omitted argument and "*" for any value.

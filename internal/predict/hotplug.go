@@ -28,12 +28,16 @@ var (
 
 // interruptingInContainer are the options of a container's network device whose change takes its bridge, its link or
 // an address away. Proxmox VE only stores the others, except for the rate limit.
-var interruptingInContainer = []string{"name", "hwaddr", "bridge", "tag", "firewall", "link_down", "ip", "ip6", "gw", "gw6"}
+var interruptingInContainer = []string{"name", "hwaddr", "bridge", "tag", "firewall", "link_down"}
+
+// containerAddresses are the options that interrupt it only if they had a value: Proxmox VE adds a first one beside the others.
+var containerAddresses = []string{"ip", "ip6", "gw", "gw6"}
 
 // interrupts reports whether a change of an option interrupts the traffic of a running guest's network device.
-func (g Guest) interrupts(property string) bool {
+func (g Guest) interrupts(device Value, property string) bool {
 	if g.Kind == guestconfig.KindContainer {
-		return slices.Contains(interruptingInContainer, property)
+		former, isKnown := device.Property(property)
+		return slices.Contains(interruptingInContainer, property) || slices.Contains(containerAddresses, property) && (former != "" || !isKnown)
 	}
 	return property != "rate" && property != "host-tunnel"
 }

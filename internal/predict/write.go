@@ -85,8 +85,9 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	}
 	r.Wanted.Set(key, value)
 	if r.isUp && guestconfig.NetworkSlots.Has(key) {
-		interrupts := current.differsIn(value, r.interrupts)
-		r.Disconnected[key] = min(current.Exists(), waits.Not(), max(interrupts, value.Exists().Not()))
+		interrupts := current.differsIn(value, func(property string) bool { return r.interrupts(current, property) })
+		isDown, _ := current.Property("link_down")
+		r.Disconnected[key] = min(current.Exists(), Known(isDown != "1"), waits.Not(), max(interrupts, value.Exists().Not()))
 	}
 	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {
 		r.needBoot[key] = Maybe

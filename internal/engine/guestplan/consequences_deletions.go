@@ -22,6 +22,9 @@ func (c *Change) deletions(ctx context.Context) consequences.Statement {
 		if deletion.Slot != "" {
 			line = deletion.Slot + ": " + line
 		}
+		if deletion.When == "" && slices.Contains(c.After().Doomed, deletion.Slot) && c.After().Deleted[deletion.Volume] == predict.No {
+			deletion.When = "when the VM next stops or starts"
+		}
 		lines = append(lines, strings.TrimSuffix(line+", "+deletion.When, ", "))
 		s.Holds = max(s.Holds, predict.Yes.Unless(strings.HasPrefix(deletion.When, "if ")))
 	}

@@ -26,6 +26,7 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	isPending := func(key string, holds predict.Fact) bool { return key != guests.BootKey && after.Pending[key] == holds }
 	certain := c.changedAttributes(func(key string) bool { return isPending(key, predict.Yes) })
 	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) && before.Pending[key] == predict.No })
+	isListed := len(certain)+len(possible) > 0
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
 		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]) || f.ChangesSharedSeed)
@@ -53,7 +54,7 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 		power = c.Plan.Power()
 	}
 	s := c.Kind.PendingChanges(c.State, power, names)
-	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) {
+	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
 		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
 			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
 			consequences.Capitalized(c.who()), strings.Join(names, ", "))

@@ -83,7 +83,7 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			d.Predecessor = vmid
 		}
 		if r.Data.ForTemplates {
-			checkLinkedClones(ctx, r, guest.VMID, d.Diags)
+			checkLinkedClones(ctx, r, guest.VMID, d.Config, d.Diags)
 		}
 		return
 	}

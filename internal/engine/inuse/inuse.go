@@ -28,6 +28,10 @@ type GuestUse struct {
 	Names    []string
 	// OnNode selects guests by their node. If nil, all guests are checked.
 	OnNode func(node string) bool
+	// OnlyRunning leaves out the guests that are stopped.
+	OnlyRunning bool
+	// Matches, if set, selects guests in place of Slot, Property and Names.
+	Matches func(*guestconfig.Config) bool
 	// MovesAlong is set if the guests that refer to a renamed object come to no harm.
 	MovesAlong bool
 }
@@ -38,6 +42,9 @@ func AttachedTo(bridges ...string) GuestUse {
 }
 
 func (u GuestUse) isIn(config *guestconfig.Config) bool {
+	if u.Matches != nil {
+		return u.Matches(config)
+	}
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for key, value := range values {
 			if strings.TrimRight(key, "0123456789") != u.Slot {
@@ -66,7 +73,7 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
-		if u.OnNode != nil && !u.OnNode(guest.Node) {
+		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && guest.Status != "running" {
 			continue
 		}
 		reads.Go(func() error {

@@ -26,7 +26,7 @@ type Deletion struct {
 	AllowedBy string
 	// AllowedInDestroy turns Refuse off in `terraform destroy`, if it protects what that destroys too.
 	AllowedInDestroy bool
-	// Warn has the checks that run only in the plan. The apply of a replacement repeats their warnings.
+	// Warn has the checks that run only in the plan. The apply of a forced replacement repeats their warnings.
 	Warn func(context.Context, *Change)
 	// Affects reports with [Change.WarnOfUsers] what is deleted with the object, or breaks without it. It
 	// runs again before the request, without a Plan: a user that the plan did not find stops the deletion.

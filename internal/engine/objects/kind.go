@@ -211,6 +211,8 @@ type Change struct {
 	data *tfbase.ProviderData
 	// waived is set if [Deletion.AllowedInDestroy] applies.
 	waived bool
+	// isForced is set in a replacement whose warnings the CLI discards.
+	isForced bool
 	// users is nil unless [Deletion.Affects] runs.
 	users *shownUsers
 	// found is the object as it was just read, or nil if it was not read.

@@ -26,14 +26,14 @@ type warning struct {
 	Detail  string `json:"detail"`
 }
 
-// warnOfLosses warns of what is lost with an object, and records the warnings of a replacement for its apply.
+// warnOfLosses warns of what is lost with an object, and records the warnings of a forced replacement for its apply.
 func (k *Kind) warnOfLosses(ctx context.Context, c *Change) {
 	earlier := len(*c.Diags)
 	if k.Deletion.Warn != nil {
 		k.Deletion.Warn(ctx, c)
 	}
 	k.warnOfDroppedOptions(ctx, c)
-	if c.Plan.Exists() {
+	if c.isForced {
 		for _, each := range (*c.Diags)[earlier:].Warnings() {
 			c.users.Warnings = append(c.users.Warnings, warning{each.Summary(), each.Detail()})
 		}

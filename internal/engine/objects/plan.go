@@ -127,7 +127,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete checks again, and reports any error.
 	if there {
 		old := *change
-		old.State, old.found, old.Deletes = r.Kind.read(change.Plan, found, false, change.Diags), found, true
+		old.State, old.found, old.Deletes, old.isForced = r.Kind.read(change.Plan, found, false, change.Diags), found, true, true
 		r.Kind.checkDeletion(ctx, &old)
 		change.users = old.users
 	}

@@ -224,7 +224,9 @@ func TestReinstallRefusesRawLines(t *testing.T) {
 	}
 
 	protocol.Must(t, lab.SetLXCLines(20000, "lxc.init.cwd: /", "lxc.signal.halt: SIGTERM"))
-	guest.Apply(t, changed).WantContains(t, "A reinstall takes the init settings from the new image")
+	if failed := guest.Apply(t, changed).Errors(); len(failed) > 0 {
+		t.Fatal(failed)
+	}
 	wantRebuilt(t, lab, before)
 }
 

@@ -78,6 +78,7 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 				"entry to a separate mapping.", m.noun, node))
 		}
 	}
+	m.warnOfChangedEntries(ctx, c)
 	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
 	if c.Deletes || len(dropped) == 0 || len(after) == 0 || slices.Contains(after, "") {
 		return
@@ -85,6 +86,25 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	use := m.byGuests(c.State.Text("name"))
 	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
 	use.Warn(ctx, c, "Guests cannot start on a node that is removed from their mapping", m.noun+" "+c.State.Text("name"), "Migrate them first.")
+}
+
+// warnOfChangedEntries warns of the running VMs on nodes whose entry gets another device or directory.
+func (m mappingUse) warnOfChangedEntries(ctx context.Context, c *objects.Change) {
+	var changed []string
+	for _, former := range m.entries(c.State) {
+		isKept := slices.ContainsFunc(m.entries(c.Plan), func(entry map[string]attr.Value) bool {
+			return settings.IsSame(entry["node"], former["node"]) && settings.IsSame(entry["id"], former["id"]) && settings.IsSame(entry["path"], former["path"])
+		})
+		if node := settings.TextOf(former["node"]); !isKept && slices.Contains(m.nodes(c.Plan), node) {
+			changed = append(changed, node)
+		}
+	}
+	if c.Deletes || len(changed) == 0 {
+		return
+	}
+	use := m.byGuests(c.State.Text("name"))
+	use.OnlyRunning, use.OnNode = true, func(node string) bool { return slices.Contains(changed, node) }
+	use.Warn(ctx, c, "Running VMs get a changed mapping only at their next start", m.noun+" "+c.State.Text("name"), "Reboot them from Proxmox VE after the apply.")
 }
 
 // checkPCIMapping compares the entries with the nodes' devices. PVE creates a mapping without

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -89,4 +90,18 @@ func TestMappingInUse(t *testing.T) {
 	}
 	elsewhere := objecttest.With(objecttest.USBCourse.Config, o{"devices": []any{o{"node": "pve2", "id": "1a86:7523"}}})
 	objecttest.PlanOf(t, lab, objects[objecttest.USBCourse.Kind], elsewhere).Single(t, "removed from their mapping", "101 (db).")
+}
+
+func TestAChangedMappingNamesItsRunningVMs(t *testing.T) {
+	t.Parallel()
+	lab, course := objecttest.NewLab(t), objecttest.DirectoryMappingCourse
+	mapping := objecttest.Created(t, lab, course.Kind, course.Config)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "virtiofs0": "data", "start": 1}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 102, byhand.Params{"virtiofs0": "data"}))
+	acctest.Eventually(t, "the cluster lists the VM as running", func() bool {
+		return objecttest.PlanOf(t, lab, mapping, objecttest.With(course.Config, o{"directories": []any{o{"node": "pve1", "path": "/tank/other"}}})).Contains("data: 101 (db). Reboot")
+	})
+	if said := objecttest.PlanOf(t, lab, mapping, objecttest.With(course.Config, o{"description": "Shared data"})); len(said) > 0 {
+		t.Errorf("want no warning for the description, got: %s", said)
+	}
 }

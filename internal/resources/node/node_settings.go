@@ -31,7 +31,7 @@ var nodeSettings = objects.Kind{
 		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode,
+	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Check: warnOfInheritedDNS,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{

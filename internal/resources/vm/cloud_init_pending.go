@@ -61,7 +61,7 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 	planned, prior := a.Plan.Seed(), a.State.Seed()
 	image := guests.CloudInitChange{Before: settings.TextOf(prior["sha256"]), After: a.seed.wanted.SHA256.ValueString()}
-	restored := prior != nil && image.Before == "" && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
+	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(a.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
 	if restored || a.seed.isRepeated {

@@ -67,6 +67,17 @@ resource "proxmox_vm" "home" {
   pool     = proxmox_pool.prod.name
   usb      = { usb0 = { mapping = proxmox_usb_mapping.stick.name } }
 }
+resource "proxmox_template" "base" {
+  name  = "base"
+  disks = { scsi0 = { storage = "local-zfs", size_gib = 1 } }
+  lifecycle { replace_triggered_by = [proxmox_group.ops] }
+}
+resource "proxmox_vm" "linked" {
+  name         = "linked"
+  template     = proxmox_template.base.vmid
+  linked_clone = true
+  power        = "stopped"
+}
 resource "proxmox_group" "ops" {
   name = "ops${var.n}"
 }

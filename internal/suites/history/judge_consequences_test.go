@@ -44,7 +44,9 @@ func (s said) announces(some ...consequence) bool {
 	return slices.ContainsFunc(some, func(c consequence) bool { return s.warns(c.will) || s.warns(c.may) })
 }
 
-func (c consequence) counter(verb string) string { return fmt.Sprintf("consequences with %q: %s", verb, c.name) }
+func (c consequence) counter(verb string) string {
+	return fmt.Sprintf("consequences with %q: %s", verb, c.name)
+}
 
 // effect is what the lab shows of a consequence.
 type effect struct {
@@ -137,7 +139,9 @@ func (r *run) deletionOf(s said, before *guest) effect {
 		if v.VMID != before.vmid || v.Content != "images" || !isOn(v, before.node) || strings.Contains(v.ID, "cloudinit") {
 			continue
 		}
-		isClaimed := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && !strings.Contains(line, ", if ") })
+		isClaimed := slices.ContainsFunc(lines, func(line string) bool {
+			return names(line, v) && !strings.Contains(line, ", if ") && !strings.Contains(line, ", when ")
+		})
 		hasTwin := slices.ContainsFunc(r.before.volumes, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk })
 		isCopied := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
 		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v

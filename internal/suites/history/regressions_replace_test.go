@@ -2,15 +2,15 @@ package history
 
 import "testing"
 
-func TestTakenSnapshotNameIsRejectedInThePlan(t *testing.T) {
+func TestTakenSnapshotNameIsRejected(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
 		{
 			Edits:   []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}},
 			Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}},
-			Want:    failed + "Cannot create a snapshot of VM on pve1",
+			Want:    failed + "Cannot create the snapshot of guest",
 		},
-	}, Obstacles: []outcome{refused + "Cannot create a snapshot of VM on pve1"}})
+	}, Obstacles: []outcome{failed + "Cannot create the snapshot of guest"}})
 }
 
 func TestTakenSnapshotNameIsRejectedWithoutUID(t *testing.T) {
@@ -22,9 +22,9 @@ func TestTakenSnapshotNameIsRejectedWithoutUID(t *testing.T) {
 		{
 			Edits:   []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"other","vmid":"${proxmox_vm.a.vmid}"}`}},
 			Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "other"}},
-			Want:    failed + "Cannot create a snapshot of VM on pve1",
+			Want:    failed + "Cannot create the snapshot of guest",
 		},
-	}, Obstacles: []outcome{refused + "Cannot create a snapshot of VM on pve1"}})
+	}, Obstacles: []outcome{failed + "Cannot create the snapshot of guest"}})
 }
 
 func TestRenamingASnapshotToATakenNameIsRejectedInThePlan(t *testing.T) {

@@ -102,6 +102,9 @@ func (w *world) addSource() {
 	}
 	for _, each := range w.history.Source.Values {
 		key, value, _ := strings.Cut(each, "=")
+		if strings.HasSuffix(value, ":cloudinit") && !slices.Contains(w.history.Source.Values, "delete=ide2") {
+			continue // Shrinking has put the first drive back.
+		}
 		do("PUT", guests+"/"+vmid+"/config", params{key: value})
 	}
 	do("POST", "/nodes/pve1/vzdump", params{"vmid": vmid, "storage": "shared-nfs"})

@@ -78,6 +78,20 @@ func TestEachConsequenceHasItsOwnSummary(t *testing.T) {
 	}
 }
 
+func TestAChangeThatInterruptsNoTrafficIsQuiet(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, applied("network.net1", object{"bridge": "vmbr0", "link_down": true}), later, set("network.net1.link_down", false), announces(), appliesQuietly)
+	})
+	story(t, container, applied("network.net0.ipv4.address", "10.0.0.5/24"), later, set("network.net0.ipv6.method", "auto"), announces(), appliesQuietly)
+}
+
+func TestAnUnlistedOptionIsPendingBesideAListedOne(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("disks.scsi0.size_gib", 10), later, set("disks.scsi0.serial", "sys"), planSays("reboot_required omits them"),
+		set("disks.scsi0.ssd", true), planSays(`set reboot = "auto"`))
+}
+
 func TestAStoppedGuestHasNoConsequences(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {

@@ -123,7 +123,7 @@ var volumeSettings = []settings.Setting{
 // DeviceGroup is the passthrough attribute.
 var DeviceGroup = &settings.Group{
 	Name: "passthrough", Slots: settings.Numbered("dev"), Live: settings.MostlyImmediate, InDevices: true,
-	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password.",
+	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password. A running container gets a new device at once.",
 	Settings: []settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: RawLine, Formats: []settings.Format{devicePath}}, Root: settings.Always,

@@ -199,13 +199,9 @@ func checkRawLines(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	here, vmid := settings.At("reinstall"), c.State.VMID()
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
 	explain.AddAttributeError(&f.Diagnostics, here, "read the container's raw lxc.* lines", err)
-	switch lost := slices.DeleteFunc(slices.Clone(keys), ctmodel.IsFromImage); {
-	case len(lost) > 0:
+	if lost := slices.DeleteFunc(keys, ctmodel.IsFromImage); len(lost) > 0 {
 		f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
 			fmt.Sprintf("It has %s. %s.", strings.Join(lost, ", "), ctmodel.RawRemedy(vmid)))
-	case len(keys) > 0:
-		f.AddAttributeWarning(here, "A reinstall takes the init settings from the new image",
-			fmt.Sprintf("Container %d has %s, which Proxmox VE sets from an OCI image. Changes made to these lines on the node are lost.", vmid, strings.Join(keys, ", ")))
 	}
 }
 

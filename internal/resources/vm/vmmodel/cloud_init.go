@@ -64,6 +64,11 @@ func MovesCloudInitDrive(config, state settings.Document) bool {
 	return prior.Slot != "" && DriveLocationIn(config).DiffersFrom(prior)
 }
 
+// HasDriveAgain reports whether a VM that has lost its seed has Proxmox VE's cloud-init drive, as after a rollback or a restore.
+func HasDriveAgain(state settings.Document) bool {
+	return settings.IsNull(state.Seed()["volume_id"]) && DriveInState(state).Slot != ""
+}
+
 // FallbackDevice returns the network device on which cloud-init uses DHCP because the seed configures
 // no network, or "". The guest ties that to the MAC address until its next boot. A shared seed counts
 // as one without a network, since the apply does not know its contents.

@@ -78,6 +78,11 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 	if removed := removedAmong(c, migration.LocalResources); refusal != "" && len(removed) > 0 {
 		refusal += fmt.Sprintf(`. The running VM keeps %s during the migration: set power = "stopped" for this apply, or change node in a later one`, strings.Join(removed, ", "))
 	}
+	if stopped := migration; refusal != "" && len(removedAmong(c, migration.LocalResources)) == 0 && len(migration.MappedResources) > 0 {
+		if stopped.Running = false; stopped.Refusal(target, landing) == "" {
+			refusal += `. A mapped device can follow only a stopped VM: set power = "stopped" for this apply`
+		}
+	}
 	if refusal == "" && len(foreign) > 0 {
 		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first. %s",
 			strings.Join(foreign, ", "), howToEject(c, foreign))

@@ -23,12 +23,10 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	}
 	warnSharedSeedMACs(ctx, c, f)
 	boot := seedconfig.NextBoot{Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), KeepHostKeys: seedconfig.KeepHostKeys}
-	// A rollback or a restore may have put the drive back that the seed had replaced.
-	hasDriveAgain := settings.IsNull(c.State.Seed()["volume_id"]) && vmmodel.DriveInState(c.State).Slot != ""
 	switch {
 	case settings.IsUnknown(c.Plan.Values["seed"]):
 		boot.Instance = seedconfig.MaybeNewInstance
-	case vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State) && !hasDriveAgain:
+	case vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State) && !vmmodel.HasDriveAgain(c.State):
 		change := v.seedChange(ctx, c, f)
 		change.Warn(ctx, &f.Diagnostics)
 		change.WarnFormerMACs(formerMACs(c), &f.Diagnostics)

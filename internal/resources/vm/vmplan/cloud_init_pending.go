@@ -68,7 +68,7 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
 	otherMAC := changesMAC(d.Change, maps.Keys(planned.Interfaces.Elements()))
-	return !had || !vmmodel.HasSeedImage(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
+	return !had || !vmmodel.HasSeedImage(d.State) || vmmodel.HasDriveAgain(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
 }
 
 // changesMAC reports whether one of these existing network devices may get another MAC address.

@@ -1,0 +1,40 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// warnOfInheritedDNS warns of the VMs whose cloud-init drive has the node's DNS settings, from which Proxmox VE derives their instance ID too.
+func warnOfInheritedDNS(ctx context.Context, c *objects.Change) {
+	before, after := settings.Fields(c.State.Values["dns"]), settings.Fields(c.Plan.Values["dns"])
+	var keys []string
+	for name, key := range map[string]string{"servers": "nameserver", "search_domain": "searchdomain"} {
+		if !settings.IsNull(before[name]) && !settings.IsNull(after[name]) && !settings.IsSame(before[name], after[name]) {
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 0 || c.Deletes {
+		return
+	}
+	node := c.State.Text("node")
+	use := inuse.GuestUse{
+		OnNode: func(other string) bool { return other == node },
+		Matches: func(config *guestconfig.Config) bool {
+			hasDrive := slices.ContainsFunc(slices.Collect(maps.Values(config.Current)), func(value string) bool {
+				return codec.Disk{Volume: codec.VolumeIn(value)}.IsCloudInit()
+			})
+			inherits := slices.ContainsFunc(keys, func(key string) bool { return config.Wanted(key) == "" })
+			return hasDrive && inherits && !config.Template() && config.Wanted("cicustom") == ""
+		},
+	}
+	use.Warn(ctx, c, "VMs that use the node's DNS settings run their user data again at their next start", "the DNS settings of node "+node+" through cloud-init",
+		"They then create new SSH host keys. To avoid that, first give them the former values in cloud_init.dns.")
+}
