@@ -74,6 +74,7 @@ resource "proxmox_template" "base" {
 }
 resource "proxmox_vm" "linked" {
   name         = "linked"
+  vmid         = 20050
   template     = proxmox_template.base.vmid
   linked_clone = true
   power        = "stopped"
@@ -97,6 +98,7 @@ resource "proxmox_acl" "audit" {
   path      = "/vms"
 }
 `))
+	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
 	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(output, "with proxmox_") {

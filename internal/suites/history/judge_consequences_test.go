@@ -92,6 +92,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	isFinished := s.Before["provisioned"] == true
 	getsLostSeedBack := before.instance == "" && get(s.Before, "seed") != nil && !s.changes("seed.user_data")
 	hasOtherInstance := after.instance != "" && after.instance != before.instance && !getsLostSeedBack
+	isNewToGuest := hasOtherInstance && after.instance != before.booted // A change may be taken back before a boot.
 	keepsRunning := before.running && after.running && wentDown.IsZero()
 	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
 	// Proxmox VE does not list these as pending: a container's MTU is only stored, and cloud-init reads its drive at boot.
@@ -108,11 +109,11 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
-			keepsRunning && isFinished && (hasNewPending || hasOtherInstance || hasOtherMTU),
+			keepsRunning && isFinished && (hasNewPending || isNewToGuest || hasOtherMTU),
 		},
 		reinstallation.name: exactly(isReinstalled),
 		deletion.name:       r.deletionOf(s, before),
-		userDataRun.name:    {hasOtherInstance, hasOtherInstance && isFinished && !isReinstalled && !s.isMidReinstall},
+		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall},
 	}
 }
 

@@ -32,6 +32,8 @@ type guest struct {
 	snapshots       map[string]map[string]string
 	// instance is the result of [world.instanceOf].
 	instance string
+	// booted is the instance that a running guest had when it was first seen after its start.
+	booted string
 }
 
 func (g *guest) path() string { return fmt.Sprintf("/nodes/%s/%s/%d", g.node, g.kind, g.vmid) }
@@ -193,9 +195,15 @@ func (w *world) look() *truth {
 		}
 		g.instance, t.guests[g.vmid] = w.instanceOf(g), g
 	}
-	for _, change := range powerChanges {
+	for i, change := range powerChanges {
+		if i == len(w.bootedWith) {
+			w.bootedWith = append(w.bootedWith, "")
+			if g := t.guests[change.VMID]; g != nil && change.Running {
+				w.bootedWith[i] = g.instance
+			}
+		}
 		if g := t.guests[change.VMID]; g != nil {
-			g.running = change.Running
+			g.running, g.booted = change.Running, w.bootedWith[i]
 		}
 	}
 	return t

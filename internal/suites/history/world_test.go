@@ -34,6 +34,9 @@ var storages = []string{"local-lvm", "local-zfs", "shared-nfs", "local-dir", "lo
 
 // world is a lab and a workspace, as far as a history has come.
 type world struct {
+	// bootedWith has [guest.booted] for each of the lab's power changes.
+	bootedWith []string
+
 	t       *reporter
 	history history
 	lab     *pvelab.Lab
