@@ -67,6 +67,18 @@ resource "proxmox_vm" "home" {
   pool     = proxmox_pool.prod.name
   usb      = { usb0 = { mapping = proxmox_usb_mapping.stick.name } }
 }
+resource "proxmox_template" "base" {
+  name  = "base"
+  disks = { scsi0 = { storage = "local-zfs", size_gib = 1 } }
+  lifecycle { replace_triggered_by = [proxmox_group.ops] }
+}
+resource "proxmox_vm" "linked" {
+  name         = "linked"
+  vmid         = 20050
+  template     = proxmox_template.base.vmid
+  linked_clone = true
+  power        = "stopped"
+}
 resource "proxmox_group" "ops" {
   name = "ops${var.n}"
 }
@@ -86,6 +98,7 @@ resource "proxmox_acl" "audit" {
   path      = "/vms"
 }
 `))
+	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
 	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(output, "with proxmox_") {

@@ -44,7 +44,9 @@ func (s said) announces(some ...consequence) bool {
 	return slices.ContainsFunc(some, func(c consequence) bool { return s.warns(c.will) || s.warns(c.may) })
 }
 
-func (c consequence) counter(verb string) string { return fmt.Sprintf("consequences with %q: %s", verb, c.name) }
+func (c consequence) counter(verb string) string {
+	return fmt.Sprintf("consequences with %q: %s", verb, c.name)
+}
 
 // effect is what the lab shows of a consequence.
 type effect struct {
@@ -90,6 +92,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	isFinished := s.Before["provisioned"] == true
 	getsLostSeedBack := before.instance == "" && get(s.Before, "seed") != nil && !s.changes("seed.user_data")
 	hasOtherInstance := after.instance != "" && after.instance != before.instance && !getsLostSeedBack
+	isNewToGuest := hasOtherInstance && after.instance != before.booted // A change may be taken back before a boot.
 	keepsRunning := before.running && after.running && wentDown.IsZero()
 	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
 	// Proxmox VE does not list these as pending: a container's MTU is only stored, and cloud-init reads its drive at boot.
@@ -106,11 +109,11 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
-			keepsRunning && isFinished && (hasNewPending || hasOtherInstance || hasOtherMTU),
+			keepsRunning && isFinished && (hasNewPending || isNewToGuest || hasOtherMTU),
 		},
 		reinstallation.name: exactly(isReinstalled),
 		deletion.name:       r.deletionOf(s, before),
-		userDataRun.name:    {hasOtherInstance, hasOtherInstance && isFinished && !isReinstalled && !s.isMidReinstall},
+		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall},
 	}
 }
 
@@ -137,7 +140,9 @@ func (r *run) deletionOf(s said, before *guest) effect {
 		if v.VMID != before.vmid || v.Content != "images" || !isOn(v, before.node) || strings.Contains(v.ID, "cloudinit") {
 			continue
 		}
-		isClaimed := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && !strings.Contains(line, ", if ") })
+		isClaimed := slices.ContainsFunc(lines, func(line string) bool {
+			return names(line, v) && !strings.Contains(line, ", if ") && !strings.Contains(line, ", when ")
+		})
 		hasTwin := slices.ContainsFunc(r.before.volumes, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk })
 		isCopied := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
 		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v
