@@ -3,7 +3,7 @@ package tfbase
 import "terraform-provider-proxmox/internal/runfacts"
 
 // Files is what only the configuration's files show, because the CLI plans it later or never sends it.
-// It may decide whether a plan warns, but not what is planned. Package keycheck documents the methods.
+// It may decide whether a plan warns or a destroy waits, but not what is planned. Package keycheck documents the methods.
 type Files interface {
 	MayForget(types ...string) bool
 	HasDependent(guestType, guestName, dependentType, reference string, arguments map[string]string) bool
