@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"encoding/base64"
 	"maps"
 	"net/http"
 	"strings"
@@ -49,9 +50,18 @@ func (l *Lab) routeACME() {
 		missing: map[string]idErrorFunc{
 			http.MethodGet: idError("ACME plugin '%s' not defined"), http.MethodPut: idError("ACME plugin ID '%s' does not exist"),
 		},
-		shown:  func(_ *call, id string, shown map[string]any) { shown["plugin"] = id },
+		shown:  showPlugin,
 		listed: func(_ *call, _ string, shown map[string]any) { delete(shown, "id") },
 	})
+}
+
+// showPlugin adds a plugin's name, and decodes the credentials, which are sent and stored in base64.
+func showPlugin(_ *call, id string, shown map[string]any) {
+	shown["plugin"] = id
+	if data, isSet := shown["data"].(string); isSet {
+		text, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(data, "=")) // PVE rejects no value.
+		shown["data"] = string(text)
+	}
 }
 
 // acmeName returns the account name of a request and the account's config, or nil if there is none.

@@ -273,12 +273,11 @@ func (c *call) zoneResources() []map[string]any {
 		if c.can("/sdn/zones/localnetwork", "SDN.Audit") {
 			out = append(out, c.lab.zoneResource(name, "localnetwork", "ok"))
 		}
-		status, _ := c.lab.nodes[name].sdnStatus()
 		for _, zone := range zones.order {
 			if !runsOn(zones.byID[zone], name) || !c.can("/sdn/zones/"+zone, "SDN.Audit") {
 				continue
 			}
-			entry := c.lab.zoneResource(name, zone, status)
+			entry := c.lab.zoneResource(name, zone, c.lab.nodes[name].zoneStatus(zone))
 			if c.lab.has(networkResources) {
 				entry["zone-type"] = zones.byID[zone]["type"]
 			}

@@ -38,6 +38,8 @@ func tolerate(how leniency, endpoint, field string) tolerance {
 
 // The first matching tolerance applies. Fields are written as in the report: data[qemu/110].uptime.
 var tolerances = []tolerance{
+	// The ACME stub of the recorded node did not decode a plugin's credentials.
+	tolerate(sameType, `^GET /cluster/acme/plugins`, `.*\.data`),
 	// Timestamps and process IDs.
 	tolerate(sameType, ``, `.*\.(starttime|endtime|pstart|pid|ctime|time|localtime|snaptime|next-run)`),
 	// Resource usage of the recorded host and its guests.
@@ -117,7 +119,8 @@ func (c *comparison) object(at string, want, got map[string]any) {
 		c.value(strings.TrimPrefix(at+"."+k, "."), want[k], g)
 	}
 	for _, k := range sortedKeys(got) {
-		if _, ok := want[k]; !ok {
+		// The QEMU of the older recordings did not tell its version.
+		if _, ok := want[k]; !ok && k != "running-qemu" {
 			c.differ(at, "%q is too much (%s)", k, describe(got[k]))
 		}
 	}

@@ -50,6 +50,8 @@ type guestProcess struct {
 	// booted is when the operating system started to boot. After a reset it is later than started.
 	booted time.Time
 	paused bool
+	// silent is set while QEMU starts or quits for a backup, and does not respond.
+	silent bool
 	// agent reports whether the process was started with an agent device.
 	agent bool
 	// image is the content of the guest's cloud-init drive at boot.

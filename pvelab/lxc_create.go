@@ -28,6 +28,8 @@ type ctCreation struct {
 	// set are the options without volumes, mounts the volumes.
 	set, mounts guestConfig
 	created     []*volume
+	// overwritten is the container that a restore replaces, or nil.
+	overwritten *guest
 }
 
 func createCT(c *call) (any, error) {
@@ -47,7 +49,7 @@ func createCT(c *call) (any, error) {
 	}
 	g := newGuest(kindLXC, cr.vmid, c.node)
 	g.conf["lock"] = "create"
-	c.lab.guests[cr.vmid] = g
+	cr.overwritten, c.lab.guests[cr.vmid] = c.lab.guests[cr.vmid], g
 	return c.lab.startPreparedTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work, func(t *task) { t.do(cr.undo) }), nil
 }
 

@@ -38,6 +38,16 @@ func (l *Lab) fillEFIDisk(v *volume, d guestconf.Drive) {
 	}
 }
 
+// warnOfOldCertificates makes the task that starts QEMU end with a warning, if the VM's pre-enrolled keys
+// are not marked as those of 2023.
+func (l *Lab) warnOfOldCertificates(g *guest, t *task) {
+	d := guestconf.ParseDrive(g.conf["efidisk0"])
+	if l.has(certificateWarning) && !g.isTemplate() && g.conf["bios"] == "ovmf" && d["pre-enrolled-keys"] == "1" && d["ms-cert"] != "2023k" {
+		t.warnf("EFI disk without 'ms-cert=2023k' option, suggesting that not all UEFI 2023")
+		t.logf("certificates from Microsoft are enrolled yet.")
+	}
+}
+
 // enrollPending enrolls the certificates if the pending EFI disk is the current volume with another
 // ms-cert of 2023. Without pre-enrolled keys, the option is silently dropped.
 func (l *Lab) enrollPending(g *guest, log logger) {

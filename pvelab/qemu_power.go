@@ -113,6 +113,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if err := cmp.Or(l.checkVolumes(g), l.checkMappedOnNode(g)); err != nil {
 		return err
 	}
+	l.warnOfOldCertificates(g, t)
 	if lacksEFI && l.has(lateEFIWarning) {
 		t.warnf(noEFI)
 	}
@@ -392,7 +393,8 @@ func instant(typ string, act func(l *Lab, g *guest)) handler {
 		return c.lab.startTask(c, c.node, typ, strconv.Itoa(g.vmid), func(t *task) error {
 			return t.withLock(g.vmid, func() error {
 				return t.step(func() error {
-					if err := g.checkLock(); err != nil {
+					isAllowed := typ == "qmresume" && g.conf["lock"] == "backup"
+					if err := g.checkLock(); err != nil && !isAllowed {
 						return err
 					}
 					if g.run == nil {
@@ -411,7 +413,12 @@ var (
 		l.bootSystem(g)
 	})
 	pauseVM  = instant("qmpause", func(_ *Lab, g *guest) { g.run.paused = true })
-	resumeVM = instant("qmresume", func(_ *Lab, g *guest) { g.run.paused = false })
+	resumeVM = instant("qmresume", func(l *Lab, g *guest) {
+		if g.inPrelaunch() {
+			l.bootSystem(g)
+		}
+		g.run.paused = false
+	})
 )
 
 // suspendVM pauses a VM. The lab stores no memory images, so todisk is rejected.

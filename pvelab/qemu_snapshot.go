@@ -221,12 +221,12 @@ func (o guestConfig) forSnapshot() guestConfig {
 
 func snapshotDelete(c *call) (any, error) {
 	name := c.params.str("snapname")
-	prepare := func(*task) snapshotStep {
+	prepare := func(t *task) snapshotStep {
 		return func(g *guest) error {
 			if _, err := g.snapshot(name); err != nil {
 				return err
 			}
-			if err := g.checkLock(); err != nil {
+			if err := cmp.Or(t.lab.checkTPMSnapshot(g, name), g.checkLock()); err != nil {
 				return err
 			}
 			if g.isTemplate() {

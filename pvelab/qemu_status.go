@@ -56,8 +56,11 @@ func (l *Lab) addRunning(g *guest, s map[string]any, full bool) {
 	if !full {
 		return
 	}
-	if drives := l.driveStatistics(g); len(drives) > 0 {
-		s["blockstat"] = drives
+	if !g.run.silent {
+		s["running-qemu"] = qemuVersion
+		if drives := l.driveStatistics(g); len(drives) > 0 {
+			s["blockstat"] = drives
+		}
 	}
 	nics := map[string]any{}
 	for key := range g.conf {
@@ -77,7 +80,11 @@ func (g *guest) status() string {
 	return "running"
 }
 
+// qmpStatus returns what QEMU reports, or else the status of its process.
 func (g *guest) qmpStatus() string {
+	if g.run != nil && g.run.silent {
+		return g.status()
+	}
 	if g.inPrelaunch() {
 		return "prelaunch"
 	}

@@ -65,13 +65,32 @@ func (n *node) sdnStatus() (status string, message any) {
 	}
 }
 
+// vnetStatus is [node.sdnStatus] for a vnet of a zone, which fails if the node lacks the zone's bridge.
+func (n *node) vnetStatus(zone string) (status string, message any) {
+	status, message = n.sdnStatus()
+	if bridge := n.lab.runningSDN(zonesFile).byID[zone].str("bridge"); status == "available" && bridge != "" && !n.lab.hasBridge(n.name, bridge) {
+		return "error", "missing " + bridge
+	}
+	return status, message
+}
+
+// zoneStatus returns the status of a zone's vnets. A zone without any cannot fail.
+func (n *node) zoneStatus(zone string) string {
+	status, _ := n.sdnStatus()
+	for _, vnet := range n.lab.vnetsOn(n.name) {
+		if vnet.str("zone") == zone {
+			status, _ = n.vnetStatus(zone)
+		}
+	}
+	return status
+}
+
 func nodeZones(c *call) (any, error) {
 	out := []map[string]any{}
 	zones := c.lab.runningSDN(zonesFile)
-	status, _ := c.lab.nodes[c.node].sdnStatus()
 	for _, id := range zones.order {
 		if runsOn(zones.byID[id], c.node) && c.canAny("/sdn/zones/"+id, sdnPrivileges...) {
-			out = append(out, map[string]any{"zone": id, "status": status})
+			out = append(out, map[string]any{"zone": id, "status": c.lab.nodes[c.node].zoneStatus(id)})
 		}
 	}
 	return out, nil
@@ -80,7 +99,7 @@ func nodeZones(c *call) (any, error) {
 func nodeVnets(c *call) (any, error) {
 	out := []map[string]any{}
 	vnets := c.lab.vnetsOn(c.node)
-	status, message := c.lab.nodes[c.node].sdnStatus()
+	status, message := c.lab.nodes[c.node].vnetStatus(c.params.str("zone"))
 	for _, id := range sortedKeys(vnets) {
 		if vnets[id].str("zone") == c.params.str("zone") {
 			out = append(out, map[string]any{"vnet": id, "status": status, "statusmsg": message})

@@ -27,7 +27,7 @@ func contentList(c *call) (any, error) {
 		return out, err
 	}
 	for _, v := range s.at(c.node) {
-		entry := v.describe()
+		entry := v.describe(c.node)
 		content, _ := entry["content"].(string)
 		isListed := slices.Contains(wanted, content) && s.allows(content) || s.kind == typeISCSI
 		if !isListed || !v.belongs(c) {
@@ -200,6 +200,11 @@ func contentUpdate(c *call) (any, error) {
 	}
 	if c.params.has("notes") {
 		v.notes = c.params.str("notes")
+	}
+	if c.params.boolean("protected") && !v.protected {
+		if err := c.checkProtectedLimit(v.storage, v.vmid, v.subtype()); err != nil {
+			return nil, err
+		}
 	}
 	if c.params.has("protected") {
 		v.protected = c.params.boolean("protected")

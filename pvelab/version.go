@@ -104,6 +104,8 @@ const (
 	nodeDetails = feature(pve92)
 	// nodeTimeZone is reported.
 	nodeTimeZone = feature(pve92)
+	// approximateSizes are listed for inactive qcow2 volumes on LVM, instead of their sizes.
+	approximateSizes = feature(pve92)
 	// missingLogs are returned as lists, like other logs. Older versions return a single line.
 	missingLogs = feature(pve92)
 	// chunkedRefusal: a chunked body is rejected. Older versions drop the connection.
@@ -120,6 +122,8 @@ const (
 	extendedClusters = feature(pve92)
 	// lateEFIWarning is logged after volumes are checked. Older versions log it first.
 	lateEFIWarning = feature(pve92)
+	// certificateWarning is logged when a VM starts without Microsoft's 2023 certificates.
+	certificateWarning = feature(pve92)
 	// agentChannel is called qga. Older versions call it qmp.
 	agentChannel = feature(pve92)
 	// requiredByText is the message for a missing parameter that another one requires.

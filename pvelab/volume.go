@@ -39,6 +39,8 @@ type volume struct {
 	data []byte
 	// saved is the content of a backup, otherwise nil.
 	saved *backupContent
+	// renamed is set for a backup whose file does not have the name that vzdump gave it.
+	renamed bool
 	// verification is the result of a backup's last verification by Proxmox Backup Server, if any.
 	verification map[string]string
 	// reference is the OCI image that a container template was pulled from.
@@ -360,15 +362,15 @@ func (s *storage) hasStem(node, stem string) bool {
 	return false
 }
 
-// describe returns the volume's entry in a content list.
-func (v *volume) describe() map[string]any {
+// describe returns the volume's entry in a node's content list.
+func (v *volume) describe(node string) map[string]any {
 	out := map[string]any{"volid": v.volid, "content": v.content, "format": v.format, "size": v.size, "ctime": v.ctime}
 	if v.content == "images" {
 		if g := v.storage.lab.guests[v.vmid]; g != nil && g.kind == "lxc" {
 			out["content"] = "rootdir"
 		}
 		out["vmid"] = v.vmid
-		v.describeImage(out)
+		v.describeImage(node, out)
 	}
 	if v.vmid != 0 {
 		out["vmid"] = v.vmid
@@ -389,12 +391,16 @@ func (v *volume) describe() map[string]any {
 }
 
 // describeImage adds the fields of a content list that depend on the type of storage.
-func (v *volume) describeImage(out map[string]any) {
+func (v *volume) describeImage(node string, out map[string]any) {
 	switch s := v.storage; {
 	case s.kind == typeISCSI:
 		v.describeLUN(out)
 	case s.isLVM():
 		out["ctime"] = strconv.FormatInt(v.ctime, 10)
+		if v.format == "qcow2" && s.lab.has(approximateSizes) && !v.isActiveOn(node) {
+			delete(out, "size")
+			out["approximate-size"] = v.size + extent // The logical volume also has the image's metadata.
+		}
 	case s.path == "":
 		delete(out, "ctime")
 		out["name"], out["parent"] = v.file, nil

@@ -163,3 +163,13 @@ func (s *storage) checkSpace(v volumeName) error {
 		return fail("unable to create image: qemu-img: %s: Could not write to file: No space left on device", s.pathOf(v))
 	}
 }
+
+// isActiveOn reports whether a node has activated a logical volume, which it does for a running VM.
+func (v *volume) isActiveOn(node string) bool {
+	for _, g := range v.storage.lab.guests {
+		if g.node == node && g.run != nil && g.conf.hasDriveVolume(v.volid) {
+			return true
+		}
+	}
+	return false
+}

@@ -75,6 +75,19 @@ func (v *volume) deleteSnapshot(name string) {
 	}
 }
 
+// checkTPMSnapshot rejects the deletion of the snapshot on which a running VM's TPM state is based, if that is a
+// volume chain.
+func (l *Lab) checkTPMSnapshot(g *guest, name string) error {
+	volid := guestconf.ParseDrive(g.conf["tpmstate0"]).File()
+	if g.run == nil || g.conf["parent"] != name || volid != guestconf.ParseDrive(g.snapshots[name]["tpmstate0"]).File() {
+		return nil
+	}
+	if v, err := l.volume(g.node, volid); err == nil && v.format == "qcow2" && v.storage.chained() {
+		return fail("top-most snapshot of TPM state '%s' on storage with 'snapshot-as-volume-chain' cannot be removed while the VM is running.", volid)
+	}
+	return nil
+}
+
 // checkRollback rejects a rollback past a newer snapshot, which ZFS and volume chains do not
 // support.
 func (l *Lab) checkRollback(g *guest, name string) error {

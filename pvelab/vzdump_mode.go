@@ -17,6 +17,9 @@ const (
 	BackupLocked BackupPhase = "locked"
 	// BackupStopped: stop mode has shut down a running guest.
 	BackupStopped BackupPhase = "stopped"
+	// BackupLaunching: QEMU is being started for a stopped VM, and does not respond yet. The VM is
+	// listed as running, with the qmpstatus "running" and none of the values that QEMU reports.
+	BackupLaunching BackupPhase = "launching"
 	// BackupPrelaunch: QEMU has been started for a stopped VM. The VM is listed as running, with
 	// the qmpstatus "prelaunch".
 	BackupPrelaunch BackupPhase = "prelaunch"
@@ -24,12 +27,15 @@ const (
 	// mode is running again. A container in stop mode is stopped, and one in snapshot mode has the
 	// snapshot "vzdump". A Proxmox Backup Server lists the unfinished backup.
 	BackupCopying BackupPhase = "copying"
+	// BackupQuitting: the QEMU of a stopped VM is being stopped, and no longer responds. The VM is
+	// listed as in BackupLaunching.
+	BackupQuitting BackupPhase = "quitting"
 	// BackupUnlocked: the lock is released, but a container in stop mode has not been restarted
 	// yet.
 	BackupUnlocked BackupPhase = "unlocked"
 )
 
-var backupPhases = []BackupPhase{BackupLocked, BackupStopped, BackupPrelaunch, BackupCopying, BackupUnlocked}
+var backupPhases = []BackupPhase{BackupLocked, BackupStopped, BackupLaunching, BackupPrelaunch, BackupCopying, BackupQuitting, BackupUnlocked}
 
 const (
 	modeSnapshot = "snapshot"
@@ -198,20 +204,54 @@ func (b *guestBackup) beginJob() error {
 	l.locked(func() {
 		if launched = b.g.run == nil; launched {
 			b.t.logf("INFO: starting kvm to execute backup task")
+			l.warnOfOldCertificates(b.g, b.t)
 			l.lastPID += 16
 			l.setRun(b.g, &guestProcess{
-				pid: l.lastPID, started: l.clock.Now(), paused: true, agent: b.g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
+				pid: l.lastPID, started: l.clock.Now(), paused: true, silent: true, agent: b.g.agentEnabled(),
+				files: map[string][]byte{}, execs: map[int]execResult{},
 			})
 		}
 	})
 	if launched {
-		if err := b.reach(BackupPrelaunch); err != nil {
+		if err := b.awaitQEMU(); err != nil {
 			return err
 		}
 	}
 	b.t.logf("INFO: started backup task '%s'", newUUID())
 	l.locked(b.resumeVM)
 	return nil
+}
+
+// awaitQEMU waits until the QEMU that was started for the backup responds.
+func (b *guestBackup) awaitQEMU() error {
+	err := b.reach(BackupLaunching)
+	b.t.lab.locked(func() {
+		if b.g.run != nil {
+			b.g.run.silent = false
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return b.reach(BackupPrelaunch)
+}
+
+// quitQEMU stops the QEMU that was started for the backup, unless the VM has been resumed.
+func (b *guestBackup) quitQEMU() error {
+	l, quits := b.t.lab, false
+	l.locked(func() {
+		b.resumeVM()
+		if quits = b.g.inPrelaunch(); quits {
+			b.t.logf("INFO: stopping kvm after backup task")
+			b.g.run.silent = true
+		}
+	})
+	if !quits {
+		return nil
+	}
+	err := b.reach(BackupQuitting)
+	l.locked(func() { l.setRun(b.g, nil) })
+	return err
 }
 
 func (b *guestBackup) resumeVM() {
@@ -230,18 +270,16 @@ func (g *guest) inPrelaunch() bool { return g.run != nil && g.run.paused && g.ru
 
 // leaveMode unlocks the guest, and only then restores its power state.
 func (b *guestBackup) leaveMode() error {
-	l := b.t.lab
+	l, err := b.t.lab, b.quitQEMU()
 	l.locked(func() {
-		if b.resumeVM(); b.g.inPrelaunch() {
-			b.t.logf("INFO: stopping kvm after backup task")
-			b.t.lab.setRun(b.g, nil)
-		}
 		if b.unlock(); b.snapshotted {
 			b.t.logf("INFO: cleanup temporary 'vzdump' snapshot")
 			b.dropSnapshot()
 		}
 	})
-	err := b.reach(BackupUnlocked)
+	if err == nil {
+		err = b.reach(BackupUnlocked)
+	}
 	if !b.restart || b.t.isLost() {
 		return err
 	}

@@ -73,6 +73,8 @@ func TestBackupPhases(t *testing.T) {
 	}{
 		{vm, "stop", "snapshot", BackupLocked, "stopped stopped backup"},
 		{vm, "stop", "snapshot", BackupCopying, "running prelaunch backup"},
+		{vm, "stop", "snapshot", BackupLaunching, "running running backup"},
+		{vm, "stop", "snapshot", BackupQuitting, "running running backup"},
 		{vm, "stop", "stop", BackupUnlocked, "stopped stopped"},
 		{vm, "start", "snapshot", BackupCopying, "running running backup"},
 		{vm, "start", "suspend", BackupCopying, "running running backup"},

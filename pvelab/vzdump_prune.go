@@ -36,18 +36,62 @@ func (b *backup) limit() (n int) {
 	return n
 }
 
-// overLimit rejects a new backup if the retention limit is reached and pruning is disabled.
+// overLimit rejects a new backup if the retention limit is reached and pruning is disabled, or if it is
+// one protected backup too many.
 func (b *backup) overLimit(g *guest) error {
+	if b.params.boolean("protected") {
+		return b.c.checkProtectedLimit(b.c.lab.storages[b.storage], g.vmid, g.kind)
+	}
 	limit, count := b.limit(), 0
 	for _, v := range b.backupsOf(g) {
 		if !v.protected {
 			count++
 		}
 	}
-	if limit == 0 || b.params.boolean("protected") || !b.params.has("remove") || b.params.boolean("remove") || count < limit {
+	if limit == 0 || !b.params.has("remove") || b.params.boolean("remove") || count < limit {
 		return nil
 	}
 	return fail("There is a max backup limit of %d enforced by the target storage or the vzdump parameters. Either increase the limit or delete old backups.", limit)
+}
+
+// checkProtectedLimit fails if a guest may have no further protected backup on a storage. Without
+// max-protected-backups, only a caller who lacks Datastore.Allocate has a limit.
+func (c *call) checkProtectedLimit(s *storage, vmid int, kind string) error {
+	const unprivilegedLimit = 5
+	limit, count := -1, 0
+	if configured := s.config["max-protected-backups"]; configured != "" {
+		limit = number(configured)
+	} else if !c.can("/storage/"+s.id, "Datastore.Allocate") {
+		limit = unprivilegedLimit
+	}
+	for _, v := range s.at(c.node) {
+		if v.protected && v.vmid == vmid && v.subtype() == kind {
+			count++
+		}
+	}
+	if limit < 0 || count < limit {
+		return nil
+	}
+	return fail("The number of protected backups per guest is limited to %d on storage '%s'", limit, s.id)
+}
+
+// RenameBackup gives a backup's file another name, as an operator does to keep it from being pruned. The
+// backup is then listed with the time of the renaming.
+func (l *Lab) RenameBackup(node, volid, file string) (err error) {
+	l.locked(func() {
+		var v *volume
+		if v, err = l.volume(node, volid); err != nil {
+			return
+		}
+		var name volumeName
+		if name, err = v.storage.parse("backup/" + file); err != nil {
+			return
+		}
+		delete(v.storage.at(node), volid)
+		v.volumeName, v.volid, v.ctime, v.renamed = name, v.storage.id+":"+name.name, l.clock.Now().Unix(), true
+		v.storage.at(node)[v.volid] = v
+	})
+	return err
 }
 
 // prune removes the backups that retention does not keep.
@@ -61,7 +105,7 @@ func (b *backup) prune(t *task, g *guest) {
 	}
 	t.logf("INFO: prune older backups with retention: %s", strings.Join(kept, ", "))
 	stays, pruned := map[*volume]bool{}, 0
-	list := b.backupsOf(g)
+	list := slices.DeleteFunc(b.backupsOf(g), func(v *volume) bool { return v.renamed })
 	for _, period := range periods {
 		keepOf(list, stays, number(b.keep[period.option]), period.layout)
 	}

@@ -29,6 +29,7 @@ func (cr *ctCreation) restore(t *task) error {
 	if err := cr.allocate(t, conf); err != nil {
 		return err
 	}
+	t.lab.locked(cr.freeOverwritten)
 	t.logf("restoring '%s' now..", cr.template)
 	t.logf("extracting archive '%s'", cr.archive())
 	if err := t.sleep(unpackTime); err != nil {
@@ -41,6 +42,18 @@ func (cr *ctCreation) restore(t *task) error {
 		t.warnf("skipping custom lxc options, restore manually as root:\n%s\n%s\n%s", rule, lines, rule)
 	}
 	return t.step(func() error { return cr.merge(held, conf) })
+}
+
+// freeOverwritten deletes the volumes of the container that the restore replaces.
+func (cr *ctCreation) freeOverwritten() {
+	if cr.overwritten == nil {
+		return
+	}
+	for _, volid := range cr.overwritten.volumes() {
+		if cr.c.lab.owns(cr.overwritten, volid) {
+			cr.c.lab.freeOrLog(cr.overwritten.node, volid)
+		}
+	}
 }
 
 func (cr *ctCreation) findBackup() (*backupContent, error) {
