@@ -50,6 +50,13 @@ func (s GuestStatus) IsUp() bool {
 	return s.Running() && (s.QMPStatus != "prelaunch" || operationByLock[s.Lock] != OperationBackup)
 }
 
+// mayBeOnlyBackedUp reports whether a VM that seems up may be one whose QEMU vzdump is starting or stopping. PVE
+// reports a QEMU that does not respond as running.
+func (s GuestStatus) mayBeOnlyBackedUp() bool {
+	hasResponded := s.QEMUVersion != "" || s.Drives != nil
+	return operationByLock[s.Lock] == OperationBackup && s.QMPStatus == StatusRunning && !hasResponded
+}
+
 // Operations contains the operations in progress on a node, by VMID. Locks do not reveal all of
 // them: vzdump, a migration and a rollback unlock a guest before they start it.
 type Operations map[int]operation
@@ -196,7 +203,7 @@ func (o Operations) activityOf(guest Guest, status GuestStatus) Activity {
 	switch {
 	case op.what == "", op.what == OperationStart && status.Running():
 		return Activity{Guest: guest, Status: status, Power: powerOf(status)}
-	case status.IsUp(), a.Restarts:
+	case a.Restarts, status.IsUp() && (op.found == StatusRunning || !status.mayBeOnlyBackedUp()):
 		a.Power = StatusRunning
 	case op.found == StatusStopped:
 		a.Power = StatusStopped
@@ -217,7 +224,7 @@ func (c *Client) Activity(ctx context.Context, guest Guest) (Activity, error) {
 	}
 	granted, err := c.View.Permissions(ctx)
 	a.TaskHidden = !granted.SeesTasks(guest.Node)
-	if a.Status.Running() && !a.TaskHidden {
+	if a.Status.Running() && !a.Status.IsUp() && !a.TaskHidden {
 		a.Power = StatusStopped // It is in prelaunch, and no task will resume it.
 	}
 	return a, err

@@ -61,6 +61,8 @@ type GuestStatus struct {
 	// Drives has the statistics of a running VM's drives, by slot. Only [GuestService.Status] sets
 	// it, and not if QEMU takes over two seconds to respond.
 	Drives map[string]DriveStatistics `json:"blockstat"`
+	// QEMUVersion is set under the same conditions, also for a VM without drives.
+	QEMUVersion string `json:"running-qemu"`
 }
 
 // DriveStatistics are the totals of a drive since its VM was started.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -73,8 +74,8 @@ func TestStatusDuringBackup(t *testing.T) {
 		kind, power string
 		phases      []pvelab.BackupPhase
 	}{
-		{"proxmox_vm", "stopped", []pvelab.BackupPhase{pvelab.BackupLocked, pvelab.BackupCopying}},
-		{"proxmox_vm", "running", []pvelab.BackupPhase{pvelab.BackupStopped, pvelab.BackupPrelaunch}},
+		{"proxmox_vm", "stopped", []pvelab.BackupPhase{pvelab.BackupLocked, pvelab.BackupLaunching, pvelab.BackupCopying, pvelab.BackupQuitting}},
+		{"proxmox_vm", "running", []pvelab.BackupPhase{pvelab.BackupStopped, pvelab.BackupLaunching, pvelab.BackupPrelaunch}},
 		{"proxmox_container", "stopped", []pvelab.BackupPhase{pvelab.BackupCopying}},
 		{"proxmox_container", "running", []pvelab.BackupPhase{pvelab.BackupCopying, pvelab.BackupUnlocked}},
 	} {
@@ -127,6 +128,47 @@ func TestPowerStoppedDuringStopModeBackup(t *testing.T) {
 			})
 		}
 	}
+}
+
+// PVE reports a VM as running while the QEMU of its backup does not respond.
+func TestPowerRunningDuringBackupOfStoppedVM(t *testing.T) {
+	t.Parallel()
+
+	for _, phase := range []pvelab.BackupPhase{pvelab.BackupLaunching, pvelab.BackupQuitting} {
+		for _, seesTasks := range []bool{true, false} {
+			t.Run(fmt.Sprint(phase, " ", seesTasks), func(t *testing.T) {
+				t.Parallel()
+
+				protocol.OnFakeClock(t, func(t *testing.T) {
+					g := newBackedUpGuest(t, "proxmox_vm", "stopped")
+					if !seesTasks {
+						g.lab.Restrict(t, map[string]string{"/vms": "VM.Audit VM.PowerMgmt VM.Config.Options"})
+					}
+					backup := labtest.Backup{VMID: backedUp, Phase: phase}.Hold(t, g.lab.Lab)
+					g.Refresh(t)
+					g.State.Want(t, protocol.Object{"status": "stopped"})
+					time.AfterFunc(time.Minute, backup.Release)
+					g.apply(t, protocol.Object{"power": "running"})
+					backup.Finish(t)
+					if status, err := g.lab.Hand.Status(t.Context(), backedUp); status != "running" {
+						t.Errorf("the VM is %s, want running: %v", status, err)
+					}
+					g.WantEmpty(t, g.config(protocol.Object{"power": "running"}))
+				})
+			})
+		}
+	}
+}
+
+func TestVMThatIsResumedDuringItsBackupRuns(t *testing.T) {
+	t.Parallel()
+
+	g := newBackedUpGuest(t, "proxmox_vm", "stopped")
+	backup := labtest.Backup{VMID: backedUp, Phase: pvelab.BackupCopying}.Hold(t, g.lab.Lab)
+	protocol.Must(t, g.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/status/resume", nil))
+	g.wantStatus(t, "running")
+	backup.Finish(t)
+	g.wantStatus(t, "running")
 }
 
 // A power change waits even if the token cannot see the backup's task.
