@@ -53,6 +53,8 @@ type backup struct {
 	Notes        string       `tfsdk:"notes"`
 	Protected    bool         `tfsdk:"protected"`
 	Verification types.String `tfsdk:"verification"`
+	// IsUndated is set if Created is only the time at which the file was renamed.
+	IsUndated bool `tfsdk:"-"`
 }
 
 // Schema describes the data source.
@@ -72,7 +74,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 					"vmid":         computed.Int64("The VMID of the guest that was backed up."),
 					"kind":         computed.String("The kind of guest that was backed up: `vm` or `container`."),
 					"node":         computed.String("A node that can read the backup."),
-					"created":      computed.String("The creation time (RFC 3339)."),
+					"created":      computed.String("The creation time (RFC 3339). For a file that was renamed and no longer has that time in its name, it is the time of the renaming."),
 					"size_bytes":   computed.Int64("The backup's size on the storage, in bytes."),
 					"notes":        computed.String("The first line of the backup's notes."),
 					"protected":    computed.Bool("Whether the backup is protected from deletion."),
@@ -80,7 +82,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				}},
 			},
 			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID, except backups that failed their verification. " +
-				"The value changes with every " +
+				"A renamed file without the time in its name is chosen only if the guest has no other backup. The value changes with every " +
 				"new backup. If you use it as a guest's `restore_from`, add `lifecycle { ignore_changes = [restore_from] }` to that guest, or each new backup forces its replacement."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
@@ -133,9 +135,12 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 }
 
 // pickLatest picks each guest's newest backup that is not known to be damaged, and warns of newer ones.
+// One of unknown age is the last choice.
 func (m *model) pickLatest(diags *diag.Diagnostics) {
 	var skipped []string
-	for _, each := range m.Backups {
+	dated := slices.DeleteFunc(slices.Clone(m.Backups), func(each backup) bool { return each.IsUndated })
+	undated := slices.DeleteFunc(slices.Clone(m.Backups), func(each backup) bool { return !each.IsUndated })
+	for _, each := range slices.Concat(dated, undated) {
 		switch vmid := strconv.FormatInt(each.VMID, 10); {
 		case m.Latest[vmid] != "":
 		case each.Verification.ValueString() == "failed":
@@ -179,7 +184,7 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 		}
 		found.read[s.Storage] = bool(s.Shared)
 		for _, v := range volumes {
-			m.Backups = append(m.Backups, newBackup(node, v))
+			m.Backups = append(m.Backups, newBackup(node, v, volumes))
 		}
 	}
 	return nil
@@ -246,10 +251,11 @@ func (m *model) reportUnseen(ctx context.Context, client *proxmox.Client, found 
 	return nil
 }
 
-func newBackup(node string, v proxmox.Volume) backup {
+func newBackup(node string, v proxmox.Volume, listed []proxmox.Volume) backup {
+	created, isDated := createdAt(v, listed)
 	kind := map[guestconfig.Kind]string{guestconfig.KindVM: "vm", guestconfig.KindContainer: "container"}[proxmox.BackupKind(v.VolID)]
 	return backup{
-		VolumeID: v.VolID, VMID: int64(v.VMID), Kind: kind, Node: node, Created: time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339),
+		VolumeID: v.VolID, VMID: int64(v.VMID), Kind: kind, Node: node, Created: created.UTC().Format(time.RFC3339), IsUndated: !isDated,
 		SizeBytes: int64(v.Size), Notes: v.Notes, Protected: bool(v.Protected), Verification: tfbase.TextOrNull(v.Verification.State),
 	}
 }

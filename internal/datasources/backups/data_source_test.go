@@ -61,3 +61,38 @@ func TestBackupsAreEmptyWithoutPrivileges(t *testing.T) {
 		t.Errorf("got %v, want an empty result: %s", state, d)
 	}
 }
+
+// PVE lists a renamed backup with the time of its renaming.
+func TestLatestAmongRenamedBackups(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", nil)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 110, byhand.Params{"scsi0": "shared-nfs:1"}))
+	latest := func() string {
+		t.Helper()
+		lab.NextRun(t)
+		state, _ := lab.ReadDataSource(t, "proxmox_backups", protocol.Object{})
+		volid, _ := state.At(t, "latest")["110"].(string)
+		return volid
+	}
+	var backups []string
+	for i := range 3 {
+		lab.Clock().Skew(time.Duration(i) * time.Hour)
+		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 110, "storage": "local", "prune-backups": "keep-all=1"}))
+		backups = append(backups, latest())
+	}
+	rename := func(i int, file string) {
+		t.Helper()
+		lab.Clock().Skew(time.Duration(24-i) * time.Hour)
+		protocol.Must(t, lab.RenameBackup("pve1", backups[i], file))
+		backups[i] = "local:backup/" + file
+		if got := latest(); got != backups[2] {
+			t.Errorf("latest is %s, want %s", got, backups[2])
+		}
+	}
+	kept := func(i int) string {
+		return strings.Replace(strings.TrimPrefix(backups[i], "local:backup/"), ".vma", "-keep.vma", 1)
+	}
+	rename(0, "vzdump-qemu-110-keepme.vma")
+	rename(2, kept(2))
+	rename(1, kept(1))
+}
