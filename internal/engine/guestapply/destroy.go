@@ -111,6 +111,9 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 				destroyed.Unmanaged.Error())
 	}
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
+	if err == nil {
+		guests.RecordDestroyed(d.Client, d.State)
+	}
 	return err == nil
 }
 

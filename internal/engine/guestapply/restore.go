@@ -124,6 +124,9 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))
+	if settings.IsUnknown(a.Plan.Values[guestschema.EarlierUIDsName]) {
+		a.Plan.Values[guestschema.EarlierUIDsName] = guests.EarlierUIDs(a.Client, a.Guest.VMID, backup.Description())
+	}
 	_, isRecovery := guests.BackupsRead.Get(a.Client.Facts, volid)
 	if err != nil && isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0 && ctx.Err() == nil {
 		return fmt.Errorf("%w\n\n%s", err, guests.FailedRestoreRemedy(a.Plan.VMID(), volid))

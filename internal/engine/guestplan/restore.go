@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -17,6 +19,9 @@ func (d *Draft) PlanRestore(known bool) {
 	switch {
 	case d.Creates():
 		d.Plan.Values[guestschema.RestoreFromName] = config
+		if settings.IsNull(config) {
+			d.Plan.Values[guestschema.EarlierUIDsName] = types.SetNull(types.StringType)
+		}
 	case settings.IsNull(config), d.KeepUndecided(guestschema.RestoreFromName, known || guests.IsRestored(d.State)):
 	default:
 		d.Plan.Values[guestschema.RestoreFromName] = config

@@ -68,6 +68,10 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		return ctx, nil, cancel
 	}
 	guest, inspection, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
+	if err == nil && returnToEarlierUID(state, inspection) {
+		state.Save(ctx, &resp.State.Raw, diags)
+		guest, inspection, err = r.Kind.Inspect(ctx, client, state, resp.Private, diags)
+	}
 	if err != nil {
 		explain.AddError(diags, "read "+r.Kind.Describe(state), err)
 		return ctx, nil, cancel

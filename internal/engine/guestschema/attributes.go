@@ -78,6 +78,8 @@ func Attributes(w Texts) map[string]schema.Attribute {
 		},
 		"id":  ID(),
 		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),
+		EarlierUIDsName: computed.StringSet("The other values of `uid` that the guest has had under this VMID, before it was recovered with `restore_from`. " +
+			"If a backup with one of them is restored under this VMID in Proxmox VE, the guest stays managed, and `uid` changes to that value. Null if there are none."),
 		"provisioned": schema.BoolAttribute{
 			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
@@ -140,3 +142,6 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 func LinkedCloneChanges(kind string) string {
 	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
 }
+
+// EarlierUIDsName is the attribute that lists the uids in a recovered guest's older backups.
+const EarlierUIDsName = "earlier_uids"

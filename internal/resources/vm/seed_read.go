@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -19,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -72,7 +74,24 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	saved.LostDigest = prior.SHA256.ValueString()
 	vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 	prior.ClearImage()
+	if name, ok := records.ParseSeed(volid); ok && name.UID != f.Guest.UID && !saved.Given {
+		prior.InstanceID = restoredInstanceID(prior, state, values)
+	}
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
+}
+
+// restoredInstanceID returns the instance ID of a VM that a restore has taken back to an earlier uid, from which the
+// ID is derived. It is null unless the state's values give the seed that the VM's drive refers to.
+func restoredInstanceID(prior vmmodel.SeedModel, state settings.Document, values map[string]string) types.String {
+	prior.InstanceID = types.StringNull()
+	for _, slot := range vmmodel.SeedDrives(values, state.UID(), state) {
+		name, _ := records.ParseSeed(vmmodel.MediumIn(values[slot]))
+		image, err := prior.Image(seedconfig.Context{Owner: name.UID, Scope: name.UID, HostName: state.Name(), MACs: guestnet.MACs(state), LegacyDigest: name.Digest})
+		if err == nil && image.Digest == name.Digest {
+			return tfbase.TextOrNull(image.InstanceID)
+		}
+	}
+	return types.StringNull()
 }
 
 // checkDrives warns about configured images that are not on the guest's node, because the guest
