@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -111,10 +112,13 @@ type StorageConfig struct {
 // Volume is a volume of a storage. Sizes are in bytes.
 type Volume struct {
 	// VolID is the volume ID, "storage:name".
-	VolID   string    `json:"volid"`
-	Content string    `json:"content"`
-	Format  string    `json:"format"`
-	Size    codec.Int `json:"size"`
+	VolID   string `json:"volid"`
+	Content string `json:"content"`
+	Format  string `json:"format"`
+	// Size is 0 if the storage reports only ApproximateSize, as LVM does for a qcow2 volume that is
+	// not active on the node. That includes the image's metadata.
+	Size            codec.Int `json:"size"`
+	ApproximateSize codec.Int `json:"approximate-size"`
 	// Used is the space used on the storage, or 0 if unknown.
 	Used codec.Int `json:"used"`
 	// VMID is the guest that owns the volume, or 0 if there is none.
@@ -132,6 +136,9 @@ type Verification struct {
 	// State is "ok" or "failed", or empty if the backup was never verified.
 	State string `json:"state"`
 }
+
+// SizeToShow returns the size in bytes, or else the approximate one. Do not compare it.
+func (v Volume) SizeToShow() int64 { return int64(cmp.Or(v.Size, v.ApproximateSize)) }
 
 // Written returns when the volume was written, in RFC 3339 format.
 func (v Volume) Written() string { return time.Unix(int64(v.CTime), 0).UTC().Format(time.RFC3339) }

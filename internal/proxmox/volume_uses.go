@@ -24,7 +24,9 @@ func (v *View) SharesStorage(ctx context.Context, node, storage string) (bool, e
 
 // DiskListing is what a storage reports about a VM's volume.
 type DiskListing struct {
-	// Size is 0 if it is unknown.
+	// Listed is set if the volume is proven to exist.
+	Listed bool
+	// Size is 0 if it is unknown, which it may also be for a listed volume.
 	Size codec.Size
 	// Missing is set only if the volume is proven not to exist for the node.
 	Missing bool
@@ -53,7 +55,7 @@ func (v *View) Disk(ctx context.Context, node, volid string) (DiskListing, error
 	}
 	sizes, err := shared(ctx, v, key, list)
 	if size, listed := sizes[volid]; err != nil || listed || !v.ShowsVolumes(ctx, storage, codec.VolumeOwner(volid), false) {
-		return DiskListing{Size: size}, err
+		return DiskListing{Listed: listed, Size: size}, err
 	}
 	if v.IsGoneWith(ctx, node, storage) {
 		return DiskListing{Missing: true}, nil
@@ -67,7 +69,7 @@ func (v *View) Disk(ctx context.Context, node, volid string) (DiskListing, error
 	}
 	sizes, err = list(ctx)
 	size, listed := sizes[volid]
-	return DiskListing{Size: size, Missing: err == nil && !listed}, err
+	return DiskListing{Listed: listed, Size: size, Missing: err == nil && !listed}, err
 }
 
 // DropDisks invalidates the cached lists of a storage.

@@ -56,7 +56,7 @@ func (m *model) setVolumes(volumes []proxmox.Volume) {
 }
 
 func fromVolume(v proxmox.Volume) volumeModel {
-	m := volumeModel{ID: v.VolID, Content: v.Content, Format: v.Format, SizeBytes: int64(v.Size), Protected: bool(v.Protected)}
+	m := volumeModel{ID: v.VolID, Content: v.Content, Format: v.Format, SizeBytes: v.SizeToShow(), Protected: bool(v.Protected)}
 	if v.VMID != 0 {
 		m.VMID = new(int64(v.VMID))
 	}

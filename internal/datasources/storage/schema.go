@@ -55,7 +55,7 @@ func volumeAttributes() map[string]schema.Attribute {
 		"id":         computed.String("The volume's id, such as `local:iso/debian-13.iso`."),
 		"content":    computed.String("The volume's content type, such as `images` or `iso`."),
 		"format":     computed.String("The volume's format, such as `raw`, `qcow2`, `iso` or `tzst`."),
-		"size_bytes": computed.Int64("The volume's size in bytes; for a disk, its virtual size."),
+		"size_bytes": computed.Int64("The volume's size in bytes; for a disk, its virtual size. For a qcow2 disk on LVM that is not in use on the node, it is the slightly larger size of its logical volume."),
 		"vmid":       computed.Int64("The VMID of the guest that the volume belongs to. Null when it belongs to none."),
 		"created":    computed.String("The creation time in UTC (RFC 3339). Null if the storage does not report it."),
 		"notes":      computed.String("The notes on a backup. Null when there are none."),

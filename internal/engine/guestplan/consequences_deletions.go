@@ -57,7 +57,7 @@ func (c *Change) sizeOf(ctx context.Context, deletion proxmox.Deletion) codec.Si
 	storage := codec.Disk{Volume: deletion.Volume}.Storage()
 	listed, _ := c.Client.Storage.VolumesOf(ctx, c.State.Node(), storage, c.Kind.Kind, c.State.VMID()) // The warning then names the volume without a size.
 	if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == deletion.Volume }); i >= 0 {
-		return codec.Size(listed[i].Size)
+		return codec.Size(listed[i].SizeToShow())
 	}
 	return 0
 }

@@ -52,6 +52,9 @@ func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig
 	listed, err := client.Storage.VolumesOf(ctx, config.Node, codec.Disk{Volume: volid}.Storage(), config.Kind, config.VMID)
 	for _, each := range listed {
 		if each.VolID == volid && each.CTime != 0 {
+			if (codec.Disk{Volume: volid}).IsQcow2OnBlockDevice() {
+				each.Size = 0 // It is listed only while the volume is active.
+			}
 			return copyMark + shortDigest(volid) + shortDigest(fmt.Sprint(each.Size, each.CTime)), nil
 		}
 	}

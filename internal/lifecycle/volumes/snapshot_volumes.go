@@ -22,11 +22,16 @@ const (
 )
 
 // CheckSnapshotVolumes returns an error if the change could harm a volume that another guest owns
-// or uses. foreign lists the snapshot's volumes that the guest does not own.
+// or uses, or if PVE would reject the deletion. foreign lists the snapshot's volumes that the guest does not own.
 func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, change SnapshotChange) (foreign []string, _ error) {
 	volumes, err := c.Guests(config.Kind).SnapshotVolumes(ctx, config.Node, config.VMID, name)
 	if err != nil {
 		return nil, err
+	}
+	if change == SnapshotDeletion {
+		if err := checkTPMSnapshot(ctx, c, config, name, volumes); err != nil {
+			return nil, err
+		}
 	}
 	uses, err := c.View.ForeignUses(ctx, config.VMID)
 	if err != nil {

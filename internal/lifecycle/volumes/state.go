@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -57,8 +56,7 @@ func isRoundedUp(disk codec.Disk, listed codec.Size) bool {
 	if disk.Size == nil || listed < *disk.Size {
 		return false
 	}
-	inBlockDevice := disk.VolumeFormat() == "qcow2" && !strings.Contains(disk.Volume, "/")
-	return inBlockDevice || listed.Satisfies(*disk.Size) || listed-*disk.Size < min(*disk.Size/overheadShare, maxOverhead)
+	return disk.IsQcow2OnBlockDevice() || listed.Satisfies(*disk.Size) || listed-*disk.Size < min(*disk.Size/overheadShare, maxOverhead)
 }
 
 // LastUser returns the VMID of the VM that attached the volume last, or 0.

@@ -149,3 +149,8 @@ func SetNIC(s, model, mac string) (string, error) {
 	props.list = slices.Insert(slices.DeleteFunc(props.list, isDevice), place, device)
 	return props.Text(), nil
 }
+
+// IsQcow2OnBlockDevice reports whether the volume is a qcow2 image in a logical volume, as on LVM with volume chains.
+func (d Disk) IsQcow2OnBlockDevice() bool {
+	return d.VolumeFormat() == "qcow2" && !strings.Contains(d.Volume, "/")
+}

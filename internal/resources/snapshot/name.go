@@ -29,7 +29,7 @@ func thingOf(vmid, name string) claim.Thing {
 	return thing
 }
 
-// checkName rejects a new snapshot whose name is taken, unless the run may destroy the existing one.
+// checkName rejects a new snapshot whose name is taken, unless the run may destroy the existing one and can.
 func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
 	client, name, at := r.Data.Client, plan.Name.ValueString(), path.Root("name")
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
@@ -43,6 +43,8 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 		explain.AddAttributeError(diags, at, action, volumes.CheckSnapshotName(ctx, client, config, name))
 	case !handover.PlanOf(ctx).Recreates(thingOf(plan.VMID.String(), name), at, diags):
 		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name))
+	default:
+		addDeletionError(diags, name, checkDeletable(ctx, client, config, name, diags))
 	}
 }
 

@@ -48,7 +48,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		if req.Plan.Raw.IsNull() {
 			state := tfbase.Get[model](ctx, req.State, diags)
 			r.AnnounceDestroyed("snapshot", state.VMID.String()+"/"+state.Name.ValueString())
-			r.checkDeletion(ctx, state, diags)
+			addDeletionError(diags, state.Name.ValueString(), r.checkDeletion(ctx, state, diags))
+		} else {
+			r.checkReplacement(ctx, req, diags)
 		}
 		return
 	}
@@ -86,29 +88,6 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
 			"All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. Move them there first, or "+
 				"back up the guest instead.")
-	}
-}
-
-// checkDeletion rejects a deletion that would reach a volume of another guest.
-func (r *Resource) checkDeletion(ctx context.Context, state model, diags *diag.Diagnostics) {
-	ctx, cancel := r.WithReadTimeout(ctx)
-	defer cancel()
-	client, name := r.Data.Client, state.Name.ValueString()
-	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
-	if err != nil {
-		return // The guest is gone, or the deletion reports the error.
-	}
-	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
-	if err != nil {
-		return
-	}
-	if found, exists, _ := volumes.FindSnapshot(ctx, client, config, name); !exists || !state.matches(found) {
-		return
-	}
-	foreign, err := volumes.CheckSnapshotVolumes(ctx, client, config, name, volumes.SnapshotDeletion)
-	explain.AddError(diags, "delete the snapshot "+name, err)
-	for _, volid := range foreign {
-		tfbase.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
 	}
 }
 
@@ -270,7 +249,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	switch {
 	case isGuestGone(err):
 	case err != nil:
-		explain.AddError(diags, "delete the snapshot "+name, err)
+		addDeletionError(diags, name, err)
 	case !same:
 		diags.AddWarning("A snapshot was already deleted", fmt.Sprintf("A different snapshot now has the name %q, and was not deleted.", name))
 	}

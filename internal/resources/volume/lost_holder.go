@@ -46,7 +46,7 @@ func confirmGone(ctx context.Context, client *proxmox.Client, m *model, holder p
 	client.View.DropDisks(m.Storage.ValueString())
 	listed, err := client.View.Disk(ctx, holder.Node, volid)
 	// Only a destroy takes a VMID out of the pool through which a token sees it.
-	isDestroyed := listed.Size == 0 && !client.View.IsRemoved(ctx, holder.Node)
+	isDestroyed := !listed.Listed && !client.View.IsRemoved(ctx, holder.Node)
 	switch {
 	case err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err):
 		return fmt.Errorf("cannot check whether %s has outlived its holder VM: %w", volid, err)

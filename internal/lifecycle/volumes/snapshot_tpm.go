@@ -1,0 +1,34 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// ErrNewestTPMSnapshot means that PVE deletes a snapshot only once its VM is stopped, or has a newer one.
+var ErrNewestTPMSnapshot = errors.New("it cannot be deleted while the VM is running")
+
+// checkTPMSnapshot returns an error for a deletion that PVE rejects: that of a running VM's newest snapshot, if it
+// includes the VM's TPM state as a volume chain. volumes are those in the snapshot. What cannot be read is left to
+// PVE, which checks before it changes anything.
+func checkTPMSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, volumes []string) error {
+	tpm := codec.Disk{Volume: codec.VolumeIn(config.Get("tpmstate0"))}
+	if config.Get("parent") != name || !slices.Contains(volumes, tpm.Volume) || tpm.VolumeFormat() != "qcow2" {
+		return nil
+	}
+	if storage, _, _ := c.View.StorageConfig(ctx, tpm.Storage()); !bool(storage.VolumeChains) && !tpm.IsQcow2OnBlockDevice() {
+		return nil
+	}
+	if a, _ := c.Activity(ctx, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}); a.Power != proxmox.StatusRunning {
+		return nil
+	}
+	return fmt.Errorf("%w. Shut the VM down in Proxmox VE (`qm shutdown %d`), and run the command again. "+
+		"Or keep the snapshot in the configuration for one more apply, with power = \"stopped\" for the VM. "+
+		"Proxmox VE does not delete the newest snapshot of a running VM whose TPM state (%s) is on a storage with snapshot-as-volume-chain", ErrNewestTPMSnapshot, config.VMID, tpm.Volume)
+}

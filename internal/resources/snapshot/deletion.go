@@ -1,0 +1,72 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// checkReplacement checks the deletion of a snapshot that gets another name or guest. [Resource.checkName] does
+// that for a replacement under the same name.
+func (r *Resource) checkReplacement(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+	plan, state := tfbase.Get[model](ctx, req.Plan, diags), tfbase.Get[model](ctx, req.State, diags)
+	if plan.VMID.Equal(state.VMID) && plan.Name.Equal(state.Name) {
+		return
+	}
+	// A successor that is taken first makes the old snapshot an older one, and the CLI does not tell the order.
+	switch err := r.checkDeletion(ctx, state, diags); {
+	case !errors.Is(err, volumes.ErrNewestTPMSnapshot) || !plan.VMID.Equal(state.VMID):
+		addDeletionError(diags, state.Name.ValueString(), err)
+	case !r.Data.Files().MayCreateFirst("proxmox_snapshot", map[string]string{"name": plan.Name.ValueString()}):
+		diags.AddWarning("The apply will fail to delete a snapshot, unless it takes the new one first",
+			fmt.Sprintf("Set create_before_destroy for the snapshot %s. Otherwise %v.", state.Name, err))
+	}
+}
+
+// checkDeletion applies [checkDeletable] to the snapshot of a state.
+func (r *Resource) checkDeletion(ctx context.Context, state model, diags *diag.Diagnostics) error {
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	if config, exists := r.guestWith(ctx, state); exists {
+		return checkDeletable(ctx, r.Data.Client, config, state.Name.ValueString(), diags)
+	}
+	return nil
+}
+
+// guestWith returns the guest that is known to have the snapshot of a state. The deletion reports any error.
+func (r *Resource) guestWith(ctx context.Context, state model) (*guestconfig.Config, bool) {
+	client := r.Data.Client
+	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
+	if err != nil {
+		return nil, false
+	}
+	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+	if err != nil {
+		return nil, false
+	}
+	found, exists, _ := volumes.FindSnapshot(ctx, client, config, state.Name.ValueString())
+	return config, exists && state.matches(found)
+}
+
+// checkDeletable returns an error if PVE would reject a deletion, or if it would reach a volume of another guest.
+func checkDeletable(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string, diags *diag.Diagnostics) error {
+	foreign, err := volumes.CheckSnapshotVolumes(ctx, client, config, name, volumes.SnapshotDeletion)
+	for _, volid := range foreign {
+		tfbase.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
+	}
+	return err
+}
+
+func addDeletionError(diags *diag.Diagnostics, name string, err error) {
+	explain.AddError(diags, "delete the snapshot "+name, err)
+}
