@@ -9,6 +9,8 @@
 #
 #   terraform apply -var active=dc2 -var attestation="On call: the BMCs of dc1 show power off"
 #
+# When dc1 is back, apply again without the attestation. That stops its VM if it has started.
+#
 # Nothing here copies data from dc1 to dc2. That is up to the service, such as its database.
 #
 # The tokens come from the bootstrap script. dc2 runs Proxmox VE 9, which has VM.Replicate.
@@ -106,6 +108,9 @@ resource "proxmox_fence_action" "erp_dc1" {
   foreign         = true
   require_durable = true
   attestation     = var.attestation
+
+  # If the VM at dc1 runs again while dc2 is active, the next apply stops it.
+  refence = true
 
   # Going back to dc1 starts the VM there again, if the fence stopped it.
   unfence_on_destroy = true

@@ -50,7 +50,10 @@ type Request struct {
 	GuestTimeout time.Duration
 	// RequireDurable rejects a fence that would not survive a restart.
 	RequireDurable bool
-	Precondition   Precondition
+	// Lapsed is set if the fence is repeated because it no longer holds. Its target may be running
+	// beside a standby, so whatever can be stopped is stopped first, and the rest is reported afterwards.
+	Lapsed       bool
+	Precondition Precondition
 	// Attestation says who has verified by other means that the target is down, or is "". It counts only
 	// if the target cannot be reached.
 	Attestation string
@@ -80,6 +83,9 @@ type Precondition struct {
 	Job    string
 	MaxLag time.Duration
 }
+
+// checksDurabilityFirst reports whether a fence that would not last is rejected before it stops anything.
+func (f Request) checksDurabilityFirst() bool { return f.RequireDurable && !f.Lapsed }
 
 func (f Request) report(format string, a ...any) {
 	if f.Progress != nil {
@@ -152,6 +158,36 @@ func (p *Proof) check(name string, passed bool, otherwise State, format string, 
 }
 
 var severity = map[State]int{Fenced: 0, Transient: 1, Attested: 2, Unknown: 2, Lapsed: 3}
+
+// Remedies returns what makes a fence that is in effect durable, in sentences.
+func (p *Proof) Remedies() string {
+	var all []string
+	for _, name := range []string{CheckOnBoot, CheckHA, CheckLock, CheckLinks} {
+		if passed, checked := p.Checks[name]; checked && !passed {
+			all = append(all, remedies[name])
+		}
+	}
+	if len(all) == 0 { // A node that was shut down is online again.
+		return "To shut the node down again, change a value in triggers."
+	}
+	return strings.Join(all, " ")
+}
+
+const onBootRemedy = "Turn off \"Start at boot\", with `qm set <vmid> --onboot 0`, `pct set <vmid> --onboot 0` or in the guest's configuration"
+
+var remedies = map[string]string{
+	CheckOnBoot: onBootRemedy + ".",
+	CheckHA:     "Set the requested HA state to stopped or disabled, and grant the token Sys.Audit on / so that it can read that state.",
+	CheckLock:   "Wait for the operation to end, or remove a stale lock with `qm unlock` or `pct unlock`.",
+	CheckLinks:  "Revert the network device's pending change.",
+}
+
+// NotDurableError reports that a fence is in effect, but could be undone although it must be durable.
+type NotDurableError struct{ Proof Proof }
+
+func (e *NotDurableError) Error() string {
+	return "the fence is in effect, but require_durable is set, and " + strings.Join(e.Proof.Reasons, "; ")
+}
 
 // Before is the state that unfencing restores.
 type Before struct {

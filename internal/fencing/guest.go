@@ -23,7 +23,7 @@ const (
 )
 
 // Fence performs and verifies a fence, running until the context ends. All rejections happen before
-// anything is stopped. A later failure is a [*PartialError] that lists what has been stopped,
+// anything is stopped; see also [Request.Lapsed]. A later failure is a [*PartialError] that lists what has been stopped,
 // wrapping an [*UnverifiedError] if the fence could not be verified in time. The returned Before is
 // complete even on error, and empty after a rejection. With an attestation, a target that cannot be
 // reached is [Attested].
@@ -50,13 +50,14 @@ func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, er
 // checkProof returns nil if the proof meets the request. For a node that was shut down, Unknown is
 // the only possible state.
 func (f Request) checkProof(proof Proof) error {
-	unproven := proof.State == Lapsed ||
-		proof.State == Unknown && f.Action != Shutdown ||
-		proof.State == Transient && f.RequireDurable
-	if !unproven {
-		return nil
+	bootsNothing, checked := proof.Checks[CheckOnBoot]
+	switch {
+	case proof.State == Lapsed, proof.State == Unknown && f.Action != Shutdown:
+		return &UnverifiedError{Unmet: proof.Reasons}
+	case f.RequireDurable && (proof.State == Transient || checked && !bootsNothing):
+		return &NotDurableError{Proof: proof}
 	}
-	return &UnverifiedError{Unmet: proof.Reasons}
+	return nil
 }
 
 func fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
@@ -99,7 +100,7 @@ func checkVM(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPe
 	switch {
 	case config.Template():
 		return permit, reject(CheckKind, "%s is a template, and templates cannot run", f.guest())
-	case config.Node != f.Node:
+	case config.Node != f.Node && !f.Lapsed:
 		return permit, reject(proxmox.CheckNode, "VM %d is on node %s, not on %s. To fence it there, set node = %[2]q", f.VMID, config.Node, f.Node)
 	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
 		return permit, rejectLocked(f, config.Lock())
@@ -144,7 +145,7 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
-	a, err := c.Activity(ctx, f.guest())
+	a, err := c.Activity(ctx, proxmox.Guest{Kind: guestconfig.KindVM, VMID: f.VMID, Node: permit.Config().Node})
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
@@ -163,15 +164,16 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guestconfig.Config, a proxmox.Activity) (Before, error) {
 	status := a.Status
 	ha, err := haOf(ctx, c, status, guestconfig.KindVM)
-	if err != nil && f.RequireDurable {
+	if err != nil && f.checksDurabilityFirst() {
 		return Before{}, rejectWithCause(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
 	}
 	switch {
 	case ha.State == proxmox.HAError || status.HA.State == proxmox.HAError:
 		return Before{}, reject(CheckHA, "VM %d is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state "+
 			"to disabled and fix the cause first", f.VMID)
-	case f.RequireDurable && startsOnBoot(config):
-		return Before{}, reject(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots", f.VMID)
+	case f.checksDurabilityFirst() && startsOnBoot(config):
+		return Before{}, reject(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots. "+
+			onBootRemedy+", or remove require_durable", f.VMID)
 	}
 	var before Before
 	if shouldRestart(ha, a.Power != proxmox.StatusStopped) {
@@ -355,6 +357,8 @@ func (p *Proof) recordHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource)
 	return false
 }
 
+const msgPendingLink = "%s of VM %d has a pending change, so the link would not go down until the VM's next start: revert that change, or stop the VM"
+
 // fenceLinks takes network devices down.
 func fenceLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
 	permit, err := checkVM(ctx, c, f)
@@ -365,16 +369,16 @@ func fenceLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, Befor
 	nics := permit.Config().NICs()
 	for _, slot := range f.NICs {
 		nic, there := nics[slot]
-		if !there {
+		if !there && !f.Lapsed {
 			return Proof{}, Before{}, reject(CheckLinks, "VM %d has no network device %s; its devices are %v", f.VMID, slot, slices.Sorted(maps.Keys(nics)))
 		}
-		if nic.LinkDown != nil && *nic.LinkDown {
-			continue
+		switch {
+		case !there, nic.LinkDown != nil && *nic.LinkDown:
+		case !slices.Contains(permit.Config().PendingKeys(), slot):
+			before.LinksUp = append(before.LinksUp, slot)
+		case !f.Lapsed:
+			return Proof{}, Before{}, reject(CheckLinks, msgPendingLink, slot, f.VMID)
 		}
-		if slices.Contains(permit.Config().PendingKeys(), slot) {
-			return Proof{}, Before{}, reject(CheckLinks, "%s of VM %d has a pending change, so the link would not go down until the VM's next start", slot, f.VMID)
-		}
-		before.LinksUp = append(before.LinksUp, slot)
 	}
 	if len(before.LinksUp) > 0 {
 		f.report("taking down links %v of VM %d", before.LinksUp, f.VMID)
@@ -407,6 +411,8 @@ func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error
 		switch {
 		case !there:
 			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d no longer has the network device %s", f.VMID, slot))
+		case !down && slices.Contains(waiting, slot):
+			proof.check(CheckLinks, false, Lapsed, "link %s of VM %d is up; "+msgPendingLink, slot, f.VMID, slot, f.VMID)
 		case !down:
 			proof.check(CheckLinks, false, Lapsed, "link %s of VM %d is up", slot, f.VMID)
 		case slices.Contains(waiting, slot):

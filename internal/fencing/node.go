@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,6 +37,8 @@ type nodeFence struct {
 	c      *proxmox.Client
 	f      Request
 	permit *proxmox.FenceNode
+	// skipped has the guests that a lapsed fence cannot stop, each with the reason.
+	skipped map[int]string
 
 	mu sync.Mutex
 	// requestedAt records when each guest's stop was requested, and failed the error if that failed.
@@ -45,7 +48,7 @@ type nodeFence struct {
 
 // fenceNode stops all guests of a node, then shuts the node down if requested.
 func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	n := &nodeFence{c: c, f: f, requestedAt: map[int]time.Time{}, failed: map[int]error{}}
+	n := &nodeFence{c: c, f: f, requestedAt: map[int]time.Time{}, failed: map[int]error{}, skipped: map[int]string{}}
 	before, err := n.check(ctx)
 	if err != nil {
 		return Proof{}, Before{}, err
@@ -54,12 +57,25 @@ func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err := n.stopAll(ctx); err != nil {
 		return Proof{}, before, err
 	}
+	if len(n.skipped) > 0 {
+		return Proof{}, before, &UnverifiedError{Unmet: slices.Sorted(maps.Values(n.skipped))}
+	}
+	var booting []nodeGuest
+	var unread error
 	if f.Action == Shutdown {
+		if f.Lapsed && f.RequireDurable { // The node cannot be asked afterwards.
+			booting, unread = bootingGuests(ctx, c, f.Node)
+		}
 		if err := n.shutDown(ctx); err != nil {
 			return Proof{}, before, err
 		}
 	}
 	proof, err := proveNode(ctx, c, f)
+	if unread != nil {
+		proof.check(CheckOnBoot, false, Transient, "the onboot settings of the guests on node %s could not be read: %v", f.Node, unread)
+	} else if len(booting) > 0 {
+		proof.check(CheckOnBoot, false, Transient, msgOnBoot, f.Node, names(booting))
+	}
 	return proof, before, err
 }
 
@@ -97,7 +113,7 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	var before Before
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		if shouldRestart(service, g.IsUp()) {
+		if shouldRestart(service, g.IsUp() || g.activity.Restarts) {
 			before.Guests = append(before.Guests, Guest{Kind: g.kind, VMID: g.VMID, HA: service.Requested})
 		}
 	}
@@ -142,56 +158,6 @@ func checkNodePrivileges(ctx context.Context, c *proxmox.Client, f Request, runn
 		return reject(CheckVisible, "the token lacks %s", lacks[i])
 	}
 	return nil
-}
-
-// checkGuests rejects guests that cannot be stopped and, for a durable fence, guests that would not
-// stay stopped.
-func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha proxmox.HAStatus) error {
-	for _, g := range guests {
-		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		switch {
-		case g.IsUp() && g.Lock != "":
-			return reject(CheckLock, "%s is locked (%s), so Proxmox VE cannot stop it", g, g.Lock)
-		case n.f.RequireDurable && mayStart(g.activity):
-			return reject(CheckLock, "require_durable is set, but %s", g.activity)
-		case service.State == proxmox.HAError && service.Requested != proxmox.HAIgnored:
-			return reject(CheckHA, "%s is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state to "+
-				"disabled and fix the cause first", g)
-		}
-	}
-	if !n.f.RequireDurable {
-		return nil
-	}
-	onBoot, err := onBoot(ctx, n.c, n.f.Node, guests)
-	if err != nil {
-		return rejectWithCause(CheckOnBoot, err, "the onboot settings of the guests on node %s cannot be read", n.f.Node)
-	}
-	if len(onBoot) > 0 {
-		return reject(CheckOnBoot, "require_durable is set, but these guests have onboot enabled and would start again when node %s boots: %s", n.f.Node, names(onBoot))
-	}
-	return nil
-}
-
-// onBoot returns the guests that start when their node boots. It reads each guest's configuration.
-func onBoot(ctx context.Context, c *proxmox.Client, node string, guests []nodeGuest) ([]nodeGuest, error) {
-	found := make([]bool, len(guests))
-	err := forEachGuest(ctx, guests, c.Limits().Requests, func(ctx context.Context, i int, g nodeGuest) error {
-		config, err := c.Guests(g.kind).Pending(ctx, node, g.VMID)
-		if apierrors.IsNotFound(err) {
-			return nil // It has left the node.
-		}
-		if err == nil {
-			found[i] = startsOnBoot(config)
-		}
-		return err
-	})
-	var all []nodeGuest
-	for i, g := range guests {
-		if found[i] {
-			all = append(all, g)
-		}
-	}
-	return all, err
 }
 
 // fenceConcurrency returns how many guests of a node are stopped or started concurrently. One fence
@@ -253,6 +219,8 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 		service, managed := ha.Services[proxmox.HASID(g.kind, g.VMID)]
 		managed = managed && service.Requested != proxmox.HAIgnored
 		switch {
+		case n.skipped[g.VMID] != "":
+			continue
 		case g.IsUp():
 			left = append(left, g.String()+" is running")
 		case shouldAwait(g.activity):
@@ -418,7 +386,7 @@ func proveDurable(ctx context.Context, c *proxmox.Client, node string, guests []
 	if err != nil {
 		return err
 	}
-	proof.check(CheckOnBoot, len(onBoot) == 0, Transient, "these guests have onboot enabled and will start again when node %s boots: %s", node, names(onBoot))
+	proof.check(CheckOnBoot, len(onBoot) == 0, Transient, msgOnBoot, node, names(onBoot))
 	return nil
 }
 

@@ -73,7 +73,7 @@ func (p *Proof) recordOperation(a proxmox.Activity) {
 }
 
 // awaitOperations waits until no operation is about to start a guest of the node, and lists the
-// guests. This way, a fence that cannot be verified in time stops nothing.
+// guests. This way, a fence that cannot be verified in time stops nothing. A lapsed one does not wait.
 func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
 	var awaited proxmox.Activity
 	for {
@@ -82,7 +82,7 @@ func (n *nodeFence) awaitOperations(ctx context.Context) ([]nodeGuest, error) {
 		case err != nil && (awaited.Operation == "" || ctx.Err() == nil):
 			return nil, rejectWithCause(CheckVisible, err, "the guests of node %s cannot be listed", n.f.Node)
 		case err != nil:
-		case i < 0:
+		case i < 0, n.f.Lapsed:
 			return guests, nil
 		case guests[i].VMID != awaited.Guest.VMID:
 			awaited = guests[i].activity

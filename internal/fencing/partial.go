@@ -23,10 +23,15 @@ func newPartialError(ctx context.Context, c *proxmox.Client, f Request, before B
 
 // stoppedSoFar lists the guests or links that a fence has stopped or taken down so far.
 func stoppedSoFar(ctx context.Context, c *proxmox.Client, f Request, before Before) ([]string, error) {
-	switch {
-	case f.Action.IsNodeAction():
+	if f.Action.IsNodeAction() {
 		return stoppedGuests(ctx, c, f, before)
-	case f.Action == LinkDown:
+	}
+	if f.Lapsed { // It has followed the VM to wherever that is.
+		if s, err := c.Gate.Observe(ctx, f.guest()); err == nil && s.Config() != nil {
+			f.Node = s.Config().Node
+		}
+	}
+	if f.Action == LinkDown {
 		return downedLinks(ctx, c, f, before)
 	}
 	status, err := c.VMs.Status(ctx, f.Node, f.VMID)

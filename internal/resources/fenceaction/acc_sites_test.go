@@ -89,6 +89,7 @@ func TestAccFence_twoSites(t *testing.T) {
 	acctest.Must(t, <-done)
 	want("after failback", "running", "stopped")
 
+	acctest.Must(t, dc1.Hand.Configure(t.Context(), unmanagedVMID, byhand.Params{"onboot": 1}))
 	acctest.Must(t, dc1.Lab.Faults().NodeOffline("pve2"))
 	if output, err = apply("dc2"); err == nil || !strings.Contains(acctest.Unwrap(output), "set the fence's attestation") {
 		t.Fatalf("failover from a lost node: got %v, want an error that names the attestation\n%s", err, output)
@@ -99,6 +100,24 @@ func TestAccFence_twoSites(t *testing.T) {
 	if status, err := dc2.Hand.Status(t.Context(), standIn); status != "running" {
 		t.Errorf("after the attestation, the standby is %s: %v", status, err)
 	}
+
+	// The node returns, and starts the VM. The next apply stops it, and then fails until onboot is off.
+	acctest.Must(t, dc1.Lab.Faults().NodeOnline("pve2"))
+	acctest.Eventually(t, "the VM at dc1 to start with its node", func() bool {
+		status, _ := dc1.Hand.Status(t.Context(), unmanagedVMID)
+		return status == "running"
+	})
+	if output, err = apply("dc2"); err == nil || !strings.Contains(acctest.Unwrap(output), "qm set <vmid> --onboot 0") {
+		t.Fatalf("the apply after the return: got %v, want an error with a remedy\n%s", err, output)
+	}
+	want("after the return", "stopped", "running")
+	acctest.Must(t, dc1.Hand.Configure(t.Context(), unmanagedVMID, byhand.Params{"onboot": 0}))
+	if output, err = apply("dc2"); err != nil || !strings.Contains(output, `fence = "fenced"`) || strings.Contains(output, "The fence") {
+		t.Fatalf("the apply after the remedy: %v\n%s", err, output)
+	}
+	mustApply("dc1")
+	want("after the failback to the returned site", "running", "stopped")
+	mustApply("dc2")
 
 	// The standby's own node dies too. The provider's endpoint is on that node, so the lab is asked directly.
 	acctest.Eventually(t, "a replica of the standby", func() bool { return len(dc2.Lab.Replicas()) > 0 })

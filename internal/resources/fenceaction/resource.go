@@ -4,6 +4,7 @@ package fenceaction
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -153,7 +154,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	before := r.perform(ctx, &plan, r.Data.Fences().Recorded(plan.target()), &resp.Diagnostics)
+	before := r.perform(ctx, &plan, r.Data.Fences().Recorded(plan.target()), false, &resp.Diagnostics)
 	if !resp.Diagnostics.HasError() || !before.IsEmpty() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
@@ -161,12 +162,16 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 
 // perform runs the fence and stores the result in plan: the proof or the failure, and what to
 // restore, merged with earlier.
-func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Before, diags *diag.Diagnostics) fencing.Before {
+func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Before, lapsed bool, diags *diag.Diagnostics) fencing.Before {
 	client := r.Client(diags)
 	if diags.HasError() {
 		return fencing.Before{}
 	}
 	fence := plan.Fence(ctx, diags)
+	fence.Lapsed = lapsed
+	if lapsed && plan.Refence.ValueBool() {
+		fence.Precondition = fencing.Precondition{} // It guards a failover, which has taken place.
+	}
 	fence.Progress = func(line string) { tflog.Info(ctx, line) }
 	bounded, cancel := plan.WithTimeout(ctx)
 	defer cancel()
@@ -174,13 +179,16 @@ func (r *Resource) perform(ctx context.Context, plan *model, earlier fencing.Bef
 	fenceconfig.WarnHAStateChanged(before, diags)
 	all := earlier.Merge(before)
 	plan.Before = newBefore(ctx, all, diags)
-	if err != nil {
+	explain.AddError(diags, fenceconfig.Describe(fence), err)
+	switch {
+	case err == nil:
+		plan.setPerformed(ctx, proof, diags)
+		warn(fence, proof, diags)
+	case errors.As(err, new(*fencing.NotDurableError)):
+		plan.setPerformed(ctx, proof, diags)
+	default:
 		plan.setFailed(ctx, err, diags)
-		explain.AddError(diags, fenceconfig.Describe(fence), err)
-		return all
 	}
-	plan.setPerformed(ctx, proof, diags)
-	warn(fence, proof, diags)
 	return all
 }
 
@@ -189,12 +197,11 @@ func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
 	reasons := "The fence is to " + fenceconfig.Describe(fence) + ".\n" + strings.Join(proof.Reasons, "\n")
 	switch proof.State {
 	case fencing.Transient:
-		diags.AddWarning("The fence is in effect, but may not last", reasons)
+		diags.AddWarning("The fence is in effect, but may not last", reasons+"\n\n"+proof.Remedies())
 	case fencing.Unknown:
 		diags.AddWarning("Cannot verify that the fence is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true. "+
-			"If a fenced VM has moved to another node, set node to that one.")
+		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
 	case fencing.Attested:
 		diags.AddWarning(fenceconfig.AttestedSummary, reasons)
 	case fencing.Fenced:
@@ -222,8 +229,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		explain.AddError(&resp.Diagnostics, "verify the fence: "+fenceconfig.Describe(fence), err)
 		return
 	}
-	// Warn about a lapse on every refresh: it is not repaired, and must not be overlooked.
-	if proof.State == fencing.Lapsed || proof.State != fencing.State(state.State.ValueString()) {
+	// Warn on every refresh of a fence that is less than was asked for: it is not repaired, and must not be overlooked.
+	isTooWeak := proof.State == fencing.Lapsed || proof.State == fencing.Transient && fence.RequireDurable
+	if isTooWeak || proof.State != fencing.State(state.State.ValueString()) {
 		warn(fence, proof, &resp.Diagnostics)
 	}
 	r.Data.Fences().Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
@@ -240,7 +248,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	if repeatsFence(plan, state) {
-		r.perform(ctx, &plan, readBefore(ctx, state.Before, &resp.Diagnostics), &resp.Diagnostics)
+		r.perform(ctx, &plan, readBefore(ctx, state.Before, &resp.Diagnostics), state.is(fencing.Lapsed), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		plan.Triggers, plan.Attestation = state.Triggers, state.Attestation

@@ -40,7 +40,8 @@ func attributes() map[string]schema.Attribute {
 		"unfence_on_destroy": flag("Whether destroying this resource undoes the fence. Undoing waits until the node is online and has quorum, then starts the guests that the fence " +
 			"stopped or reconnects the network devices. The requested HA state of those guests returns to `started`. If `false`, destroying " +
 			"only removes the resource from the Terraform state."),
-		"refence": flag("Whether the next apply repeats the fence when `state` is `lapsed`, meaning that a fenced guest is running or connected again."),
+		"refence": flag("Whether the next apply repeats the fence when `state` is `lapsed`, meaning that a fenced guest is running or connected again. " +
+			"It then stops or disconnects the guest on whichever node that is, without checking `precondition`, and checks `require_durable` only afterwards."),
 		"triggers": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType,
 			MarkdownDescription: "Arbitrary values. Changing one performs the fence again.",

@@ -15,6 +15,7 @@ func fence(err error) (explanation, bool) {
 	var begun *fencing.PartialError
 	var refusal *proxmox.FenceRefusal
 	var unproven *fencing.UnverifiedError
+	var transient *fencing.NotDurableError
 	var unfit *lifecycle.NotPossibleError
 	var lost *fencing.UnreachableError
 	switch {
@@ -43,6 +44,12 @@ func fence(err error) (explanation, bool) {
 			e.remedy = explain(refusal.Err).remedy
 		}
 		return e, true
+	case errors.As(err, &transient):
+		return explanation{
+			cause:   "the fence is in effect, but is not durable",
+			message: Sentence(transient.Error()),
+			remedy:  transient.Proof.Remedies() + " Then apply again. To accept the risk, remove require_durable.",
+		}, true
 	case errors.As(err, &unproven):
 		return explanation{
 			cause: "the result could not be verified",
