@@ -130,7 +130,7 @@ func compareWithPlan(ctx context.Context, config *guestconfig.Config) error {
 // After any other error it may have: PVE keeps a part of a write that fails.
 func (g grant) record(ctx context.Context, w Write, err error) {
 	j, ok := ctx.Value(journalKey{}).(*Journal)
-	didNotBegin := apierrors.CanResendChange(err) || apierrors.IsDigestMismatch(err) || apierrors.IsPermission(err) || apierrors.IsNoWorker(err)
+	didNotBegin := apierrors.DidNotStart(err) || apierrors.IsDigestMismatch(err) || apierrors.IsPermission(err) || apierrors.IsNoWorker(err)
 	if !ok || didNotBegin {
 		return
 	}

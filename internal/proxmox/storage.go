@@ -332,7 +332,7 @@ func (s *StorageService) remove(ctx context.Context, node, storage, volid string
 		if err != nil {
 			return err
 		}
-		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{})
+		_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{WhileOnline: true})
 		return err
 	})
 }

@@ -175,6 +175,24 @@ func (v *View) drives(ctx context.Context, node string, vmid int) (*guestconfig.
 	})
 }
 
+// VMWithUID finds the VM in the client's range whose marker has a UID. It leaves out those that cannot be read.
+func (v *View) VMWithUID(ctx context.Context, uid string) (owner Guest, found bool, _ error) {
+	guests, err := v.Guests(ctx)
+	guests = slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool {
+		return guest.Type != string(guestconfig.KindVM) || !v.c.options.VMIDRange.Contains(guest.VMID)
+	})
+	var mu sync.Mutex
+	readEach(guests, func(guest Resource) {
+		config, _ := v.drives(ctx, guest.Node, guest.VMID)
+		if marker, marked := markerOf(config); marked && marker.UID == uid {
+			mu.Lock()
+			defer mu.Unlock()
+			owner, found = Guest{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node, UID: uid}, true
+		}
+	})
+	return owner, found, err
+}
+
 func drivesKey(node string, vmid int) viewKey[*guestconfig.Config] {
 	return viewKey[*guestconfig.Config]{viewID{what: "drives", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL}}
 }

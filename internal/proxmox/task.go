@@ -162,7 +162,7 @@ func (s *TaskService) WaitAll(ctx context.Context, kind string) error {
 			return err
 		}
 		for _, upid := range running {
-			if _, err := s.Wait(ctx, upid, WaitOptions{}); apierrors.IsUnavailable(err) || ctx.Err() != nil {
+			if _, err := s.Wait(ctx, upid, WaitOptions{WhileOnline: true}); apierrors.IsUnavailable(err) && apierrors.OfflineNode(err) == "" || ctx.Err() != nil {
 				return err
 			}
 		}

@@ -36,6 +36,8 @@ type WaitOptions struct {
 	Progress func(line string)
 	// ReadLog requests the log of a task that ends OK. PVE does not count every error as a warning.
 	ReadLog bool
+	// WhileOnline ends the wait when the task's node goes offline. It is for a node that is not the guest's own.
+	WhileOnline bool
 }
 
 // waiter polls one task.
@@ -68,7 +70,7 @@ func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) 
 			return w.finish(ctx, status.ExitStatus)
 		case ctx.Err() != nil:
 			return TaskResult{}, &apierrors.InterruptedError{UPID: upid, Err: ctx.Err()}
-		case err != nil && !apierrors.CanKeepPolling(err):
+		case err != nil && !apierrors.CanKeepPolling(err), o.WhileOnline && apierrors.OfflineNode(err) != "":
 			return TaskResult{}, fmt.Errorf("while waiting for task %s: %w", upid, err)
 		}
 		w.progress(ctx)

@@ -102,7 +102,7 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurr
 			if disabled == disabledPolls {
 				return err
 			}
-		case again, apierrors.IsAgentUnavailable(err), apierrors.CanResendChange(err), apierrors.IsNotFound(err):
+		case again, apierrors.IsAgentUnavailable(err), apierrors.DidNotStart(err), apierrors.IsNotFound(err):
 			stopped, disabled = 0, 0
 		default:
 			return err

@@ -209,6 +209,26 @@ func (e *LoginError) Error() string {
 
 func (e *LoginError) Unwrap() error { return e.Err }
 
+// NodeOfflineError reports that a call failed because the cluster lists its node as offline, or no longer
+// lists it. Such a node may stay away for days, so a change is not retried.
+type NodeOfflineError struct {
+	Node string
+	Err  error
+}
+
+func (e *NodeOfflineError) Error() string { return e.Err.Error() }
+
+func (e *NodeOfflineError) Unwrap() error { return e.Err }
+
+// OfflineNode returns the node of a [*NodeOfflineError], or "" for any other error.
+func OfflineNode(err error) string {
+	var offline *NodeOfflineError
+	if errors.As(err, &offline) {
+		return offline.Node
+	}
+	return ""
+}
+
 // NodeRemovedError reports that a call failed because its node is not a member of the cluster, as a
 // node with quorum has confirmed.
 type NodeRemovedError struct {

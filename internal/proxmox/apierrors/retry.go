@@ -6,10 +6,14 @@ import (
 	"net/http"
 )
 
-// CanResendChange reports whether a change certainly did not start, for reasons unrelated to its
-// content: no node was reached, a lock timed out, or the request waited too long to be sent. It may
-// be resent after ownership is checked again. A task that ran counts as started.
-func CanResendChange(err error) bool {
+// CanResendChange reports whether a change [DidNotStart], and may be resent after ownership is checked
+// again. Nothing waits for a node that is offline.
+func CanResendChange(err error) bool { return DidNotStart(err) && OfflineNode(err) == "" }
+
+// DidNotStart reports whether a change certainly did not start, for reasons unrelated to its
+// content: no node was reached, a lock timed out, or the request waited too long to be sent. A task
+// that ran counts as started.
+func DidNotStart(err error) bool {
 	var late *PermissionExpiredError
 	if errors.As(err, &late) {
 		return true

@@ -32,6 +32,23 @@ type retryTransport struct {
 }
 
 func (t *retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := t.retry(req)
+	if node := nodeOf(apiPath(req)); node != "" && IsNodeLost(err) && t.isKnownOffline(req, node) {
+		err = &apierrors.NodeOfflineError{Node: node, Err: err}
+	}
+	return resp, err
+}
+
+// isKnownOffline reports whether the cluster lists the node of a failed request as offline. Only a mutation
+// is worth another request for that. A gate-permitted one is left to the gate, which looks for its guest on all nodes.
+func (t *retryTransport) isKnownOffline(req *http.Request, node string) bool {
+	if isGuarded(req.Context()) {
+		return false
+	}
+	return t.outages.isListedOffline(node) || !isRead(req) && t.isOffline(req.Context(), t.next, node)
+}
+
+func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 	end := t.clock.Now().Add(t.maxElapsed(req.Context()))
 	var before streak
 	for attempt := 0; ; attempt++ {

@@ -145,6 +145,13 @@ func (s *outageTracker) recordOffline(place string) {
 	s.note(place, found)
 }
 
+// isListedOffline reports whether a node has not responded since the cluster listed it as offline.
+func (s *outageTracker) isListedOffline(node string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.of[nodesPath+node].down
+}
+
 func (s *outageTracker) note(place string, found outage) {
 	s.of[place] = found
 	node := nodeOf(place)

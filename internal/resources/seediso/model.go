@@ -33,6 +33,10 @@ const (
 	// privateOutdated contains the replaced images that may still be in use. The refresh and the update add to
 	// it, and the update and the delete remove the images.
 	privateOutdated tfbase.PrivateKey[[]image] = "outdated"
+	// privateAwaited is set by an update to the offline node that keeps it from deleting an outdated image.
+	privateAwaited tfbase.PrivateKey[string] = "awaited"
+	// privateDue is set by a refresh that finds that node back, so that the plan has an update.
+	privateDue tfbase.PrivateKey[bool] = "due"
 	// privateInstanceIDConfigured is set by the apply if the instance ID in the state was configured, so that
 	// the plan changes it when it is removed from the configuration.
 	privateInstanceIDConfigured tfbase.PrivateKey[bool] = "instance_id_given"

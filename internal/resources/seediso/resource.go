@@ -77,6 +77,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
 
+	if awaited := privateAwaited.Get(ctx, req.Private, &resp.Diagnostics); awaited != "" {
+		privateDue.Set(ctx, resp.Private, !seedconfig.IsOffline(ctx, client, awaited), &resp.Diagnostics)
+	}
 	found, err := seedconfig.Lookup(ctx, client, stored.Node, stored.VolID)
 	size, ctime := int64(found.Size), int64(found.CTime)
 	written := privateCTime.Get(ctx, req.Private, &resp.Diagnostics)
@@ -127,6 +130,13 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		k.staysLegacy = !wasCurrent && plan.seed().RepeatsSecrets(state.seed())
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		privateCTime.Set(ctx, resp.Private, k.ctime, &resp.Diagnostics)
+	} else {
+		plan.Size = state.Size
+	}
+	privateDue.Drop(ctx, resp.Private, &resp.Diagnostics)
+	privateAwaited.Drop(ctx, resp.Private, &resp.Diagnostics)
+	if k.awaited != "" {
+		privateAwaited.Set(ctx, resp.Private, k.awaited, &resp.Diagnostics)
 	}
 	privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
@@ -142,7 +152,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 }
 
 // Delete deletes the image and those that it replaced. An image that is already gone is not an
-// error.
+// error, nor is one that stays on an offline node other than the resource's own.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	images := privateOutdated.Get(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
@@ -157,6 +167,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	for _, each := range append(images, k.orphans(ctx, state, images)...) {
+		if each.Node != state.Node.ValueString() && k.isOutOfReach(ctx, each) {
+			seedconfig.WarnLeft(k.diags, each.Node, each.VolID, "")
+			continue
+		}
 		k.remove(ctx, each)
 	}
 }

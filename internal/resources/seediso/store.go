@@ -47,6 +47,8 @@ type imageStore struct {
 	isCurrent    bool
 	// staysLegacy is the [seedconfig.Context.StaysLegacy].
 	staysLegacy bool
+	// awaited is an offline node that keeps an outdated image from being deleted, or "".
+	awaited string
 }
 
 // replace uploads the configured image and returns the images that are now outdated.
@@ -68,12 +70,16 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 	k.ctime, k.isCurrent = int64(stored.CTime), !made.Legacy
 	if former, there := state.current(); there {
 		outdated = append(outdated, former)
+		if former.Node != fresh.Node && k.isOutOfReach(ctx, former) {
+			k.awaited = former.Node
+			seedconfig.WarnDeferred(k.diags, former.Node, former.VolID)
+		}
 	}
 	return slices.DeleteFunc(outdated, func(each image) bool { return each == fresh })
 }
 
 // deleteUnused deletes the outdated images that no VM or snapshot refers to, and returns the rest.
-func (k imageStore) deleteUnused(ctx context.Context, outdated []image) []image {
+func (k *imageStore) deleteUnused(ctx context.Context, outdated []image) []image {
 	return slices.DeleteFunc(outdated, func(each image) bool {
 		users, err := k.users(ctx, each)
 		unused := err == nil && len(users) == 0
@@ -85,9 +91,23 @@ func (k imageStore) deleteUnused(ctx context.Context, outdated []image) []image 
 		if unused {
 			err = k.client.Storage.Delete(ctx, each.Node, each.VolID)
 		}
+		if node := apierrors.OfflineNode(err); node != "" {
+			k.awaited = node
+			seedconfig.WarnDeferred(k.diags, node, each.VolID)
+			return false
+		}
 		explain.AddWarningAs(k.diags, "Cannot delete an outdated seed", "delete the outdated seed "+each.VolID, err)
 		return unused && err == nil
 	})
+}
+
+// isOutOfReach reports whether an image is on a local storage of an offline node.
+func (k imageStore) isOutOfReach(ctx context.Context, former image) bool {
+	if !seedconfig.IsOffline(ctx, k.client, former.Node) {
+		return false
+	}
+	_, err := seedconfig.Lookup(ctx, k.client, former.Node, former.VolID)
+	return apierrors.OfflineNode(err) != ""
 }
 
 // remove deletes an image, after ejecting it from the managed VMs that still use it. An unmanaged

@@ -43,6 +43,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	a := &vmApply{Apply: begun}
+	a.takeOverLeftSeeds()
 	r.AnnounceApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.createVM(ctx); err != nil {

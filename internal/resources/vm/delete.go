@@ -31,7 +31,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 	}
 	if d.Destroy(ctx) {
-		deleteSeeds(ctx, d.Client, d.State, vmmodel.PrivateSeed.Get(ctx, req.Private, d.Diags), d.Diags)
+		deleteSeeds(ctx, d, vmmodel.PrivateSeed.Get(ctx, req.Private, d.Diags))
+		deleteInheritedSeeds(ctx, d)
 	}
 }
 

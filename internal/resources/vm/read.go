@@ -48,6 +48,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	readInherited(f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
+	readDeferredSeeds(ctx, f)
 	findReplacedCloudInitDrive(f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)

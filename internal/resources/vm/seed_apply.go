@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -188,12 +189,13 @@ func (a *vmApply) isOwnSeed(volid string) bool {
 
 // dropSeeds deletes the images that are no longer in use, once the guest's configuration has been
 // read after the change. An image is kept until the next update if one of the guest's snapshots
-// refers to it, or if another VM uses it, such as a copy of the guest.
+// refers to it. It is deferred if another VM uses it, such as a copy of the guest, or if its node is offline.
 func (a *vmApply) dropSeeds(ctx context.Context) {
 	a.keepSeed()
 	if a.Latest == nil || len(a.seed.saved.Outdated) == 0 {
 		return
 	}
+	a.seed.saved.Deferred = nil
 	snapshots, err := a.Client.VMs.SnapshotsByVolume(ctx, a.Latest.Node, a.Latest.VMID)
 	if err != nil {
 		explain.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
@@ -204,11 +206,16 @@ func (a *vmApply) dropSeeds(ctx context.Context) {
 		if named && a.canAccessSeed(ctx, each) {
 			return false
 		}
-		users, err := otherUsers(ctx, a.Client, each)
-		if err == nil && len(users) == 0 {
-			err = a.Client.Storage.Delete(ctx, each.Node, each.VolID)
+		users, err := deleteIfUnused(ctx, a.Client, each)
+		switch {
+		case len(users) > 0:
+			a.seed.saved.Deferred = append(a.seed.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each, User: users[0].VMID})
+		case apierrors.OfflineNode(err) != "":
+			a.seed.saved.Deferred = append(a.seed.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each})
+			seedconfig.WarnDeferred(a.Diags, each.Node, each.VolID)
+		default:
+			explain.AddWarningAs(a.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
 		}
-		explain.AddWarningAs(a.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
 		return err == nil && len(users) == 0
 	})
 }
@@ -229,8 +236,7 @@ func (a *vmApply) keepSeed() {
 	if a.seed.wanted == nil {
 		return
 	}
-	current := vmmodel.SeedImage{Node: a.seed.saved.Node, VolID: a.seed.wanted.VolumeID.ValueString()}
-	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each vmmodel.SeedImage) bool { return each == current })
+	a.seed.saved.Forget(vmmodel.SeedImage{Node: a.seed.saved.Node, VolID: a.seed.wanted.VolumeID.ValueString()})
 }
 
 // saveSeedPrivate writes the seed's private state, which a VM without a seed does not have.

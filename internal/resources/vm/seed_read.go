@@ -56,7 +56,12 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	if problem == "" {
 		if size != 0 && !unmoved {
 			// On a shared storage, the image is available on the guest's current node. The node
-			// that it was uploaded to may be down when it has to be deleted.
+			// that it was uploaded to may be down when it has to be deleted. On a local one, the
+			// guest is back at an earlier copy.
+			if saved.Node != "" && saved.Node != f.Inspection.Node && isLocal(ctx, f, prior.Storage.ValueString()) {
+				saved.Defer(vmmodel.SeedImage{Node: saved.Node, VolID: volid})
+			}
+			saved.Forget(vmmodel.SeedImage{Node: f.Inspection.Node, VolID: volid})
 			saved.Node, saved.CTime = f.Inspection.Node, ctime
 			vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 		}
@@ -73,6 +78,12 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 	prior.ClearImage()
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
+}
+
+// isLocal reports whether a storage is known not to be shared.
+func isLocal(ctx context.Context, f *guests.Refresh, storage string) bool {
+	shared, err := f.Client.View.IsShared(ctx, f.Inspection.Node, storage)
+	return err == nil && !shared
 }
 
 // checkDrives warns about configured images that are not on the guest's node, because the guest
@@ -143,23 +154,6 @@ func seedsOf(ctx context.Context, state settings.Document, node string, saved vm
 	return append(slices.Clip(saved.Outdated), prior)
 }
 
-// deleteSeeds deletes the images of a deleted guest. If another VM uses an image, such as a copy of
-// the guest, it fails with an error that names that VM.
-func deleteSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, saved vmmodel.SeedPrivate, diags *diag.Diagnostics) {
-	known := seedsOf(ctx, state, state.Node(), saved, diags)
-	for _, each := range append(known, orphanedSeeds(ctx, client, state, known, diags)...) {
-		users, err := otherUsers(ctx, client, each)
-		if err == nil && len(users) > 0 {
-			seedconfig.AddInUse(diags, each.VolID, users)
-			continue
-		}
-		if err == nil {
-			err = client.Storage.Delete(ctx, each.Node, each.VolID)
-		}
-		explain.AddError(diags, "delete the seed "+each.VolID+" of "+vmmodel.Kind.Describe(state), err)
-	}
-}
-
 // orphanedSeeds returns the guest's images that no state records. They come from a run that was killed
 // before it saved its upload, or from a tainted guest, whose private state the CLI does not pass to
 // the destroy. Their names contain the guest's uid.
@@ -167,7 +161,8 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 	var strays []vmmodel.SeedImage
 	for _, place := range seedPlaces(ctx, state, known, diags) {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
-		if err != nil && !apierrors.IsNoStorage(err) {
+		isReported := slices.ContainsFunc(known, func(each vmmodel.SeedImage) bool { return each.Node == apierrors.OfflineNode(err) })
+		if err != nil && !apierrors.IsNoStorage(err) && !isReported {
 			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+vmmodel.Kind.Describe(state)+" that an interrupted run left behind", err)
 		}
 		for _, image := range images {
@@ -196,16 +191,6 @@ func seedPlaces(ctx context.Context, state settings.Document, known []vmmodel.Se
 		}
 	}
 	return places
-}
-
-// otherUsers returns the other VMs that use an image which its own guest no longer uses. The image
-// is not meant for any other VM, so VMs on an unreachable node are ignored.
-func otherUsers(ctx context.Context, client *proxmox.Client, prior vmmodel.SeedImage) ([]proxmox.VolumeUser, error) {
-	users, err := seedconfig.Users(ctx, client, prior.Node, prior.VolID)
-	if proxmox.IsUncheckedVMs(err) {
-		err = nil
-	}
-	return users, err
 }
 
 // leavesSeeds reports whether a guest that was deleted outside Terraform left images behind. They

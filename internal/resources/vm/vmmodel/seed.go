@@ -38,10 +38,44 @@ type SeedPrivate struct {
 	LostDigest string `json:"lost,omitempty"`
 	// Outdated lists images that were replaced but may still be in the drive.
 	Outdated []SeedImage `json:"outdated,omitempty"`
+	// Deferred lists the outdated images whose deletion waits for something that a refresh can see.
+	Deferred []DeferredSeed `json:"deferred,omitempty"`
+}
+
+// DeferredSeed is an outdated image that could not be deleted, because its node was offline or another VM used it.
+type DeferredSeed struct {
+	SeedImage
+
+	// User is the VMID of the other VM, or 0.
+	User int `json:"user,omitempty"`
+	// Due is set by a refresh that finds the obstacle gone, so that the plan has an update.
+	Due bool `json:"due,omitempty"`
+}
+
+// Defer lists an image as outdated and deferred.
+func (n *SeedPrivate) Defer(image SeedImage) {
+	n.Forget(image)
+	n.Outdated, n.Deferred = append(n.Outdated, image), append(n.Deferred, DeferredSeed{SeedImage: image})
+}
+
+// Forget removes an image from those to delete.
+func (n *SeedPrivate) Forget(image SeedImage) {
+	n.Outdated = slices.DeleteFunc(n.Outdated, func(each SeedImage) bool { return each == image })
+	n.Deferred = slices.DeleteFunc(n.Deferred, func(each DeferredSeed) bool { return each.SeedImage == image })
+}
+
+// Due names the deferred images that can be deleted now.
+func (n *SeedPrivate) Due() (names []string) {
+	for _, each := range n.Deferred {
+		if each.Due {
+			names = append(names, each.VolID+" on "+each.Node)
+		}
+	}
+	return names
 }
 
 // IsEmpty reports whether there is nothing to save.
-func (n SeedPrivate) IsEmpty() bool {
+func (n *SeedPrivate) IsEmpty() bool {
 	return n.Node == "" && n.CTime == 0 && !n.Given && !n.CurrentFormat && n.LostDigest == "" && len(n.Outdated) == 0
 }
 

@@ -28,7 +28,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	if vmmodel.MovesCloudInitDrive(d.Config, d.State) { // Any update would have to move it.
 		isDue = !keepsRunning(d.Change) || d.Config.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
 	}
-	if d.OnlyImported() && !d.reinstalls.Unfinished && !isDue {
+	if d.OnlyImported() && !d.reinstalls.Unfinished && !isDue && len(d.seed.Due()) == 0 {
 		d.warnOfUnmovedDrive()
 		return
 	}
@@ -43,6 +43,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planImports()
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
+	d.planDueSeeds()
 	if d.RunsReinstall && d.reinstalls.Unfinished {
 		d.PlanUnfinished()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -68,6 +69,14 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		slot = types.StringUnknown()
 	}
 	d.Plan.Values["seed"] = vmmodel.SeedValue(ctx, d.Plan, vmmodel.SeedModel{Model: planned, Slot: slot, ReplaceOnChange: given.ReplaceOnChange}, d.Diags)
+}
+
+// planDueSeeds plans an update that deletes the outdated images which an earlier apply had to keep.
+func (d *vmDraft) planDueSeeds() {
+	if due := d.seed.Due(); len(due) > 0 && len(d.Replaces) == 0 {
+		d.Plan.SetUnknown(settings.AppliedName)
+		seedconfig.WarnDue(d.Diags, strings.Join(due, ", "))
+	}
 }
 
 // seedContext returns what the seed depends on besides its own attributes, or nil while that is

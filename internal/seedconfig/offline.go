@@ -1,0 +1,35 @@
+package seedconfig
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// IsOffline reports whether a node is offline, or may be.
+func IsOffline(ctx context.Context, client *proxmox.Client, node string) bool {
+	inventory, err := client.View.Inventory(ctx)
+	return err != nil || slices.Contains(inventory.OfflineNodes, node)
+}
+
+// WarnDeferred warns of an outdated image that its resource deletes when a node is back.
+func WarnDeferred(diags *diag.Diagnostics, node, volid string) {
+	diags.AddWarning("An outdated seed stays until a node is back",
+		fmt.Sprintf("The first apply after %s is back deletes %s. It cannot be deleted while that node is offline.", node, volid))
+}
+
+// WarnLeft warns of an image on an offline node whose resource leaves the state. unless is appended, and says what
+// may still delete it.
+func WarnLeft(diags *diag.Diagnostics, node, volid, unless string) {
+	diags.AddWarning("A seed stays on an offline node",
+		fmt.Sprintf("When %s is back, run \"pvesm free %s\" there. The seed may contain secrets, and cannot be deleted while the node is offline.%s", node, volid, unless))
+}
+
+// WarnDue announces an update whose diff does not show that it deletes outdated images.
+func WarnDue(diags *diag.Diagnostics, what string) {
+	diags.AddWarning("An outdated seed will be deleted", "This update deletes "+what+", which an earlier apply had to keep.")
+}
