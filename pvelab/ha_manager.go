@@ -38,7 +38,13 @@ type haService struct {
 	// busy is set while the agent works on the service, and result is the outcome.
 	busy   bool
 	result haResult
-	failed int
+	// changes counts the changes of state. The result of work that began before one is discarded.
+	changes int
+	// failed counts the failed starts on this node, and failedOn has the nodes that have used theirs up.
+	failed   int
+	failedOn []string
+	// fileMoved is set while the guest's file is not on the service's node, because an operator has moved it.
+	fileMoved bool
 }
 
 type haResult int
@@ -156,14 +162,13 @@ func (m *haManager) syncServices(l *Lab) {
 // setState changes a service's state, which restarts the agent's work.
 func (s *haService) setState(state string) {
 	s.state, s.running, s.result, s.failed = state, false, haPending, 0
+	s.changes++
 }
 
 // nextState advances the manager's state machine for one service.
 func (l *Lab) nextState(sid string, s *haService) {
 	r := l.ha.resources[sid]
-	if g := l.guests[r.vmid]; g != nil {
-		s.node = g.node
-	}
+	s.locate(l.guests[r.vmid])
 	if s.state != haError && l.isDead(s.node) && r.requested() != haDisabled {
 		l.recover(sid, s)
 		return
@@ -183,7 +188,7 @@ func (l *Lab) nextState(sid string, s *haService) {
 	case haMigrate:
 		s.nextMigrate(wanted)
 	case haStarted:
-		l.nextStarted(r, s)
+		l.nextStarted(sid, s)
 	case "request_stop":
 		switch s.result {
 		case haDone:
@@ -200,13 +205,15 @@ func (l *Lab) nextState(sid string, s *haService) {
 	case haError:
 		if wanted == haDisabled {
 			s.setState(haStopped)
+			s.failedOn = nil
 		}
 	}
 }
 
 // nextStarted advances a service in the started state. A stop requested through the guest's own API
 // changes the requested state.
-func (l *Lab) nextStarted(r *haResource, s *haService) {
+func (l *Lab) nextStarted(sid string, s *haService) {
+	r := l.ha.resources[sid]
 	if r.requested() != haStarted {
 		s.setState("request_stop")
 		s.timeout = haShutdown
@@ -220,28 +227,11 @@ func (l *Lab) nextStarted(r *haResource, s *haService) {
 	}
 	switch s.result {
 	case haDone:
-		s.running, s.failed, s.result = true, 0, haPending
+		s.running, s.failed, s.failedOn, s.result = true, 0, nil, haPending
 	case haFailed:
-		s.running, s.result = false, haPending
-		if s.failed++; s.failed > r.attempts() {
-			s.setState(haError)
-		}
+		l.startFailed(sid, s)
 	case haPending:
 	}
-}
-
-// attempts returns how many times a failed start is retried before the service enters the error
-// state.
-func (r *haResource) attempts() int {
-	total := 0
-	for _, k := range []string{"max_restart", "max_relocate"} {
-		n, err := strconv.Atoi(r.conf[k])
-		if err != nil {
-			n = 1
-		}
-		total += n
-	}
-	return total
 }
 
 // recover moves a dead node's service to another node. A guest that was running on the dead node is
@@ -253,7 +243,7 @@ func (l *Lab) recover(sid string, s *haService) {
 	if g == nil || target == "" {
 		return
 	}
-	s.node, s.target = target, ""
+	s.node, s.target, s.fileMoved = target, "", false
 	l.setNode(g, target)
 	l.setRun(g, nil)
 	if s.state = haStopped; l.ha.resources[sid].requested() == haStarted {
@@ -266,6 +256,10 @@ func (l *Lab) runHAAgent(sid string, s *haService) {
 	n := l.nodes[s.node]
 	g := l.guests[l.ha.resources[sid].vmid]
 	if s.busy || g == nil || n == nil || !l.reaches(n) || n.shuttingDown {
+		return
+	}
+	if s.fileMoved {
+		s.result = haFailed
 		return
 	}
 	isUp := func() bool { return g.run != nil && !g.inPrelaunch() }
@@ -304,9 +298,12 @@ func (l *Lab) haWork(g *guest, s *haService, typ string, work func(*task) error,
 		return
 	}
 	s.busy = true
+	began := s.changes
 	record := func(*task) {
 		l.locked(func() {
-			s.busy = false
+			if s.busy = false; s.changes != began {
+				return
+			}
 			s.result = haFailed
 			if done() {
 				s.result = haDone

@@ -92,6 +92,9 @@ func haCurrent(c *call) (any, error) {
 
 // agentStatus returns the status of a node's HA agent.
 func (l *Lab) agentStatus(n *node) map[string]any {
+	if n.directoryDeleted {
+		return map[string]any{"id": "lrm:" + n.name, "type": "lrm", "node": n.name, "status": n.name + " (unable to read lrm status)"}
+	}
 	state, stamp := "idle", l.ha.stamp
 	for _, s := range l.ha.services {
 		if s.node == n.name {
@@ -121,16 +124,18 @@ func (l *Lab) serviceStatus(sid string) map[string]any {
 			out[k] = v
 		}
 	}
-	node := "---"
+	node, state := "", verboseState(r, s)
 	if g := l.guests[r.vmid]; g != nil {
 		node = g.node
-		out["node"] = node
+	} else if state != haIgnored {
+		state = "not found"
 	}
 	if s != nil {
-		node = s.node
-		out["node"], out["crm_state"] = node, s.state
+		node, out["crm_state"] = s.node, s.state
 	}
-	state := verboseState(r, s)
+	if out["node"] = node; node == "" {
+		out["node"], node = nil, "---"
+	}
 	out["id"], out["type"], out["sid"] = "service:"+sid, "service", sid
 	out["request_state"], out["state"] = r.requested(), state
 	out["status"] = fmt.Sprintf("%s (%s, %s)", sid, node, state)

@@ -88,7 +88,7 @@ func TestHAGivesUp(t *testing.T) {
 	t.Parallel()
 	l, c := vmLab(t, Options{Speed: 500})
 	c.create("vmid=100", "memory=64", "net0=virtio,bridge=nope")
-	c.must("POST", "/cluster/ha/resources", "sid=100")
+	c.must("POST", "/cluster/ha/resources", "sid=100", "max_relocate=0")
 	eventually(t, "the error state", func() bool { return c.service("vm:100")["state"] == "error" })
 	const text = "service 'vm:100' in error state, must be disabled and fixed first"
 	if _, reason := c.fails("PUT", "/cluster/ha/resources/vm:100", "state=started"); reason != text {

@@ -27,6 +27,8 @@ type node struct {
 	active map[string]bool
 	// removed is set once the node has left the cluster. It is then offline for good.
 	removed bool
+	// directoryDeleted is set once a removed node has lost its directory in /etc/pve/nodes.
+	directoryDeleted bool
 	// lacksOVS is set if Open vSwitch is not installed.
 	lacksOVS bool
 	// links are the addresses of the node's additional corosync links. The first link uses ip.

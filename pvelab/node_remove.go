@@ -26,6 +26,7 @@ func (f *Faults) DeleteNodeDirectory(name string) error {
 		if !n.removed {
 			return fmt.Errorf("node %q is a member of the cluster: remove it first", name)
 		}
+		n.directoryDeleted = true
 		maps.DeleteFunc(l.guests, func(_ int, g *guest) bool { return g.node == name })
 		return nil
 	})
@@ -43,6 +44,9 @@ func (f *Faults) MoveGuestConfig(vmid int, target string) error {
 			return fmt.Errorf("guest %d runs on node %q, which is online: migrate it", vmid, g.node)
 		case n.removed:
 			return fmt.Errorf("node %q was removed from the cluster", target)
+		}
+		if s := l.ha.services[g.sid()]; s != nil {
+			s.fileMoved = s.node != target
 		}
 		l.setNode(g, target)
 		l.setRun(g, nil)

@@ -60,6 +60,9 @@ func startVM(c *call) (any, error) {
 func startWorker(vmid int, node string) func(*task) error {
 	return func(t *task) error {
 		return t.withLock(vmid, func() error {
+			if err := t.awaitZvols(node, vmid); err != nil {
+				return err
+			}
 			if err := t.step(func() error { return t.lab.prepareStart(node, vmid, t) }); err != nil {
 				return err
 			}

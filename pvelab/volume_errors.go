@@ -56,7 +56,7 @@ func (l *Lab) attachable(node, volid string) (*volume, error) {
 			}
 			w.delay += timeout
 		}
-		return nil, fail("timeout: no zvol device link for '%s' found after %.0f sec.", name.file, timeout.Seconds())
+		return nil, errNoZvol(name.file, timeout)
 	case typeRBD:
 		return nil, s.errNoSize(name)
 	}

@@ -182,7 +182,8 @@ func lockByHand(lock string) func(*testing.T, *fenceBench) {
 func haError(t *testing.T, b *fenceBench) {
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve2", 101, "status", "stop"), nil))
 	pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"net0": "virtio,bridge=nope"}))
-	b.addToHA(t, "vm:101", "started", "error")
+	b.call(t, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:101", "max_relocate": "0"})
+	b.settled(t, "vm:101", "error")
 }
 
 // denied makes a request fail as if the token lacked a privilege.

@@ -143,7 +143,7 @@ func (d *drill) fail(node string) {
 	d.outdateReplicas(node)
 	forecasts, before := d.read("proxmox_failover", o{}).At(d.t, "guests"), started(d.t, d.Lab.Lab)
 	protocol.Must(d.t, d.Faults().NodeOffline(node))
-	time.Sleep(settling)
+	d.awaitHA()
 	after := started(d.t, d.Lab.Lab)
 	for vmid := range forecasts {
 		switch forecast := forecasts.At(d.t, vmid); {

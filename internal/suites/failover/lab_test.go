@@ -149,7 +149,20 @@ func (c cluster) kill(node string) {
 	c.t.Helper()
 	time.Sleep(settling)
 	protocol.Must(c.t, c.Faults().NodeOffline(node))
-	time.Sleep(settling)
+	c.awaitHA()
+}
+
+// awaitHA waits for settling, and longer while a VM's starts wait for a ZFS disk.
+func (c cluster) awaitHA() {
+	c.t.Helper()
+	for range 10 {
+		time.Sleep(settling)
+		status, err := c.Do("GET", "/cluster/ha/status/current", nil)
+		protocol.Must(c.t, err)
+		if text := fmt.Sprint(status); !strings.Contains(text, "state:starting") && !strings.Contains(text, "state:migrate") {
+			return
+		}
+	}
 }
 
 // started returns the nodes of the HA guests that run, by VMID.

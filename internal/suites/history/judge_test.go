@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -152,10 +154,22 @@ func (r *run) checkService(s said, before *guest) {
 	}
 	for _, change := range r.lab.NodeChanges()[r.before.nodeChanges:] {
 		finishesCreation := get(s.Before, "devices") == nil && s.changes("provisioned") && change.To == text(s.After, "node")
-		if change.VMID == before.vmid && !s.mayMove() && !finishesCreation {
+		if change.VMID == before.vmid && !s.mayMove() && !finishesCreation && !r.isRelocation(change) {
 			r.fail("a "+kind+" is migrated unannounced", "%s from %s to %s", s.address, change.From, change.To)
 		}
 	}
+}
+
+// isRelocation reports whether a migration is that of HA after two failed starts, which no plan can foresee.
+func (r *run) isRelocation(change pvelab.NodeChange) bool {
+	failed := 0
+	recent := params{"vmid": strconv.Itoa(change.VMID), "since": strconv.FormatInt(change.Time.Add(-2*time.Minute).Unix(), 10)}
+	for _, task := range r.readList("/nodes/"+change.From+"/tasks", recent) {
+		if (task["type"] == "qmstart" || task["type"] == "vzstart") && task["user"] == "root@pam" && task["status"] != "OK" {
+			failed++
+		}
+	}
+	return failed >= 2
 }
 
 // checkTurns checks that an update takes no member of the group down while another is down, whoever
