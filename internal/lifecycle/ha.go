@@ -36,7 +36,7 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 	return awaitRequestedState(ctx, c, guest, o)
 }
 
-// awaitRequestedState waits until a guest is in the power state requested from HA.
+// awaitRequestedState waits until a guest is in the state requested from HA, and returns its power state.
 func awaitRequestedState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) (PowerState, error) {
 	status, err := c.HA.Status(ctx)
 	if err != nil {
@@ -46,7 +46,9 @@ func awaitRequestedState(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	switch resource := status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)]; {
 	case resource.WantsUp():
 		want = PowerRunning
-	case resource.Requested != proxmox.HAStopped && resource.Requested != proxmox.HADisabled:
+	case resource.Requested == proxmox.HADisabled:
+		o.clearsHAError = true
+	case resource.Requested != proxmox.HAStopped:
 		return "", nil // HA does not control its power state.
 	}
 	return want, awaitHAPower(ctx, c, guest, want, o)

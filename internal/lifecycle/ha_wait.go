@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,32 +58,49 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read
 	}
 }
 
-// awaitMove waits until HA has migrated a guest, and fails if HA does not accept that in time. A node
-// migrates only a few HA guests at a time; the others wait without a lock.
-func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) error {
-	read := func() (haProgress, error) {
+// awaitMove waits until HA has migrated a guest from its node, as the task request has asked. It returns the error
+// of a migration that has failed. A node migrates only a few HA guests at a time; the others wait without a lock.
+func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, request codec.UPID) error {
+	source := guest
+	arrive := func() (haProgress, error) {
 		s, err := c.Gate.Observe(ctx, guest)
-		switch {
-		case err != nil || s.Config() == nil:
+		if err != nil || s.Config() == nil {
 			return haWaiting, err
+		}
+		switch guest.Node = s.Node(); {
 		case s.Config().Lock() != "":
 			return haActing, nil
 		case s.Node() == target:
 			return haDone, nil
 		}
-		guest.Node = s.Node()
 		return haWaiting, nil
 	}
-	late := fmt.Errorf("timed out waiting for the HA manager to start migrating %s: check its HA rules, and its node's tasks for a failed migration", guest)
-	for {
-		if err := pollHA(ctx, c, proxmox.HARetryInterval, read, late); !errors.Is(err, late) {
-			return err
-		}
+	leaveState := func() (haProgress, error) {
 		status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
-		if status.HA.State != proxmox.HAMigrate && !apierrors.IsNotFound(err) {
-			return late
+		switch {
+		case apierrors.IsNotFound(err), err == nil && status.HA.State != proxmox.HAMigrate:
+			return haDone, nil
+		case err != nil:
+			return haWaiting, err
 		}
+		return haActing, nil
 	}
+	late := fmt.Errorf("the HA manager did not migrate %s: check its HA rules, and its node's tasks for a failed migration", guest)
+	err := pollHA(ctx, c, proxmox.HARetryInterval, arrive, late)
+	for errors.Is(err, late) {
+		status, unread := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+		if status.HA.State != proxmox.HAMigrate && !apierrors.IsNotFound(unread) {
+			return cmp.Or(lastFailure(ctx, c, source, migrationTasks, request.Start), late)
+		}
+		err = pollHA(ctx, c, proxmox.HARetryInterval, arrive, late)
+	}
+	if err == nil { // The manager discards a request that it gets before it has ended the migration.
+		err = pollHA(ctx, c, proxmox.HARetryInterval, leaveState, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return lastFailure(ctx, c, source, migrationTasks, request.Start)
 }
 
 // awaitHA waits until HA has completed the start or stop that a task requested. For any other task
@@ -95,30 +113,58 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 	return awaitHAPower(ctx, c, guest, want, o)
 }
 
-// awaitHAPower waits until HA has started or stopped a guest on any node. It fails if HA reports an
-// error or takes too long.
+// awaitHAPower waits until HA has started or stopped a guest on any node, and no longer works against that. It fails
+// if HA reports an error or takes too long, and then quotes the task that has failed.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
+	var state string
+	agent, patience := haAgent{c: c, looked: c.Clock.Now()}, haPowerTimeout+o.ShutdownTimeout
+	gaveUp, late := errors.New("HA gave up"), errors.New("HA is late")
 	read := func() (haProgress, error) {
 		status, node, err := statusAnywhere(ctx, c, guest)
-		switch {
-		case err != nil || status.Status == "":
+		if err != nil || status.Status == "" {
 			return haWaiting, err
-		case status.IsUp() == (want == PowerRunning):
-			if o.Located != nil {
-				o.Located(node)
-			}
+		}
+		guest.Node, state = node, status.HA.State
+		switch {
+		case state == proxmox.HAError && o.clearsHAError:
+		case status.IsUp() == (want == PowerRunning) && haKeeps(state, want):
 			return haDone, nil
-		case status.HA.State == proxmox.HAMigrate, status.HA.State == proxmox.HARelocate, status.HA.State == proxmox.HARebalance:
+		case state == proxmox.HAError:
+			return haWaiting, gaveUp
+		case state == proxmox.HAMigrate, state == proxmox.HARelocate, state == proxmox.HARebalance:
 			return haActing, nil
-		case status.HA.State == proxmox.HAError:
-			return haWaiting, fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\": set its "+
-				"HA state to disabled to clear the error", guest, want)
+		case (state == proxmox.HAStarted && want == PowerRunning || state == proxmox.HARequestStop) && agent.isWorking(ctx, guest, want):
+			return haActing, nil
 		}
 		return haWaiting, nil
 	}
-	patience := haPowerTimeout + o.ShutdownTimeout
-	return pollHA(ctx, c, patience, read,
-		fmt.Errorf("the HA manager did not bring %s to the state %s within %s: check the HA status of the guest and of the manager", guest, want, patience))
+	err := pollHA(ctx, c, patience, read, late)
+	if o.Located != nil && guest.Node != "" {
+		o.Located(guest.Node)
+	}
+	switch {
+	case errors.Is(err, gaveUp):
+		err = fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\". "+
+			"Apply ha = { state = \"disabled\" } to clear the error, and fix the cause", guest, want)
+	case errors.Is(err, late):
+		err = fmt.Errorf("the HA manager did not bring %s to the state %s in time, and its HA state is %q. "+
+			"Check the HA status of the guest and of the manager", guest, want, cmp.Or(state, "queued"))
+	default:
+		return err
+	}
+	if failure := lastFailure(ctx, c, guest, haAgentTasks, time.Time{}); failure != nil {
+		return fmt.Errorf("%w: %w", err, failure)
+	}
+	return err
+}
+
+// haKeeps reports whether HA leaves a guest in a power state while the manager has it in a state. A guest that is
+// down may be between two attempts to start it.
+func haKeeps(state string, power PowerState) bool {
+	if power == PowerRunning {
+		return state != proxmox.HARequestStop && state != proxmox.HAStopped
+	}
+	return state == "" || state == proxmox.HAStopped || state == proxmox.HAError
 }
 
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on

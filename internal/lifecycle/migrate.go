@@ -60,7 +60,7 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress})
 		for _, each := range append([]proxmox.Guest{guest}, move.Along...) {
 			if err == nil && upid.Type == taskHAMigrate {
-				err = awaitMove(ctx, c, each, target)
+				err = awaitMove(ctx, c, each, target, upid)
 			}
 		}
 		if err != nil {

@@ -31,10 +31,12 @@ type PowerOptions struct {
 	ForceStop bool
 	// Progress receives the lines of the task log. It may be nil.
 	Progress func(line string)
-	// Located receives the node on which HA has started or stopped the guest. It may be nil.
+	// Located receives the node that the guest is on after a wait for HA. It may be nil.
 	Located func(node string)
 
 	wait idleWait
+	// clearsHAError is set if HA is about to leave its error state, because the guest is disabled.
+	clearsHAError bool
 }
 
 // ErrNoPause reports that containers cannot be paused or resumed. PVE has endpoints for this, but

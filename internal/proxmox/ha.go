@@ -54,6 +54,8 @@ const (
 	HADisabled = "disabled"
 	HAIgnored  = "ignored"
 	HAError    = "error"
+	// HARequestStop is the state of a guest until its node has confirmed that it is stopped.
+	HARequestStop = "request_stop"
 	// HAMigrate is the state of a guest from the time that the manager accepts its migration.
 	HAMigrate = "migrate"
 	// HARelocate is that state for a container that the manager moves by itself.

@@ -378,7 +378,7 @@ func TestRollbackWhoseRestartFails(t *testing.T) {
 			Edits:    []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}},
 			Troubles: []trouble{{Is: "a task fails"}},
 			RollBack: "proxmox_container.c",
-			Want:     failed + "Cannot update container",
+			Want:     failed + "Cannot update container: the storage is full",
 		},
 	}})
 }

@@ -30,7 +30,7 @@ func TestFailedHAMigrationCanBeRepeated(t *testing.T) {
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
 			Troubles: []trouble{{Is: "a task fails"}},
-			Want:     failed + "Cannot update VM",
+			Want:     failed + "Cannot update VM: the storage is full",
 		},
 	}})
 }

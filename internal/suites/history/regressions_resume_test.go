@@ -236,7 +236,7 @@ func TestFailedStopNamesHAsErrorState(t *testing.T) {
 		{
 			Edits:    []edit{{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`}},
 			Troubles: []trouble{{Is: "a task fails"}},
-			Want:     failed + "Cannot update container",
+			Want:     failed + "Cannot update container: the storage is full",
 		},
 	}, Obstacles: []outcome{failed + "Cannot update container: its HA resource is in the error state"}})
 }

@@ -1,0 +1,64 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+// HA runs its tasks as root@pam, so a token sees them only with Sys.Audit on the node.
+var (
+	migrationTasks = []string{"qmigrate", "vzmigrate"}
+	haAgentTasks   = slices.Concat(migrationTasks, []string{"qmstart", "vzstart", "qmshutdown", "vzshutdown", "qmstop", "vzstop"})
+)
+
+// haTaskPause is the interval at which a long wait for HA reads the node's tasks.
+const haTaskPause = 30 * time.Second
+
+// lastFailure returns the error of the last task of these types that has ended for a guest on its node. It
+// returns nil if that task has succeeded, or if none can be read. since may be zero.
+func lastFailure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, types []string, since time.Time) error {
+	tasks, _ := c.Tasks.List(ctx, guest.Node, proxmox.TaskFilter{VMID: guest.VMID, Since: since})
+	i := slices.IndexFunc(tasks, func(task proxmox.Task) bool { return !task.Running && slices.Contains(types, task.UPID.Type) })
+	if i < 0 || tasks[i].Succeeded() {
+		return nil
+	}
+	var failed *apierrors.TaskError
+	if _, err := c.Tasks.Wait(ctx, tasks[i].UPID, proxmox.WaitOptions{}); errors.As(err, &failed) {
+		return failed
+	}
+	return nil
+}
+
+// haAgent watches the tasks of a node's HA agent, which handles a few guests at a time and one request for each.
+type haAgent struct {
+	c      *proxmox.Client
+	looked time.Time
+	// first is the first task that was seen to run for the guest.
+	first codec.UPID
+}
+
+// isWorking reports whether the agent runs a task that precedes the wanted state: one of the guest, or those of
+// others while the guest is queued. A repeated start does not count, since each can take five minutes to fail.
+func (a *haAgent) isWorking(ctx context.Context, guest proxmox.Guest, want PowerState) bool {
+	if a.c.Clock.Now().Sub(a.looked) < haTaskPause {
+		return false
+	}
+	a.looked = a.c.Clock.Now()
+	running, _ := a.c.Tasks.Running(ctx, guest.Node, "") // Without the list, the wait times out.
+	running = slices.DeleteFunc(running, func(task codec.UPID) bool { return !slices.Contains(haAgentTasks, task.Type) })
+	i := slices.IndexFunc(running, func(task codec.UPID) bool { return task.ID == strconv.Itoa(guest.VMID) })
+	if i < 0 {
+		return len(running) > 0
+	}
+	if a.first.IsZero() {
+		a.first = running[i]
+	}
+	return want != PowerRunning || running[i].String() == a.first.String()
+}
