@@ -118,8 +118,9 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		explain.AddAttributeError(&f.Diagnostics, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
 		return
 	}
-	warnOfStrandedVMID(c, f, id)
-	if !free && id != c.Predecessor {
+	if free {
+		checkRemains(ctx, c, f, id)
+	} else if id != c.Predecessor {
 		rejectTakenVMID(ctx, c, f, id)
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -101,16 +100,6 @@ func ReplicationTargets(ctx context.Context, c *guestplan.Change) ([]string, err
 		}
 	}
 	return targets, err
-}
-
-// warnOfStrandedVMID warns if a new guest gets the VMID of [guests.Stranded] volumes. It is no error, because the
-// token may not see that they were deleted.
-func warnOfStrandedVMID(c *guestplan.Change, f *guestplan.Findings, vmid int) {
-	if volids, _ := guests.Stranded.Get(c.Client.Facts, vmid); len(volids) > 0 {
-		f.AddAttributeWarning(settings.At("vmid"), "Volumes of a removed node's guest may block the configured vmid",
-			fmt.Sprintf("The previous guest with VMID %d left these volumes:\n%s\n\nThe new guest does not get their data, and its creation fails if it needs a cloud-init drive "+
-				"where the old one still exists. Choose another vmid, or delete the old cloud-init drive with `pvesm free` before you apply.", vmid, losses.Bullets(volids)))
-	}
 }
 
 // RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has

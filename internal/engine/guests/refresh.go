@@ -104,8 +104,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
 		if inspection.NodeRemoved {
-			diags.AddWarning("The node of a guest was removed from the cluster",
-				who+" is on node "+inspection.Node+", which has left the cluster. Its last known state is kept.\n\n"+explain.RemovedNodeRemedy(inspection.Node))
+			f.WarnOfRemovedNode(ctx)
 			break
 		}
 		f.resource.Data.WarnNotRefreshed(diags, who, problem)

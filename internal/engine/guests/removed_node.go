@@ -3,19 +3,51 @@ package guests
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Stranded has the volumes that the guests of removed nodes have left on shared storages, by VMID.
-var Stranded runfacts.Map[int, []string]
+var (
+	// Stranded has the volumes that the guests of removed nodes have left on shared storages, by VMID.
+	Stranded runfacts.Map[int, []string]
+	// StrandedReplicas has their [lifecycle.Remains.Replicas].
+	StrandedReplicas runfacts.Map[int, []string]
+)
 
-// reportStranded records the shared volumes of a guest that was deleted with the directory of a removed
-// node. listed are those that the token sees. The others are named from the state.
+// WarnOfRemovedNode warns of a guest whose file is still in the directory of a removed node. It names all guests
+// there, because the state may lack some, and deleting the directory deletes them too.
+func (f *Refresh) WarnOfRemovedNode(ctx context.Context) {
+	node := f.Inspection.Node
+	listed, _ := f.Client.View.Guests(ctx) // The remedy begins with listing the directory.
+	var others []string
+	for _, guest := range listed {
+		if guest.Node != node || guest.VMID == f.Guest.VMID {
+			continue
+		}
+		name := proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, "")
+		if guest.Template {
+			name += ", a template"
+		}
+		others = append(others, name)
+	}
+	detail := f.kind.Describe(f.State) + " is on node " + node + ", which has left the cluster. Its last known state is kept.\n\n" + explain.RemovedNodeRemedy(node)
+	if slices.Sort(others); len(others) > 0 {
+		detail += "\n\nDeleting the directory also deletes these guests and templates, whether or not they are in this state:\n" + losses.Bullets(others)
+	}
+	f.Diags.AddWarning("The node of a guest was removed from the cluster", detail)
+}
+
+// reportStranded reports and records what a guest has left that was deleted with the directory of a removed
+// node. listed are the shared volumes that the token sees. The others are named from the state.
 func (f *Refresh) reportStranded(ctx context.Context, listed []string) {
 	view, node, vmid := f.Client.View, f.State.Node(), f.State.VMID()
 	if !view.IsRemoved(ctx, node) {
@@ -35,4 +67,53 @@ func (f *Refresh) reportStranded(ctx context.Context, listed []string) {
 				"The provider leaves them. If nothing needs their data, delete each with `pvesm free` on a node.", f.kind.Describe(f.State), node, losses.Bullets(unseen)))
 	}
 	Stranded.Put(f.Client.Facts, vmid, slices.Concat(listed, unseen))
+	f.reportRemains(ctx)
+}
+
+// reportRemains names the HA resource, jobs and replicas of a removed node's guest, and keeps the apply from
+// allocating its VMID. The guest then leaves the state, so a read that fails is an error.
+func (f *Refresh) reportRemains(ctx context.Context) {
+	who, vmid := f.kind.Describe(f.State), f.State.VMID()
+	nodes, err := f.Client.View.Nodes(ctx)
+	names := make([]string, len(nodes))
+	for i, node := range nodes {
+		names[i] = node.Node
+	}
+	var remains lifecycle.Remains
+	if err == nil {
+		remains, err = lifecycle.FindRemains(ctx, f.Client, vmid, names)
+	}
+	explain.AddError(f.Diags, "check for the HA resource and the replicas of "+who, err)
+	if len(remains.Replicas) == 0 {
+		remains.Replicas = f.unseenReplicas(ctx, nodes)
+	}
+	if err != nil || remains.IsEmpty() {
+		return
+	}
+	f.Client.IDs.Keep(vmid)
+	StrandedReplicas.Put(f.Client.Facts, vmid, remains.Replicas)
+	f.Diags.AddWarning("A removed node's guest has left its HA resource or replicas behind",
+		fmt.Sprintf("%s was deleted with the directory of its node. The provider leaves the following, which a new guest with VMID %d would take over:\n%s\n\n"+
+			"To get the guest back from its replicas instead, put a copy of its configuration file into the directory of their node before you apply.", who, vmid, remains.Describe()))
+}
+
+// unseenReplicas names from the state those replicas that the token cannot list, or whose target is offline.
+func (f *Refresh) unseenReplicas(ctx context.Context, nodes []proxmox.Node) (replicas []string) {
+	targets, vmid := ReplicaTargets(f.State), f.State.VMID()
+	if len(targets) == 0 {
+		return nil
+	}
+	isOffline := slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return !node.Online() })
+	online := "" // It tells which storages are shared.
+	if i := slices.IndexFunc(nodes, proxmox.Node.Online); i >= 0 {
+		online = nodes[i].Node
+	}
+	config := &guestconfig.Config{Kind: f.kind.Kind, Node: online, VMID: vmid, Current: DevicesIn(f.State)}
+	for _, volid := range slices.Sorted(maps.Keys(lifecycle.ReplicatedVolumes(ctx, f.Client, config))) {
+		disk := codec.Disk{Volume: volid}
+		if !disk.IsCloudInit() && (isOffline || !f.Client.View.ShowsVolumes(ctx, disk.Storage(), vmid, true)) {
+			replicas = append(replicas, volid+" on each replication target (the provider cannot check that it exists)")
+		}
+	}
+	return replicas
 }

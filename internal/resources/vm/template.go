@@ -99,7 +99,10 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning("A template no longer exists", f.GoneReason())
 		resp.State.RemoveResource(ctx)
 		return
-	case inspection.Ownership == proxmox.Unreachable && !inspection.NodeRemoved:
+	case inspection.Ownership == proxmox.Unreachable && inspection.NodeRemoved:
+		f.WarnOfRemovedNode(ctx)
+		return
+	case inspection.Ownership == proxmox.Unreachable:
 		r.Data.WarnNotRefreshed(diags, vmmodel.TemplateKind.Describe(state), inspection.Err(guest))
 		return
 	case !inspection.Ownership.Owned() && !guests.AwaitsMarker(state, inspection):

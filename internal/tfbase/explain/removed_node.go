@@ -22,8 +22,8 @@ func removedNode(err error) (explanation, bool) {
 		return explanation{
 			cause:   "the cluster has no node " + removed.Node,
 			message: "The node was removed from the cluster, or its name is misspelled. If the configuration names it, choose another node.",
-			remedy: fmt.Sprintf("To keep a guest that was on it, move its file from /etc/pve/nodes/%[1]s to another node's directory. "+
-				"To give up its guests, delete /etc/pve/nodes/%[1]s. The guide \"When a node fails or is retired\" has the steps.", removed.Node),
+			remedy: fmt.Sprintf("To keep a guest or template that was on it, move its file from /etc/pve/nodes/%[1]s to another node's directory. "+
+				"To give up all of its guests and templates, also those of other states, delete /etc/pve/nodes/%[1]s. The guide \"When a node fails or is retired\" has the steps.", removed.Node),
 		}, true
 	}
 	return explanation{}, false
@@ -54,7 +54,8 @@ func UnreachableNode(err error) string {
 // RemovedNodeRemedy explains how to recover or give up the guests of a node that has left the cluster.
 func RemovedNodeRemedy(node string) string {
 	return fmt.Sprintf("The guests of a removed node keep their configuration files in /etc/pve/nodes/%[1]s, which no API call can change. "+
-		"To keep a guest whose volumes are shared or replicated, move its file from qemu-server or lxc to the same directory of another node, as root, "+
-		"and set its node attribute accordingly. To give up the other guests, then delete /etc/pve/nodes/%[1]s: the next plan shows them as deleted. "+
+		"As root, list them with `ls /etc/pve/nodes/%[1]s/{qemu-server,lxc}`, and save a copy of the directory: it may also have templates, and guests of other states. "+
+		"To keep a guest whose volumes are shared or replicated, move its file to the same directory of a node that has them, "+
+		"and change its node and replication attributes. To give up the other guests, then delete /etc/pve/nodes/%[1]s: the next plan shows them as deleted. "+
 		"Their volumes on shared storages stay, and can block a new guest with the same VMID until you delete them with `pvesm free`.", node)
 }
