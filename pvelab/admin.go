@@ -198,6 +198,7 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		Cut             *bool `json:"cut,omitempty"`
 		Frozen          *bool `json:"frozen,omitempty"`
 		Maintenance     *bool `json:"maintenance,omitempty"`
+		HAAgentStopped  *bool `json:"ha_agent_stopped,omitempty"`
 		CorosyncStopped *bool `json:"corosync_stopped,omitempty"`
 		BootedAlone     *bool `json:"booted_without_corosync,omitempty"`
 		Restart         bool  `json:"restart,omitempty"`
@@ -223,6 +224,9 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.Maintenance != nil {
 		err = f.NodeMaintenance(node, *body.Maintenance)
+	}
+	if err == nil && body.HAAgentStopped != nil {
+		err = f.StopHAAgent(node, *body.HAAgentStopped)
 	}
 	if err == nil && body.Restart {
 		err = f.RestartDaemons(node)

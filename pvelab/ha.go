@@ -34,6 +34,8 @@ type haManager struct {
 	offlineSince map[string]time.Time
 	// maintenance has the nodes in maintenance mode.
 	maintenance map[string]bool
+	// stoppedAgents has the nodes whose pve-ha-lrm is stopped.
+	stoppedAgents map[string]bool
 	// master is the node of the active manager, or "" if HA was never used.
 	master string
 	stamp  time.Time
@@ -68,6 +70,7 @@ func (l *Lab) initHA() {
 	l.ha = &haManager{
 		resources: map[string]*haResource{}, groups: map[string]section{}, rules: map[string]section{},
 		services: map[string]*haService{}, offlineSince: map[string]time.Time{}, maintenance: map[string]bool{},
+		stoppedAgents: map[string]bool{},
 	}
 }
 

@@ -27,7 +27,7 @@ func (l *Lab) ruleConflicts() map[string][]string {
 	if l.ha.conflicts != nil {
 		return l.ha.conflicts
 	}
-	return harules.Conflicts(l.ha.rules, l.configuredNodes())
+	return harules.Conflicts(l.ha.rules, l.managedNodes())
 }
 
 // together returns a resource and those that positive affinity ties to it. PVE merges rules that

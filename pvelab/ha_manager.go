@@ -164,6 +164,9 @@ func (l *Lab) nextState(sid string, s *haService) {
 	if g := l.guests[r.vmid]; g != nil {
 		s.node = g.node
 	}
+	if l.followAgent(r, s) {
+		return
+	}
 	if s.state != haError && l.isDead(s.node) && r.requested() != haDisabled {
 		l.recover(sid, s)
 		return

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/pvelab/internal/harules"
 	"terraform-provider-proxmox/pvelab/internal/sectiontypes"
@@ -145,7 +146,18 @@ func (l *Lab) haNodes() []string {
 	if l.ha.master == "" {
 		return nil
 	}
-	return l.configuredNodes()
+	return l.managedNodes()
+}
+
+// goneDelay is how long the manager keeps a removed node in its status, from when that was last online.
+const goneDelay = time.Hour
+
+// managedNodes returns the members, and the removed nodes that the manager still counts.
+func (l *Lab) managedNodes() []string {
+	return slices.DeleteFunc(sortedKeys(l.nodes), func(name string) bool {
+		since, missing := l.ha.offlineSince[name]
+		return !l.isMember(name) && missing && l.clock.Now().Sub(since) >= l.clock.scale(goneDelay)
+	})
 }
 
 func haRuleRead(c *call) (any, error) {

@@ -101,6 +101,9 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 	if gone, missing := l.ha.offlineSince[n.name]; missing {
 		state, stamp = "old timestamp - dead?", gone
 	}
+	if l.ha.stoppedAgents[n.name] {
+		state = "old timestamp - dead?"
+	}
 	if l.ha.maintenance[n.name] {
 		state = "maintenance mode"
 	}

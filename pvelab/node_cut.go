@@ -212,7 +212,7 @@ func (m *haManager) copy() *haManager {
 		return &haResource{kind: r.kind, vmid: r.vmid, conf: maps.Clone(r.conf)}
 	})
 	c.groups, c.rules = copyValues(m.groups, maps.Clone[section]), copyValues(m.rules, maps.Clone[section])
-	c.maintenance = maps.Clone(m.maintenance)
+	c.maintenance, c.stoppedAgents = maps.Clone(m.maintenance), maps.Clone(m.stoppedAgents)
 	c.ruleOrder, c.commands, c.offlineSince = slices.Clone(m.ruleOrder), nil, maps.Clone(m.offlineSince)
 	c.services = copyValues(m.services, func(s *haService) *haService {
 		service := *s

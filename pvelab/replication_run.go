@@ -3,6 +3,7 @@ package pvelab
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -150,6 +151,10 @@ func (l *Lab) endReplication(id string) {
 	if err := l.sendReplicas(id, j); err != nil {
 		j.failures++
 		j.failure = strings.TrimSpace(err.Error())
+		if onTarget, is := errors.AsType[*importError](err); is {
+			j.log = append(j.log, fmt.Sprintf("%s: full sync of volume '%s'", id, onTarget.volid), id+": "+j.failure)
+			j.failure = onTarget.command(j.conf["target"])
+		}
 		j.log = append(j.log, fmt.Sprintf("%s: end replication job with error: %s", id, j.failure))
 		return
 	}

@@ -29,6 +29,23 @@ func (l *Lab) replicatedVolumes(g *guest) ([]*volume, error) {
 	return volumes, nil
 }
 
+// importError is the failure of a volume's import on a job's target. The job's state has only the command that
+// failed, and its log has the cause.
+type importError struct {
+	cause error
+	volid string
+}
+
+func (e *importError) Error() string { return e.cause.Error() }
+
+func (e *importError) Unwrap() error { return e.cause }
+
+// command returns the error that the job's state has.
+func (e *importError) command(target string) string {
+	return "command 'set -o pipefail && pvesm export " + e.volid + " zfs - -with-snapshots 1 | /usr/bin/ssh -e none -o 'BatchMode=yes' root@" + target +
+		" -- pvesm import " + e.volid + " zfs - -with-snapshots 1 -allow-rename 0' failed: exit code 1"
+}
+
 // syncReplicas deletes the target's replicas of volumes that the guest no longer has, and copies the others.
 func (l *Lab) syncReplicas(id string, j *replication, volumes []*volume) error {
 	target := j.conf["target"]
@@ -36,7 +53,7 @@ func (l *Lab) syncReplicas(id string, j *replication, volumes []*volume) error {
 	var unrelated []string
 	for _, v := range volumes {
 		if _, err := l.storage(target, v.storageID); err != nil {
-			return err
+			return &importError{err, v.volid}
 		}
 		if replica := v.storage.at(target)[v.volid]; replica != nil && (v.stream == 0 || replica.stream != v.stream) {
 			unrelated = append(unrelated, v.volid)
@@ -48,7 +65,7 @@ func (l *Lab) syncReplicas(id string, j *replication, volumes []*volume) error {
 	}
 	for _, v := range volumes {
 		if v.parent != "" && v.storage.at(target)[v.storageID+":"+v.parent] == nil {
-			return fail("cannot receive: local origin for clone %s/%s does not exist", v.storage.config["pool"], v.file)
+			return &importError{fail("cannot receive: local origin for clone %s/%s does not exist", v.storage.config["pool"], v.file), v.volid}
 		}
 		if v.stream == 0 {
 			v.stream = int(l.contentSerial.Add(1))

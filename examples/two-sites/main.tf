@@ -14,7 +14,7 @@
 # The tokens come from the bootstrap script. dc2 runs Proxmox VE 9, which has VM.Replicate.
 #
 #   dc1: FENCE_VMIDS=101 bootstrap-proxmox-host.sh role seed token fence
-#   dc2: STORAGES=local-zfs EXTRA_GUEST_PRIVS=VM.Replicate bootstrap-proxmox-host.sh role seed token ha
+#   dc2: STORAGES="local-zfs shared-nfs" EXTRA_GUEST_PRIVS=VM.Replicate bootstrap-proxmox-host.sh role seed token ha
 
 terraform {
   required_providers {
@@ -125,6 +125,9 @@ resource "proxmox_vm" "erp_dc2" {
   vmid     = 20001
   template = 9000
   power    = var.active == "dc2" ? "running" : "stopped"
+
+  # On ZFS, the cloud-init drive would delay HA's start on another node by five minutes.
+  cloud_init = { drive_storage = "shared-nfs" }
 
   # The disks are replicated to pve2 of dc2, where HA starts the VM if its node fails. Even right
   # after the failover to dc2, a node failure loses at most five minutes of data.

@@ -6,9 +6,11 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // The keys of a planned guest's drives whose slot is not known: its seed, and the disks of a template that
@@ -63,6 +65,8 @@ type Cluster struct {
 	nodes, online []string
 	// replicas is nil in a plan, which expects jobs to succeed and storages to be active.
 	replicas *Replicas
+	// isRefresh is set if the guests are as they were read, so that their files must exist.
+	isRefresh bool
 }
 
 // ForPlan returns a Cluster that judges configurations, and counts what the run creates as existing.
@@ -86,6 +90,29 @@ func newCluster(client *proxmox.Client, nodes []proxmox.Node) *Cluster {
 // Online returns those of the nodes that are online.
 func (c *Cluster) Online(nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !slices.Contains(c.online, node) })
+}
+
+// probeTimeout is how long a refresh waits for a node that is not its guest's.
+const probeTimeout = 10 * time.Second
+
+// silentNodes are listed as online, but have not responded in this run.
+var silentNodes runfacts.Set[string]
+
+// canRead reports whether a node can be asked. One that does not respond must not delay the refresh of every guest.
+func (c *Cluster) canRead(ctx context.Context, node string) bool {
+	if isOnline := slices.Contains(c.online, node); !isOnline || !c.isRefresh {
+		return isOnline
+	}
+	if silentNodes.Has(c.client.Facts, node) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := c.client.View.Bridges(ctx, node)
+	if err != nil {
+		silentNodes.Add(c.client.Facts, node)
+	}
+	return err == nil
 }
 
 // Permitted returns the other nodes that a guest's node rule or group does not forbid.

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -117,11 +118,11 @@ func (c *Cluster) checkActive(ctx context.Context, name, node string) obstacle {
 func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.StorageConfig, node string) obstacle {
 	_, isPlanned := c.client.View.PlannedFile(node, n.name)
 	switch {
-	case c.replicas == nil && (isPlanned || bool(storage.Shared)):
+	case c.replicas == nil && (isPlanned || bool(storage.Shared) && !c.isRefresh):
 		return obstacle{}
 	case n.key == SeedKey:
 		return problem("the seed is missing, because it is on the local storage %s. Set seed.storage to a shared storage.", n.storage())
-	case !slices.Contains(c.online, node):
+	case !c.canRead(ctx, node):
 		return unknown("the node is offline.")
 	}
 	content := "iso"
@@ -136,6 +137,9 @@ func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.Storage
 		return obstacle{}
 	case content == "snippets" && !c.seesSnippets(ctx, n.storage()):
 		return unknown("the token needs Datastore.Allocate on the storage to see the snippet %s.", n.name)
+	}
+	if _, isSeed := records.ParseSeed(n.name); isSeed && !bool(storage.Shared) {
+		return problem("the seed of %s is missing, because it is on the local storage %s. Set the seed's storage to a shared one.", n.key, n.storage())
 	}
 	return problem("the file %s of %s is missing. Keep it on a shared storage, or remove it from the guest.", n.name, n.key)
 }
@@ -162,6 +166,20 @@ func (c *Cluster) checkBase(ctx context.Context, n need, node string) obstacle {
 	}
 	return problem("%s is a linked clone, and its replication fails without the template %d. Use a full clone (linked_clone = false), "+
 		"or first replicate the template to the node.", n.key, template)
+}
+
+// DelayingDrive returns the storage of a cloud-init drive that is on local ZFS, or "". No job copies that drive, and
+// a start on another node waits five minutes for its device before it creates the drive again.
+func (c *Cluster) DelayingDrive(ctx context.Context, g Guest) string {
+	for _, n := range g.needs() {
+		if n.kind != needsStorage || len(c.nodes) == 1 {
+			continue
+		}
+		if storage, _, _ := c.client.View.StorageConfig(ctx, n.storage()); storage.Type == "zfspool" {
+			return n.storage()
+		}
+	}
+	return ""
 }
 
 // Unreplicable returns why a guest's replication jobs would fail on their targets.
@@ -216,7 +234,7 @@ func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error
 	switch {
 	case c.replicas == nil && runfacts.Bridges.Expects(c.client.Facts, name, node):
 		return true, nil
-	case !slices.Contains(c.online, node):
+	case !c.canRead(ctx, node):
 		return false, errors.New("the node is offline")
 	}
 	bridges, err := c.client.View.Bridges(ctx, node)

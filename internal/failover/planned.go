@@ -2,34 +2,17 @@ package failover
 
 import (
 	"context"
-	"fmt"
-	"maps"
+	"slices"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// DeclaredRule is a node rule in the configuration's files. It refers to its guests, so the CLI plans it
-// after them.
-type DeclaredRule struct {
-	// Rule has the name and the nodes that are literal. IsComplete is set if it has no other nodes.
-	Rule       proxmox.HARule
-	IsComplete bool
-	// MayApplyTo reports whether a guest may be one of the rule's. A name of "" and a VMID of 0 are unknown.
-	MayApplyTo func(name string, vmid int) bool
-}
-
-// Run is the run fact of the rules and guests that the run has planned.
+// Run is the run fact of the rules that the run has planned.
 type Run struct {
-	// Declared returns the strict node rules of the configuration. It is nil if the provider does not know
-	// where the configuration is.
-	Declared func() []DeclaredRule
-
 	mu    sync.Mutex
 	rules proxmox.HARules
-	// relying has the guests whose plans count on a declared rule, by the rule's name and their own.
-	relying map[string]map[string]Guest
 }
 
 // PlannedGuests has the HA guests that the run creates or changes, by VMID.
@@ -42,76 +25,64 @@ func (r *Run) PlanRule(rule proxmox.HARule) {
 	r.rules = r.rules.With(rule)
 }
 
-// RelyingOn returns, by name, the guests whose plans have assumed that a rule confines them.
-func (r *Run) RelyingOn(rule string) map[string]Guest {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return maps.Clone(r.relying[rule])
-}
-
-func (r *Run) rely(rule, name string, g Guest) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.relying == nil {
-		r.relying = map[string]map[string]Guest{}
+// plannedManager returns the manager with the cluster's rules, as far as the run has planned changes to them.
+func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error) {
+	status, err := client.View.HA(ctx)
+	if err != nil {
+		return manager{}, err
 	}
-	if r.relying[rule] == nil {
-		r.relying[rule] = map[string]Guest{}
-	}
-	r.relying[rule][name] = g
-}
-
-// plannedRuleOf returns a guest's node rule or group, as far as the run has planned it.
-func (c *Cluster) plannedRuleOf(ctx context.Context, g Guest) (proxmox.HARule, error) {
-	rules, err := c.client.View.HARules(ctx)
-	run := runfacts.Of[Run](c.client.Facts)
+	rules, err := client.View.HARules(ctx)
+	run := runfacts.Of[Run](client.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	for _, rule := range run.rules {
 		rules = rules.With(rule)
 	}
-	rule := rules.InEffect().NodeRuleOf(g.VMID, g.Group)
-	if g.Group != "" && rule.Name == "" {
-		return rule, fmt.Errorf("the HA group %s is not known yet", g.Group)
-	}
-	return rule, err
+	return manager{status, rules.InEffect()}, err
 }
 
-// CheckPlanned checks a planned guest on all nodes that its rule permits. The verdict's nodes are all
-// others on which it can start. While a rule that is not known yet may keep it on those, it has no problems.
-func (c *Cluster) CheckPlanned(ctx context.Context, g Guest, name string) Verdict {
-	verdict := c.Check(ctx, g, c.Permitted(g, proxmox.HARule{}))
-	if len(verdict.Problems) == 0 {
-		return verdict
-	}
-	rule, err := c.plannedRuleOf(ctx, g)
-	verdict.Problems = c.Check(ctx, g, c.Permitted(g, rule)).Problems
-	canMove := len(verdict.Nodes) > 0
-	if err != nil && canMove || len(verdict.Problems) > 0 && c.mayBeConfined(ctx, g, name, canMove) {
-		verdict.Problems = nil
-	}
-	return verdict
+// Risk is why a guest may stay down after the failure of its node. The zero value is none.
+type Risk struct {
+	// Problems are in whole sentences, each with its remedy.
+	Problems []string
+	// IsCertain is set if the guest can start on none of the nodes that HA may choose.
+	IsCertain bool
+	// Fit are the other nodes on which it can start, whatever the rules are. NeedsRule is set if confining it
+	// to them would help.
+	Fit       []string
+	NeedsRule bool
+	// IsFinal is set if no rule that the CLI plans after the guest can end the risk.
+	IsFinal bool
 }
 
-// mayBeConfined reports whether a declared rule may keep a guest on the nodes where it can start. If only one
-// may, that rule's plan checks the guest.
-func (c *Cluster) mayBeConfined(ctx context.Context, g Guest, name string, canMove bool) bool {
-	run := runfacts.Of[Run](c.client.Facts)
-	if run.Declared == nil {
-		return false
+// Judge returns a guest's risk under the cluster's rules. It judges the configuration, and so counts on the
+// return of a node that is offline or in maintenance mode. On a single node, HA only restarts guests.
+func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
+	others := c.Permitted(g, proxmox.HARule{})
+	if len(others) == 0 {
+		return Risk{}
 	}
-	var confining []string
-	for _, declared := range run.Declared() {
-		if !declared.MayApplyTo(name, g.VMID) || !declared.IsComplete && !canMove {
-			continue
-		}
-		showsNodes := declared.IsComplete || declared.Rule.Strict && !declared.Rule.Avoids
-		if !showsNodes || len(c.Check(ctx, g, c.Permitted(g, declared.Rule)).Problems) == 0 {
-			confining = append(confining, declared.Rule.Name)
-		}
+	m, err := plannedManager(ctx, c.client)
+	knowsRules := err == nil && (g.Group == "" || m.rules.NodeRuleOf(g.VMID, g.Group).Name != "")
+	chosen := others
+	if knowsRules {
+		chosen = m.recoveryNodes(g, others)
 	}
-	if len(confining) == 1 && confining[0] != "" {
-		run.rely(confining[0], name, g)
+	verdict := c.Check(ctx, g, chosen)
+	risk := Risk{Problems: verdict.Problems, IsCertain: len(verdict.Nodes) == 0}
+	if len(chosen) == 0 {
+		risk.Problems = []string{"HA has no other node for it, because of " + m.limitsOf(g) + ". Permit one more node, or add one to the cluster."}
 	}
-	return len(confining) > 0
+	if len(risk.Problems) > 0 {
+		risk.Fit = c.Check(ctx, g, others).Nodes
+		risk.NeedsRule = slices.ContainsFunc(chosen, func(node string) bool { return !slices.Contains(risk.Fit, node) })
+		risk.IsFinal = len(risk.Fit) == 0 || g.Group != ""
+	}
+	if !knowsRules && len(risk.Fit) > 0 {
+		return Risk{}
+	}
+	if found := c.checkCluster(ctx, m.status, len(c.nodes)); found.text != "" && !found.isUnknown {
+		risk.Problems, risk.IsCertain = append(risk.Problems, found.text), true
+	}
+	return risk
 }

@@ -20,6 +20,7 @@ type Replicas struct {
 	maxLag time.Duration
 	runs   map[string]nodeRuns
 	lists  map[[2]string]volumeList
+	causes map[string]string
 }
 
 // nodeRuns are the jobs of a node with their states, and its time.
@@ -38,7 +39,7 @@ type volumeList struct {
 // NewReplicas returns a checker for which a replica may be maxLag old. 0 means no limit.
 func NewReplicas(ctx context.Context, client *proxmox.Client, maxLag time.Duration) (*Replicas, error) {
 	nodes, err := client.Nodes.List(ctx)
-	return &Replicas{client: client, nodes: nodes, maxLag: maxLag, runs: map[string]nodeRuns{}, lists: map[[2]string]volumeList{}}, err
+	return &Replicas{client: client, nodes: nodes, maxLag: maxLag, runs: map[string]nodeRuns{}, lists: map[[2]string]volumeList{}, causes: map[string]string{}}, err
 }
 
 // Runs returns the jobs of a node's guests with their states, and the time that those refer to.
@@ -56,7 +57,7 @@ func (r *Replicas) Runs(ctx context.Context, node string) ([]proxmox.Replication
 // Problems returns why a job's replica is not usable, or cannot be proven usable. The job has its state,
 // and now is its node's time.
 func (r *Replicas) Problems(ctx context.Context, job proxmox.ReplicationJob, now time.Time) []string {
-	if problems := r.problemsOfState(job, now); len(problems) > 0 {
+	if problems := r.problemsOfState(ctx, job, now); len(problems) > 0 {
 		return problems
 	}
 	g, err := ReadGuest(ctx, r.client, proxmox.Resource{Type: job.GuestType, Node: job.Source, VMID: int(job.Guest)})
@@ -69,7 +70,19 @@ func (r *Replicas) Problems(ctx context.Context, job proxmox.ReplicationJob, now
 	return nil
 }
 
-func (r *Replicas) problemsOfState(job proxmox.ReplicationJob, now time.Time) []string {
+// Cause returns why a job has failed, or "". An absent target is cause enough, and costs no call.
+func (r *Replicas) Cause(ctx context.Context, job proxmox.ReplicationJob) string {
+	if proxmox.AbsenceOf(r.nodes, job.Target) != "" {
+		return job.Error
+	}
+	if _, isRead := r.causes[job.ID]; !isRead {
+		r.causes[job.ID] = r.client.Replication.Cause(ctx, job)
+	}
+	return r.causes[job.ID]
+}
+
+func (r *Replicas) problemsOfState(ctx context.Context, job proxmox.ReplicationJob, now time.Time) []string {
+	job.Error = r.Cause(ctx, job)
 	problems := job.Problems(now, r.maxLag)
 	if absence := proxmox.AbsenceOf(r.nodes, job.Target); absence != "" {
 		return slices.Insert(problems, 0, fmt.Sprintf("job %s replicates to %s, which %s", job.ID, job.Target, absence))
@@ -92,7 +105,7 @@ func (r *Replicas) checkTarget(ctx context.Context, g Guest, node string) obstac
 	if err != nil {
 		return unknown("the state of the replication job cannot be read: %v.", err)
 	}
-	if problems := r.problemsOfState(job, now); len(problems) > 0 {
+	if problems := r.problemsOfState(ctx, job, now); len(problems) > 0 {
 		return problem("the replica is not ready: %s.", strings.Join(problems, "; "))
 	}
 	found := r.checkVolumes(ctx, g, job)

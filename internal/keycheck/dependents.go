@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
 )
 
 // resources returns a module's resource blocks of one type.
@@ -206,4 +207,24 @@ func (c *Config) TakesOver(resourceType string) bool {
 		}
 	}
 	return false
+}
+
+// nameArguments has the argument that names each type of guest.
+var nameArguments = map[string]string{"proxmox_vm": "name", "proxmox_container": "hostname"}
+
+// mayBe reports false if the literal parts of an expression, which may be nil, rule a text out.
+func mayBe(written hclsyntax.Expression, text string) bool {
+	if whole, isLiteral := textOf(written); isLiteral {
+		return whole == text
+	}
+	template, ok := written.(*hclsyntax.TemplateExpr)
+	return !ok || !slices.ContainsFunc(template.Parts, func(part hclsyntax.Expression) bool {
+		literal, _ := textOf(part)
+		return !strings.Contains(text, literal)
+	})
+}
+
+func isFalse(node hclsyntax.Expression) bool {
+	literal, ok := unwrap(node).(*hclsyntax.LiteralValueExpr)
+	return ok && literal.Val.RawEquals(cty.False)
 }

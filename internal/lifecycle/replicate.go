@@ -196,7 +196,7 @@ func runJob(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, job pro
 			return fmt.Errorf("it is no longer on %s", config.Node)
 		case runs[i].PID != 0:
 		case runs[i].FailCount > 0 && (runs[i].LastTry != 0 || runs[i].NextSync == 0): // It is not due while its target is offline.
-			return errors.New(runs[i].Error)
+			return errors.New(c.Replication.Cause(ctx, runs[i]))
 		case runs[i].LastTry != 0:
 			return nil
 		}

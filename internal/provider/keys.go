@@ -46,7 +46,6 @@ func (p *proxmoxProvider) declareFromFiles(data *tfbase.ProviderData, cliVersion
 		return
 	}
 	load := sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(p.module.dir, p.fileOptions(cliVersion)) })
-	declareRules(data.Facts, load)
 	tfbase.DeclareFiles(data.Facts, func() (tfbase.Files, error) { return load() })
 	data.Command.CreatesFirst = func() bool {
 		config, err := load()

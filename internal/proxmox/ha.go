@@ -47,6 +47,11 @@ type HAStatus struct {
 	Disarmed bool
 }
 
+// Service returns the resource of a VM or container, or the zero value.
+func (s HAStatus) Service(vmid int) HAResource {
+	return cmp.Or(s.Services[HASID(guestconfig.KindVM, vmid)], s.Services[HASID(guestconfig.KindContainer, vmid)])
+}
+
 // The states of an HA resource.
 const (
 	HAStarted  = "started"
@@ -54,6 +59,10 @@ const (
 	HADisabled = "disabled"
 	HAIgnored  = "ignored"
 	HAError    = "error"
+	// HARecovery is the state of a failed node's guest while the manager finds no other node for it.
+	HARecovery = "recovery"
+	// HAFreeze is the state of a guest that the manager leaves alone while its node's agent is stopped.
+	HAFreeze = "freeze"
 	// HAMigrate is the state of a guest from the time that the manager accepts its migration.
 	HAMigrate = "migrate"
 	// HARelocate is that state for a container that the manager moves by itself.

@@ -295,3 +295,8 @@ func (s *ClusterService) HasQDevice(ctx context.Context) (bool, error) {
 	err := s.c.get(ctx, at("cluster", "config", "qdevice"), nil, &device)
 	return device.State == "Connected", err
 }
+
+// HasQDevice is the cached form of [ClusterService.HasQDevice].
+func (v *View) HasQDevice(ctx context.Context) (bool, error) {
+	return shared(ctx, v, viewKey[bool]{viewID{what: "qdevice"}}, v.c.Cluster.HasQDevice)
+}

@@ -136,6 +136,13 @@ func (s *ReplicationService) OnNode(ctx context.Context, node string, guest int)
 	return s.list(ctx, at("nodes", node, "replication"), query)
 }
 
+// ReplicationRuns is the cached form of [ReplicationService.OnNode] for all guests.
+func (v *View) ReplicationRuns(ctx context.Context, node string) ([]ReplicationJob, error) {
+	return shared(ctx, v, viewKey[[]ReplicationJob]{viewID{what: "replication", node: node}}, func(ctx context.Context) ([]ReplicationJob, error) {
+		return v.c.Replication.OnNode(ctx, node, 0)
+	})
+}
+
 func (s *ReplicationService) list(ctx context.Context, path wire.Route, query url.Values) ([]ReplicationJob, error) {
 	var jobs []ReplicationJob
 	err := s.c.get(ctx, path, query, &jobs)
@@ -209,20 +216,6 @@ func (s *ReplicationService) Remove(ctx context.Context, own *Owned, number int)
 // Abandon is like [ReplicationService.Remove], but leaves the replicas, and so does not need the target.
 func (s *ReplicationService) Abandon(ctx context.Context, own *Owned, number int) error {
 	return s.mutate(ctx, own, http.MethodDelete, number, url.Values{"keep": {codec.FormatBool(true)}})
-}
-
-// LoggedVolumes returns the volumes that the log of a job's last run on its node lists. It needs only VM.Audit.
-func (s *ReplicationService) LoggedVolumes(ctx context.Context, job ReplicationJob) ([]string, error) {
-	var lines []struct {
-		Text string `json:"t"`
-	}
-	err := s.c.get(ctx, at("nodes", job.Source, "replication", job.ID, "log"), nil, &lines)
-	for _, line := range lines {
-		if _, list, found := strings.Cut(line.Text, job.ID+": volumes => "); found {
-			return codec.SplitList(list), nil
-		}
-	}
-	return nil, err
 }
 
 // RunNow makes a guest's job due. Its time of the last try is 0 until the next run starts.

@@ -31,6 +31,10 @@ var (
 // ChangedInterfaces are the interfaces of nodes that the run creates or changes.
 var ChangedInterfaces = Created{noun: "interface"}
 
+// UncheckedGuests are the VMIDs of the guests that the run leaves without warnings about their failover. The plan
+// of an HA rule needs them also when the apply repeats it, without those of unchanged guests.
+var UncheckedGuests = Created{noun: "unchecked guest"}
+
 // Expect records that the run creates an object on the given nodes, or on all if none is given.
 func (c *Created) Expect(s *Store, name string, nodes ...string) {
 	if len(nodes) == 0 {

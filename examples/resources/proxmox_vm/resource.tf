@@ -121,6 +121,9 @@ resource "proxmox_vm" "available" {
   allowed_nodes = ["pve1", "pve2"]
   storage       = "local-zfs"
 
+  # On ZFS, the cloud-init drive would delay that start by five minutes.
+  cloud_init = { drive_storage = "shared-nfs" }
+
   ha          = { max_restart = 2 }
   replication = { pve2 = { schedule = "*/5" } }
 }

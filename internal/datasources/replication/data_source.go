@@ -91,5 +91,7 @@ func evaluate(ctx context.Context, replicas *failover.Replicas, node string, con
 	if age, ok := state.Lag(now); ok {
 		lag = new(int64(age / time.Second))
 	}
-	return newJob(state, lag, replicas.Problems(ctx, state, now)...), nil
+	problems := replicas.Problems(ctx, state, now)
+	state.Error = replicas.Cause(ctx, state)
+	return newJob(state, lag, problems...), nil
 }

@@ -44,12 +44,49 @@ func neededValues(c *guestplan.Change) map[string]string {
 	return values
 }
 
-// Failover warns if HA may put the guest on a node where it cannot start, or if its replication would
-// fail on a target.
+// StandingFailover reports what the refresh has found: a guest that would not survive its node, and jobs that
+// copy nothing. It leaves a guest with changes to [Failover], and is silent about jobs that the plan changes.
+func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Client == nil {
+		return
+	}
+	guests.AnnounceUnchecked(c.Client, c.Plan, c.Plan.VMID())
+	standing := standingOf(c)
+	if !c.Changes() {
+		warnOfRisk(c, f, c.State.Node(), standing.Risk, standing.Advice)
+	}
+	for _, job := range standing.Jobs {
+		at, who := settings.At(guestschema.Replication.Name).AtMapKey(job.Key), c.Kind.Describe(c.State)
+		if f.IsFirst(jobSubject + job.ID); job.Absence == "" {
+			f.AddAttributeWarning(at, "A replication job fails",
+				fmt.Sprintf("%s has no current replica on %s, so a failover loses more of its data, or cannot start it. "+
+					"Fix the cause; Proxmox VE repeats the job within half an hour.\n\nThe last run of the job %s has failed: %s", who, job.Target, job.ID, job.Cause))
+			continue
+		}
+		f.AddAttributeWarning(at, "A replication job has lost its target",
+			fmt.Sprintf("%s is not replicated, because its job %s replicates to %s, which %s. If that node does not return, replace the key %s in replication "+
+				"with another node. To do without the job for now, set its enabled to false.", who, job.ID, job.Target, job.Absence, job.Key))
+	}
+}
+
+// jobSubject and a job's ID are the subject of the warnings about that job.
+const jobSubject = "replication job "
+
+// standingOf returns what the refresh has found, unless the plan replaces or moves the guest, or changes its jobs.
+func standingOf(c *guestplan.Change) failover.Standing {
+	if c.Creates() || len(c.Replaces) > 0 || c.Plan.Node() != c.State.Node() || c.ServiceChanged(guestschema.Replication) {
+		return failover.Standing{}
+	}
+	standing, _ := failover.Standings.Get(c.Client.Facts, c.State.VMID())
+	return standing
+}
+
+// Failover warns if a new or changed guest may not start after a failover, or late, or if its replication would
+// fail on a target. The CLI plans a rule after its guests, so a new risk that a rule can end is left to
+// that rule's plan, and to the next plan of the guest.
 func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	ha := settings.Fields(c.Plan.Values[guestschema.HA.Name])
-	recovers := ha != nil && !slices.Contains([]string{proxmox.HADisabled, proxmox.HAIgnored}, settings.TextOf(ha["state"]))
-	if !recovers && len(guests.ReplicaTargets(c.Plan)) == 0 || c.HasUnknown(guestschema.Replication.Name) || f.HasError() {
+	isChecked := guests.ChecksFailover(c.Plan)
+	if !isChecked && len(guests.ReplicaTargets(c.Plan)) == 0 || c.HasUnknown(guestschema.Replication.Name) || f.HasError() {
 		return
 	}
 	cluster, err := failover.ForPlan(ctx, c.Client)
@@ -59,35 +96,60 @@ func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	read, err := c.Read(ctx)
 	f.CouldNotCheck("what the guest has beyond its configuration", err)
 	guest := failover.Guest{VMID: c.Plan.VMID(), Node: c.Node, Values: neededValues(read), Targets: plannedTargets(ctx, c)}
-	name := c.Plan.Text(c.Kind.NameAttribute)
-	who := strings.TrimSuffix(fmt.Sprintf("the %s %q", c.Kind, name), ` ""`)
 	if problems := cluster.Unreplicable(ctx, guest); len(problems) > 0 {
 		f.AddAttributeWarning(settings.At(guestschema.Replication.Name), "A replication job will fail",
-			fmt.Sprintf("Proxmox VE cannot replicate %s.\n\n%s", who, strings.Join(problems, "\n\n")))
+			fmt.Sprintf("Proxmox VE cannot replicate %s.\n\n%s", plannedName(c), strings.Join(problems, "\n\n")))
 	}
-	if !recovers {
+	if !isChecked {
 		return
 	}
 	guest.Group = plannedHAGroup(ctx, c)
 	failover.PlannedGuests.Put(c.Client.Facts, guest.VMID, guest)
-	if verdict := cluster.CheckPlanned(ctx, guest, name); len(verdict.Problems) > 0 {
-		f.AddAttributeWarning(settings.At(guestschema.HA.Name), "A guest may not start after a failover",
-			fmt.Sprintf("If %s fails, HA may move %s to a node where it cannot start.\n\n%s%s",
-				c.Node, who, strings.Join(verdict.Problems, "\n\n"), adviseRule(ctx, c, cluster.Online(verdict.Nodes))))
+	risk := cluster.Judge(ctx, guest)
+	if risk.IsFinal || len(standingOf(c).Risk.Problems) > 0 {
+		warnOfRisk(c, f, c.Node, risk, cluster.AdviseRule(ctx, guest, risk))
+	}
+	if !risk.IsFinal || !risk.IsCertain {
+		warnOfDelay(ctx, read, f, cluster.DelayingDrive(ctx, guest))
 	}
 }
 
-// adviseRule returns a paragraph with the rule or group that keeps the guest on its node and the fit ones.
-func adviseRule(ctx context.Context, c *guestplan.Change, fit []string) string {
-	if len(fit) == 0 {
-		return ""
+func plannedName(c *guestplan.Change) string {
+	return strings.TrimSuffix(fmt.Sprintf("the %s %q", c.Kind, c.Plan.Text(c.Kind.NameAttribute)), ` ""`)
+}
+
+func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk failover.Risk, advice string) {
+	if len(risk.Problems) == 0 {
+		return
 	}
-	nodes := "nodes = { " + strings.Join(slices.Sorted(slices.Values(append([]string{c.Node}, fit...))), " = 1, ") + " = 1 }"
-	advice := "add its vmid to the guests of a proxmox_ha_rule with:\n  " + nodes + "\n  strict = true"
-	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.Major < haRulesSince {
-		advice = "set ha.group to a proxmox_ha_group with:\n  " + nodes + "\n  restricted = true"
+	outcome := "If %s fails, HA may move %s to a node where it cannot start."
+	if risk.IsCertain {
+		outcome = "If %s fails, %s stays down."
 	}
-	return "\n\nHA knows neither replication nor allowed_nodes. To keep the guest on the nodes where it can start, " + advice
+	paragraphs := slices.Concat([]string{fmt.Sprintf(outcome, node, plannedName(c))}, risk.Problems,
+		[]string{advice, "If that is deliberate, set ha.check_failover = false."})
+	f.AddAttributeWarning(settings.At(guestschema.HA.Name), "A guest may not start after a failover",
+		strings.Join(slices.DeleteFunc(paragraphs, func(text string) bool { return text == "" }), "\n\n"))
+}
+
+// warnOfDelay warns if the plan gives an HA guest a cloud-init drive on a storage that delays its recovery, or
+// puts a guest with such a drive under HA.
+func warnOfDelay(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage string) {
+	if storage == "" {
+		return
+	}
+	for _, device := range c.Before().Wanted.All() {
+		if !c.Creates() && guests.Recovers(c.State) && device.IsCloudInit() && device.Storage() == storage {
+			return
+		}
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 2) { // Other checks report the error.
+		return
+	}
+	f.AddAttributeWarning(settings.At(guestschema.HA.Name), "A cloud-init drive delays the failover by five minutes",
+		fmt.Sprintf("After a failure of %s, %s starts five minutes late, and four such VMs hold up all other guests of their new node.\n\n"+
+			"Set cloud_init.drive_storage to a shared storage, or to one that is not ZFS, or use a seed on a shared storage.\n\n"+
+			"The drive is on the ZFS storage %s, and is not replicated. Proxmox VE waits for its device before it creates the drive again.", c.Node, plannedName(c), storage))
 }
 
 // plannedHAGroup returns the guest's HA group after the apply. An unknown one gets a name that no group has.

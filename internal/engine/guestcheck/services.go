@@ -49,7 +49,7 @@ func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 	named := slices.Concat(settings.ItemsOf(allowed), guests.ReplicaTargets(c.Plan))
 	for key, job := range kept {
-		if target := job.TargetFrom(c.Node); !slices.Contains(named, target) {
+		if target := job.TargetFrom(c.Node); !slices.Contains(named, target) && f.IsFirst(jobSubject+job.ID) {
 			f.AddAttributeWarning(here.AtMapKey(key), "A replication job keeps a target that the configuration no longer names",
 				fmt.Sprintf("The key %s stands for the job %s. That replicates to %s, because Proxmox VE reverses a job when the guest moves to its target. "+
 					"To replicate to another node, replace the key %[1]s in replication with that node.", key, job.ID, target))

@@ -3,32 +3,83 @@ package guests
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// warnOfFailedRecovery warns of an HA guest that stays down, which its plan would not show.
-func (f *Refresh) warnOfFailedRecovery(ctx context.Context, state settings.Document) {
-	listed, _, err := f.Client.View.Guest(ctx, f.Guest.VMID)
-	if err != nil || listed.HAState == "" {
+// Recovers reports whether a document's ha lets HA recover the guest on another node.
+func Recovers(d settings.Document) bool {
+	ha := settings.Fields(d.Values[guestschema.HA.Name])
+	return ha != nil && !slices.Contains([]string{proxmox.HADisabled, proxmox.HAIgnored}, settings.TextOf(ha["state"]))
+}
+
+// ChecksFailover reports whether a document wants the warnings about a failover. An unknown choice does not.
+func ChecksFailover(d settings.Document) bool {
+	choice := settings.Field(d.Values[guestschema.HA.Name], guestschema.CheckFailoverName)
+	return Recovers(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
+}
+
+// AnnounceUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover.
+func AnnounceUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
+	if vmid != 0 && !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
+		runfacts.UncheckedGuests.Expect(client.Facts, strconv.Itoa(vmid))
+	}
+}
+
+// recordStanding finds out for the plan whether the guest would survive its node, and whether its jobs work.
+func (f *Refresh) recordStanding(ctx context.Context, state settings.Document, guest proxmox.Guest) {
+	var standing failover.Standing
+	if f.readErr != nil || f.Importing || f.Inspection.Ownership == proxmox.Unfinished {
 		return
 	}
-	who := f.kind.Describe(state)
-	if listed.HAState == proxmox.HAError {
+	if ChecksFailover(state) {
+		standing.ReadRisk(ctx, f.Client, proxmox.Resource{Type: string(f.kind.Kind), Node: guest.Node, VMID: guest.VMID})
+	}
+	if targets := ReplicaTargets(state); len(targets) > 0 {
+		standing.ReadJobs(ctx, f.Client, guest, targets)
+	}
+	if len(standing.Risk.Problems)+len(standing.Jobs) > 0 {
+		failover.Standings.Put(f.Client.Facts, guest.VMID, standing)
+	}
+}
+
+// warnOfHAState warns of a guest that HA does not keep running, which its plan would not show. It reports
+// whether HA manages the guest.
+func (f *Refresh) warnOfHAState(ctx context.Context, state settings.Document) bool {
+	listed, _, _ := f.Client.View.Guest(ctx, f.Guest.VMID) // What cannot be read has no state.
+	switch who := f.kind.Describe(state); listed.HAState {
+	case proxmox.HAError:
 		f.Diags.AddWarning("A guest is in HA's error state",
 			fmt.Sprintf("HA has given up on %s, and neither starts nor recovers it. The log of its last task on %s has the cause.\n\n"+
-				"Apply ha = { state = \"disabled\" } to clear the error, fix the cause, and then apply ha = { state = \"started\" }.", who, state.Node()))
+				"Apply ha = { state = \"disabled\" } to clear the error, fix the cause, and then apply ha = { state = \"started\" }.", who, listed.Node))
+	case proxmox.HARecovery:
+		f.Diags.AddWarning("A guest is down, because HA has found no node to recover it on",
+			fmt.Sprintf("%s has failed, and %s stays in HA's recovery state.\n\n%s", listed.Node, who, failover.AdviseRecovery(ctx, f.Client, listed)))
+	case proxmox.HAFreeze:
+		f.Diags.AddWarning("HA has frozen a guest, and does not recover it",
+			fmt.Sprintf("%s is in HA's freeze state, so it is not started on another node if its own fails or has failed.\n\n%s", who, failover.AdviseThaw(listed.Node)))
 	}
-	if len(ReplicaTargets(state)) == 0 || state.Status() != PowerStopped {
+	return listed.HAState != ""
+}
+
+// warnOfFailedRecovery warns of an HA guest that stays down.
+func (f *Refresh) warnOfFailedRecovery(ctx context.Context, state settings.Document) {
+	if !f.warnOfHAState(ctx, state) || len(ReplicaTargets(state)) == 0 || state.Status() != PowerStopped {
 		return
 	}
 	config := f.Inspection.Config
 	if missing, err := lifecycle.MissingVolumes(ctx, f.Client, config, f.Client.View.Files); err == nil && len(missing) > 0 {
 		f.Diags.AddWarning("A replicated guest is on a node without its volumes",
 			fmt.Sprintf("%s cannot start, because %s does not have %s. That happens when HA recovers a guest on a node without its replicas.\n\n%s",
-				who, state.Node(), strings.Join(missing, ", "), lifecycle.DescribeMoveToReplicas(config)))
+				f.kind.Describe(state), state.Node(), strings.Join(missing, ", "), lifecycle.DescribeMoveToReplicas(config)))
+		failover.Standings.Delete(f.Client.Facts, f.Guest.VMID) // Its jobs fail for that reason.
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -72,6 +73,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		explain.AddError(diags, "read "+r.Kind.Describe(state), err)
 		return ctx, nil, cancel
 	}
+	failover.Standings.Delete(client.Facts, state.VMID())
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
 	saveOfflineNodes(ctx, client, state.VMID(), resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
@@ -103,6 +105,9 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
+		if Recovers(state) {
+			f.warnOfHAState(ctx, state)
+		}
 		if inspection.NodeRemoved {
 			diags.AddWarning("The node of a guest was removed from the cluster",
 				who+" is on node "+inspection.Node+", which has left the cluster. Its last known state is kept.\n\n"+explain.RemovedNodeRemedy(inspection.Node))
@@ -169,6 +174,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
 	state.SetStatus(status)
+	f.recordStanding(ctx, state, found)
 	f.warnOfFailedRecovery(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)

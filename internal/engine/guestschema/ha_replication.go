@@ -45,6 +45,11 @@ var HA = &settings.Group{
 			Doc: "Whether HA may migrate the guest to balance the load, if the cluster has `crs.ha_auto_rebalance`. Requires PVE 9.2 with its updates.",
 		},
 		{
+			Name: CheckFailoverName, Source: settings.Local, Form: settings.Boolean{}, Absent: types.BoolValue(true),
+			Doc: "Whether plans warn if the guest may not start on another node after a failure, or would start late. Set it to `false` if that is deliberate, " +
+				"as for a guest that HA should only restart on its own node. The data source `proxmox_failover` still checks the guest.",
+		},
+		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},
 			Form: settings.Text{Stored: settings.Comment | settings.Latin1, Validators: []validator.String{stringvalidator.LengthAtMost(4096)}},
 			Doc:  "A comment on the HA resource.",
@@ -82,3 +87,6 @@ var Replication = &settings.Group{
 		},
 	},
 }
+
+// CheckFailoverName is the setting of [HA] that turns the warnings about a failover off.
+const CheckFailoverName = "check_failover"

@@ -224,7 +224,6 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	params, known := plannedParams(rows, change.Plan)
 	if !known {
 		warnOfUnknownMoves(ctx, change, rows)
-		warnOfUnknownGuests(ctx, change, rows)
 		return
 	}
 	name := change.Plan.Text("name")

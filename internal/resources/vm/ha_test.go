@@ -19,7 +19,7 @@ func TestHAAndReplication(t *testing.T) {
 			with := func(ha, replication any) block {
 				return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "ha": ha, "replication": replication})
 			}
-			d.converge(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}})).WantContains(t, "may not start after a failover")
+			d.converge(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}}))
 			d.lab.NextRun(t)
 			read, said := d.lab.ReadDataSource(t, "proxmox_vm", block{"vmid": 20000})
 			if len(said) != 0 {

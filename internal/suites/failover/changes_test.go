@@ -164,6 +164,8 @@ func TestRuleThatStopsProtectingWarns(t *testing.T) {
 		c.plan(rule, with(confining, o{"guests": []any{20001}})).Planning.WantContains(t, "Guest 20000", "On pve1:")
 		c.plan(rule, with(confining, o{"nodes": o{"pve3": 1}})).Planning.WantContains(t, "permits only pve3")
 		rule.WantEmpty(t, confining)
+		c.apply(rule, with(confining, o{"nodes": o{"pve3": 1}}))
+		wantNone(t, c.plan(rule, with(confining, o{"nodes": o{"pve3": 1}, "comment": "edited"})).Planning, "permits only")
 	})
 }
 

@@ -21,6 +21,7 @@ const (
 	vm, container = "proxmox_vm", "proxmox_container"
 	osTemplate    = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 	mayNotStart   = "may not start after a failover"
+	delays        = "delays the failover"
 	// settling is longer than HA needs to recover a guest, or to give up on it.
 	settling = 6 * time.Minute
 )
@@ -114,6 +115,13 @@ func (c cluster) wantNoChanges(r *protocol.Resource, config o) protocol.Diagnost
 		c.t.Fatalf("the plan is %s: %s", next.Verb, next.Planning)
 	}
 	return next.Planning
+}
+
+func (c cluster) wantQuiet(r *protocol.Resource, config o) {
+	c.t.Helper()
+	if diagnostics := c.wantNoChanges(r, config); len(diagnostics) > 0 {
+		c.t.Errorf("want no warning, got: %s", diagnostics)
+	}
 }
 
 func (c cluster) read(name string, config o) o {

@@ -39,7 +39,7 @@ func newReader(t *testing.T, config string) reader {
 	acctest.NeedLab(t, "it takes nodes down")
 	target := acctest.New(t, pvelab.Options{Nodes: drillNodes, Speed: 100})
 	r := reader{target, t, target.Workspace(t)}
-	r.workspace.Setenv("PROXMOX_CHECK_KEYS", "") // In a process of its own, the provider finds the configuration's files.
+	r.workspace.Setenv("PROXMOX_CHECK_KEYS", "") // The plan and the apply then each have a process of their own.
 	acctest.Must(t, r.workspace.Write(target.Provider()+config))
 	return r
 }
@@ -47,7 +47,7 @@ func newReader(t *testing.T, config string) reader {
 func (r reader) apply(args ...string) string {
 	r.t.Helper()
 	output, err := r.workspace.Apply(r.t.Context(), args...)
-	if err != nil || strings.Contains(output, mayNotStart) || strings.Contains(output, "where they cannot start") {
+	if err != nil || strings.Contains(output, mayNotStart) || strings.Contains(output, "where they cannot start") || strings.Contains(output, delays) {
 		r.t.Fatalf("%v\n%s", err, output)
 	}
 	return output
@@ -118,25 +118,24 @@ func TestAccHAExamplesSurvive(t *testing.T) {
 	t.Parallel()
 	_, example, _ := strings.Cut(string(checkout.Read(t, "examples/resources/proxmox_vm/resource.tf")), "# Example: High availability with replication")
 	config := blocksOf(t, "high-availability.md", "terraform") + strings.ReplaceAll(example, "data.proxmox_template.debian.vmid", "9000")
-	r := newReader(t, strings.Replace(config, "strict = true", "", 1))
-	if _, output, err := r.workspace.Plan(t.Context()); err != nil || !strings.Contains(output, mayNotStart) {
-		t.Errorf("no warning, although only another guest has a strict rule: %v\n%s", err, output)
-	}
-	acctest.Must(t, r.workspace.Write(r.Provider()+config))
+	r := newReader(t, config)
 	r.apply()
 	r.awaitReplicas(2, "pve2")
 	acctest.Must(t, r.Lab.Faults().NodeOffline("pve1"))
 	r.awaitGuests(5, "pve1")
 }
 
-func TestAccRuleWithVariablesIsCheckedInTheFirstPlan(t *testing.T) {
+// TestAccRuleOfNewGuestsIsCheckedByTheApply has a rule whose guest has no VMID before the apply.
+func TestAccRuleOfNewGuestsIsCheckedByTheApply(t *testing.T) {
 	t.Parallel()
-	config := blocksOf(t, "node-failure.md", "terraform") + `variable "third" { default = "pve1" }` + "\n"
+	config := strings.Replace(blocksOf(t, "node-failure.md", "terraform"), "(var.home) = 1,", "(var.home) = 1, pve1 = 1,", 1)
 	r := newReader(t, config)
-	for key, want := range map[string]string{"pve1": mayNotStart, "(var.third)": "where they cannot start"} {
-		acctest.Must(t, r.workspace.Write(r.Provider()+strings.Replace(config, "(var.home) = 1,", "(var.home) = 1, "+key+" = 1,", 1)))
-		if _, output, err := r.workspace.Plan(t.Context()); err != nil || !strings.Contains(output, want) {
-			t.Errorf("with the node %s, want %q: %v\n%s", key, want, err, output)
-		}
+	if output, err := r.workspace.Apply(t.Context()); err != nil || !strings.Contains(output, "where they cannot start") {
+		t.Errorf("no warning of pve1: %v\n%s", err, output)
 	}
+	config = strings.Replace(config, "= {}", "= { check_failover = false }", 1)
+	acctest.Must(t, r.workspace.Write(r.Provider()+config))
+	r.apply()
+	acctest.Must(t, r.workspace.Write(r.Provider()+strings.Replace(config, "pve1 = 1,", "pve4 = 1,", 1)))
+	r.apply() // It repeats the plan of the rule, but not that of the guest.
 }

@@ -18,12 +18,13 @@ func TestRuleKeepsAGuestWithItsReplica(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
 		config, rule := with(config, underHA), c.Manage(t, "proxmox_ha_rule")
-		c.apply(guest, config).WantContains(t, mayNotStart, "On pve1:", "nodes = { pve2 = 1, pve3 = 1 }", "strict = true")
-		wantNone(t, c.wantNoChanges(guest, config), mayNotStart)
+		wantNone(t, c.apply(guest, config), mayNotStart) // The run may still create its rule.
+		c.wantNoChanges(guest, config).WantContains(t, mayNotStart, "On pve1:", "nodes = { pve2 = 1, pve3 = 1 }", "strict = true")
 		time.Sleep(settling)
 		c.wantStatus("unsafe", "On pve1:")
-		c.plan(rule, with(confining, o{"strict": false})).Planning.WantContains(t, "where they cannot start", "On pve1:")
+		c.plan(rule, with(confining, o{"nodes": o{"pve1": 1, "pve2": 1, "pve3": 1}})).Planning.WantContains(t, "where they cannot start", "On pve1:")
 		wantNone(t, c.apply(rule, confining), "cannot start")
+		c.wantQuiet(guest, config)
 		c.wantStatus("safe", "")
 		c.kill("pve3")
 		c.wantOn("pve2")

@@ -15,6 +15,7 @@ var checks = guestplan.Checks{
 		guestcheck.ReplacedImages,
 		guestcheck.SharedAddresses,
 		guestcheck.Groups,
+		guestcheck.StandingFailover,
 	},
 	Settings: []guestplan.Check{
 		guestcheck.ProviderSettings,

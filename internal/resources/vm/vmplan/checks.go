@@ -22,6 +22,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			warnOfSecondDrive,
 			guestcheck.SharedAddresses,
 			guestcheck.Groups,
+			guestcheck.StandingFailover,
 		},
 		Settings: []guestplan.Check{
 			guestcheck.ProviderSettings,
