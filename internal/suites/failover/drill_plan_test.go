@@ -26,7 +26,7 @@ func drilledGuests() []drilled {
 		return shared(vm, o{"seed": o{"storage": storage, "user_data": "#cloud-config\n"}})
 	}
 	image := func(storage string) o {
-		return shared(vm, o{"cdroms": o{"ide0": o{"file": storage + ":iso/tools.iso"}}})
+		return shared(vm, o{"cdrom": o{"ide0": o{"volume_id": storage + ":iso/tools.iso"}}})
 	}
 	jumbo := func(kind string) o { return shared(kind, o{"network": o{"net0": o{"bridge": "vmbr4", "mtu": 9000}}}) }
 	on := func(node string, isStrict bool) o { return o{"nodes": o{"pve3": 1, node: 1}, "strict": isStrict} }
@@ -56,8 +56,9 @@ func TestPlanWarnsOfTheGuestsThatStayDown(t *testing.T) {
 	t.Parallel()
 	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
 		c.addBridges("pve2", "pve3")
-		c.addImage("local")
-		c.addImage("shared-nfs")
+		for _, storage := range []string{"local", "shared-nfs"} {
+			protocol.Must(t, c.Hand.UploadImage(t.Context(), "pve3", storage+":iso/tools.iso", []byte("an image")))
+		}
 		all := drilledGuests()
 		guests := make([]*protocol.Resource, len(all))
 		for i, each := range all {

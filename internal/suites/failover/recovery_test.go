@@ -36,12 +36,12 @@ func TestRuleKeepsAGuestWithItsReplica(t *testing.T) {
 func TestGroupOfTheSameRunKeepsAGuestWithItsReplica(t *testing.T) {
 	t.Parallel()
 	onCluster(t, pvelab.Options{Version: "8.4"}, func(t *testing.T, c cluster) {
-		for _, restricted := range []bool{false, true} {
+		for standby, warns := range map[string]bool{"pve1": true, "pve2": false} {
 			c.Restart(t)
-			c.Manage(t, "proxmox_ha_group").Plan(t, o{"name": "home", "nodes": confining["nodes"], "restricted": restricted})
+			c.Manage(t, "proxmox_ha_group").Plan(t, o{"name": "home", "nodes": o{standby: 1, "pve3": 1}, "restricted": true})
 			plan, diagnostics := c.Manage(t, vm).Plan(t, with(replicated(vm), o{"ha": o{"group": "home"}}))
-			if plan == nil || diagnostics.Contains("restricted = true") == restricted {
-				t.Errorf("with restricted = %t: %s", restricted, diagnostics)
+			if plan == nil || diagnostics.Contains("restricted = true") != warns {
+				t.Errorf("with %s in the group: %s", standby, diagnostics)
 			}
 		}
 	})

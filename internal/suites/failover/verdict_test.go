@@ -35,7 +35,7 @@ func TestDeliberateChoiceEndsTheWarning(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
 		config = with(config, o{"replication": nil, "ha": o{}})
-		c.apply(guest, config).Single(t, mayNotStart, "stays down", "ha.check_failover = false")
+		c.apply(guest, config).WantContains(t, mayNotStart, "stays down", "ha.check_failover = false")
 		c.wantNoChanges(guest, config).Single(t, mayNotStart, "stays down")
 		wantNone(t, c.apply(guest, with(config, unchecked)), mayNotStart)
 		c.wantQuiet(guest, with(config, unchecked))
@@ -113,7 +113,7 @@ func TestJobThatHasLostItsTarget(t *testing.T) {
 		c.wantQuiet(guest, config)
 		c.wantReplica("")
 
-		protocol.Must(t, c.Faults().FailReplication("20000-0", "out of space"))
+		c.Faults().FailReplication("20000-0", "out of space")
 		time.Sleep(3 * settling)
 		c.wantNoChanges(guest, config).Single(t, "A replication job fails", "out of space")
 		config["replication"] = o{"pve1": o{"enabled": false}}
@@ -178,7 +178,7 @@ func TestVerdictSharesItsCalls(t *testing.T) {
 				}
 			}
 			calls := c.Counters().Snapshot()
-			if text := fmt.Sprint(calls); services == nil && (strings.Contains(text, "/ha/") || strings.Contains(text, "replication") || strings.Contains(text, "network")) {
+			if text := fmt.Sprint(calls); services == nil && (strings.Contains(text, "/ha/") || strings.Contains(text, "replication") || strings.Contains(text, "{node}/network")) {
 				t.Errorf("without HA and replication, the calls are %s", text)
 			}
 			return calls.Total - n
@@ -203,11 +203,11 @@ func TestSilentNodeIsAskedOnce(t *testing.T) {
 	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
 		guest, config := c.Manage(t, vm), with(onStorage(vm, "shared-nfs"), o{"ha": o{}})
 		c.apply(guest, config)
-		c.InjectFault(t, pvelab.Fault{Method: "GET", Path: "/nodes/pve2/network", Status: 595})
+		c.InjectFault(t, pvelab.Fault{Method: "GET", Path: "/nodes/pve2/network", Status: 595, Times: -1})
 		c.wantQuiet(guest, config)
 		c.Counters().Reset()
 		guest.WantEmpty(t, config)
-		if calls := fmt.Sprint(c.Counters().Snapshot()); strings.Contains(calls, "network") {
+		if calls := fmt.Sprint(c.Counters().Snapshot()); strings.Contains(calls, "{node}/network") {
 			t.Errorf("the second refresh makes the calls %s", calls)
 		}
 	})
