@@ -57,7 +57,8 @@ func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	for _, job := range standing.Jobs {
 		at, who := settings.At(guestschema.Replication.Name).AtMapKey(job.Key), c.Kind.Describe(c.State)
-		if f.IsFirst(jobSubject + job.ID); job.Absence == "" {
+		f.IsFirst(jobSubject + job.ID) // No later check mentions the job.
+		if job.Absence == "" {
 			f.AddAttributeWarning(at, "A replication job fails",
 				fmt.Sprintf("%s has no current replica on %s, so a failover loses more of its data, or cannot start it. "+
 					"Fix the cause; Proxmox VE repeats the job within half an hour.\n\nThe last run of the job %s has failed: %s", who, job.Target, job.ID, job.Cause))

@@ -38,10 +38,17 @@ func ReadServices(ctx context.Context, client *proxmox.Client, state settings.Do
 	if all {
 		r.Purpose = settings.Importing
 	}
-	return errors.Join(readHA(ctx, client, state, guest, r), readReplication(ctx, client, state, guest, r), r.Err())
+	return readServices(ctx, client, state, guest, guestschema.HA, r)
 }
 
-func readHA(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, r *settings.Reader) error {
+// storedHA is the ha of a data source, which has only the settings that PVE stores.
+var storedHA = guestschema.HA.Effective()
+
+func readServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, ha *settings.Group, r *settings.Reader) error {
+	return errors.Join(readHA(ctx, client, state, guest, ha, r), readReplication(ctx, client, state, guest, r), r.Err())
+}
+
+func readHA(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, ha *settings.Group, r *settings.Reader) error {
 	prior := state.Values[guestschema.HA.Name]
 	if settings.IsNull(prior) {
 		if r.Purpose != settings.Importing {
@@ -56,9 +63,9 @@ func readHA(ctx context.Context, client *proxmox.Client, state settings.Document
 		return err
 	}
 	r.Values = status.Services[proxmox.HASID(guest.GuestKind(), guest.VMID)].Settings()
-	state.Values[guestschema.HA.Name] = types.ObjectNull(guestschema.HA.ObjectType().AttrTypes)
+	state.Values[guestschema.HA.Name] = types.ObjectNull(ha.ObjectType().AttrTypes)
 	if r.Values != nil {
-		state.Values[guestschema.HA.Name] = r.Object(guestschema.HA, "", prior)
+		state.Values[guestschema.HA.Name] = r.Object(ha, "", prior)
 	}
 	return nil
 }

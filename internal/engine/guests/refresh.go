@@ -270,5 +270,6 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
 	k.Report(state, config, nil, false)
 	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
-	return ReadServices(ctx, client, state, proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}, true)
+	guest := proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}
+	return readServices(ctx, client, state, guest, storedHA, &settings.Reader{Purpose: settings.Importing})
 }

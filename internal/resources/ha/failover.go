@@ -34,8 +34,9 @@ func (c *cluster) warnOfFailover(ctx context.Context, diags *diag.Diagnostics) {
 	if rule.Affinity == proxmox.HANegative && !rule.Disabled {
 		running := slices.DeleteFunc(slices.Clone(rule.Guests), func(vmid int) bool { return services[vmid].sid == "" })
 		if nodes := checker.Permitted(failover.Guest{}, proxmox.HARule{}); len(running) >= len(nodes) && slices.ContainsFunc(running, c.isChecked) {
-			diags.AddWarning(noOtherNode, fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
-				"To let it fail over, add a node, or take a guest out of the rule. %s", rule.Name, len(running), len(nodes), unlessDeliberate))
+			diags.AddWarning("HA has no other node to recover guests on",
+				fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
+					"To let it fail over, add a node, or take a guest out of the rule. %s", rule.Name, len(running), len(nodes), unlessDeliberate))
 		}
 	}
 	var vmids []int
@@ -63,8 +64,6 @@ func isSame(a, b proxmox.HARule) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-const noOtherNode = "HA has no other node to recover guests on"
-
 // warnOfRisks warns of guests that HA may move to a node on which they cannot start, or to none. A guest
 // that can start on no other node has the warning of its own plan.
 func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, checker *failover.Cluster, guests []failover.Guest) {
@@ -77,8 +76,9 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 			usable := append([]string{g.Node}, without(checker.Online(risk.Fit), c.status.InMaintenance)...)
 			lines = append(lines, fmt.Sprintf("Guest %d can start only on %s. %s", g.VMID, strings.Join(usable, ", "), strings.Join(risk.Problems, " ")))
 		case len(permitted) == 1 && rule.Strict:
-			diags.AddWarning(noOtherNode, fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
-				"To let them fail over, permit a second node. %s", rule.Name, permitted[0], unlessDeliberate))
+			diags.AddWarning("HA has no other node to recover guests on",
+				fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
+					"To let them fail over, permit a second node. %s", rule.Name, permitted[0], unlessDeliberate))
 		}
 	}
 	if len(lines) > maxNamed {

@@ -40,6 +40,7 @@ func TestDeliberateChoiceEndsTheWarning(t *testing.T) {
 		wantNone(t, c.apply(guest, with(config, unchecked)), mayNotStart)
 		c.wantQuiet(guest, with(config, unchecked))
 		wantNone(t, c.apply(guest, with(config, with(unchecked, o{"description": "edited"}))), mayNotStart)
+		time.Sleep(time.Minute)
 		c.wantOn("pve3")
 		c.wantStatus("unsafe", "is not replicated there")
 		c.apply(guest, config).WantContains(t, mayNotStart)
