@@ -152,7 +152,7 @@ func (l *Lab) endReplication(id string) {
 		j.failures++
 		j.failure = strings.TrimSpace(err.Error())
 		if onTarget, is := errors.AsType[*importError](err); is {
-			j.log = append(j.log, fmt.Sprintf("%s: full sync of volume '%s'", id, onTarget.volid), id+": "+j.failure)
+			j.log = append(j.log, fmt.Sprintf("%s: full sync '%s'", id, onTarget.volid), id+": "+j.failure)
 			j.failure = onTarget.command(j.conf["target"])
 		}
 		j.log = append(j.log, fmt.Sprintf("%s: end replication job with error: %s", id, j.failure))
