@@ -169,6 +169,9 @@ func (s *haService) setState(state string) {
 func (l *Lab) nextState(sid string, s *haService) {
 	r := l.ha.resources[sid]
 	s.locate(l.guests[r.vmid])
+	if l.followAgent(r, s) {
+		return
+	}
 	if s.state != haError && l.isDead(s.node) && r.requested() != haDisabled {
 		l.recover(sid, s)
 		return

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -76,6 +77,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		explain.AddError(diags, "read "+r.Kind.Describe(state), err)
 		return ctx, nil, cancel
 	}
+	failover.Standings.Delete(client.Facts, state.VMID())
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
 	saveOfflineNodes(ctx, client, state.VMID(), resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
@@ -107,6 +109,9 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
+		if Recovers(state) {
+			f.warnOfHAState(ctx, state)
+		}
 		if inspection.NodeRemoved {
 			f.WarnOfRemovedNode(ctx)
 			break
@@ -172,6 +177,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
 	state.SetStatus(status)
+	f.recordStanding(ctx, state, found)
 	f.warnOfFailedRecovery(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)
@@ -267,5 +273,6 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
 	k.Report(state, config, nil, false)
 	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
-	return ReadServices(ctx, client, state, proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}, true)
+	guest := proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}
+	return readServices(ctx, client, state, guest, storedHA, &settings.Reader{Purpose: settings.Importing})
 }
