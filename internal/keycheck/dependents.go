@@ -169,15 +169,39 @@ const maxResolvedBytes = 256
 // The CLI also sets that for everything that such a resource depends on, which is followed within a module.
 func (c *Config) MayCreateFirst(resourceType string, arguments map[string]string) bool {
 	for _, m := range c.modules {
-		reached := m.candidates(resourceType, arguments)
-		for i := 0; i < len(reached); i++ {
-			if slices.ContainsFunc(reached[i].Body.Blocks, createsFirst) {
-				return true
+		if m.anyCreatesFirst(m.candidates(resourceType, arguments)...) {
+			return true
+		}
+	}
+	return false
+}
+
+// Succeeds tells whether a new guest replaces an old one under another key or address, with create_before_destroy. It may if such
+// a resource can have both names, and must if all that can have the new name create first. newName is "" if it is unknown.
+func (c *Config) Succeeds(guestType, oldName, newName string) (may, must bool) {
+	must = true
+	for _, m := range c.modules {
+		for _, block := range m.candidates(guestType, map[string]string{nameArguments[guestType]: newName}) {
+			name := argument(block, nameArguments[guestType])
+			if _, isLiteral := textOf(name); isLiteral && newName == "" {
+				continue
 			}
-			for _, block := range m.blocks {
-				if block.Type == "resource" && !slices.Contains(reached, block) && refersTo(block, reached[i]) {
-					reached = append(reached, block)
-				}
+			isFirst := m.anyCreatesFirst(block)
+			must = must && isFirst
+			may = may || isFirst && mayBe(name, oldName) && (oldName == newName || argument(block, "count") == nil)
+		}
+	}
+	return may, may && must
+}
+
+func (m *module) anyCreatesFirst(reached ...*hclsyntax.Block) bool {
+	for i := 0; i < len(reached); i++ {
+		if slices.ContainsFunc(reached[i].Body.Blocks, createsFirst) {
+			return true
+		}
+		for _, block := range m.blocks {
+			if block.Type == "resource" && !slices.Contains(reached, block) && refersTo(block, reached[i]) {
+				reached = append(reached, block)
 			}
 		}
 	}
@@ -218,7 +242,7 @@ func (c *Config) TakesOver(resourceType string) bool {
 }
 
 // nameArguments has the argument that names each type of guest.
-var nameArguments = map[string]string{"proxmox_vm": "name", "proxmox_container": "hostname"}
+var nameArguments = map[string]string{"proxmox_vm": "name", "proxmox_template": "name", "proxmox_container": "hostname"}
 
 // mayBe reports false if the literal parts of an expression, which may be nil, rule a text out.
 func mayBe(written hclsyntax.Expression, text string) bool {

@@ -64,7 +64,8 @@ func TestWriteToARunningGuest(t *testing.T) {
 		"an MTU":                        {start: vm(yes, nil), key: "net0", value: vmNIC + ",mtu=1400", disconnects: yes},
 		"an MTU without hotplug":        {start: vm(yes, texts{"hotplug": "disk"}), key: "net0", value: vmNIC + ",mtu=1400", pending: yes},
 		"a container's MTU":             {start: container(yes, nil), key: "net0", value: containerNIC + ",mtu=1400"},
-		"a container's address":         {start: container(yes, nil), key: "net0", value: containerNIC + ",ip=dhcp", disconnects: yes},
+		"a container's first address":   {start: container(yes, nil), key: "net0", value: containerNIC + ",ip=dhcp"},
+		"a container's address":         {start: container(yes, texts{"net0": containerNIC + ",ip=192.0.2.5/24"}), key: "net0", value: containerNIC + ",ip=dhcp", disconnects: yes},
 		"a removed mount point":         {start: container(yes, nil), key: "mp0", pending: yes},
 		"a new device on PVE 8":         {start: container(yes, nil), key: "dev0", value: "/dev/fuse", major: 8, pending: yes},
 		"a new device on PVE 9":         {start: container(yes, nil), key: "dev0", value: "/dev/fuse", major: 9},
@@ -76,7 +77,7 @@ func TestWriteToARunningGuest(t *testing.T) {
 			steps.Major = c.major
 			got := predict.Apply(c.start, steps)
 			if got.Pending[c.key] != c.pending || got.Disconnects() != c.disconnects || got.GoesDown != no {
-				t.Errorf("pending: %s, disconnects: %s, goes down: %s; want %s, %s, no", got.Pending[c.key], got.Disconnects, got.GoesDown, c.pending, c.disconnects)
+				t.Errorf("pending: %s, disconnects: %s, goes down: %s; want %s, %s, no", got.Pending[c.key], got.Disconnects(), got.GoesDown, c.pending, c.disconnects)
 			}
 			if wanted := got.Wanted.Get(c.key); wanted.Text != c.value {
 				t.Errorf("the wanted value is %q, want %q", wanted.Text, c.value)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -92,4 +93,49 @@ resource "proxmox_vm" "web" {
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		})
 	}
+}
+
+func TestAccOldGuestWaitsOnlyForItsOwnSuccessor(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "It makes a clone fail.")
+	workspace := target.Workspace(t)
+	workspace.Setenv("TF_IN_AUTOMATION", "1") // The provider then runs as its own process, which reads the files.
+	configure := func(release string, workers, others int) {
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
+resource "terraform_data" "slow" {
+  for_each = toset([%[1]q])
+  provisioner "local-exec" { command = each.key == "v1" ? "true" : "sleep 3" }
+}
+resource "proxmox_vm" "web" {
+  for_each    = toset([%[1]q])
+  name        = "web-${each.key}"
+  template    = 9000
+  description = terraform_data.slow[each.key].id
+  lifecycle { create_before_destroy = true }
+}
+resource "proxmox_vm" "worker" {
+  count    = %[2]d
+  name     = "worker-${count.index}"
+  template = 9000
+  lifecycle { create_before_destroy = true }
+}
+resource "proxmox_vm" "batch" {
+  count    = %[3]d
+  name     = "batch"
+  template = 9000
+  lifecycle { create_before_destroy = true }
+}
+`, release, workers, others)))
+	}
+	configure("v1", 1, 0)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+
+	labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "qmclone", Exit: "disk full", Times: 2})
+	configure("v2", 0, 1)
+	output, _ := workspace.Run(t.Context(), "apply", "-auto-approve")
+	if state := acctest.MustRun(t, workspace, "state", "list"); !strings.Contains(state, `proxmox_vm.web["v1"]`) || strings.Contains(state, "worker") {
+		t.Fatalf("want only the old web server kept, got %s:\n%s", state, output)
+	}
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
 }

@@ -48,6 +48,11 @@ const (
 // destroyWaitTimedOut ends the waiting for the rest of the run, so that a large plan is delayed only once.
 var destroyWaitTimedOut runfacts.Flag
 
+// AwaitOtherPlans waits for the plans that the CLI makes beside this one.
+func AwaitOtherPlans(ctx context.Context, d *ProviderData) {
+	Staying(ctx, d, []struct{}{{}}, func(struct{}) []ResourceID { return nil })
+}
+
 // Staying returns the things that the plan does not destroy with any of their resources. It makes no API call.
 func Staying[T any](ctx context.Context, d *ProviderData, things []T, resourcesOf func(T) []ResourceID) []T {
 	isDestroyed := func(id ResourceID) bool { return destroyed.Has(d.Facts, id) }

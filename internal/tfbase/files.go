@@ -8,6 +8,7 @@ type Files interface {
 	MayForget(types ...string) bool
 	HasDependent(guestType, guestName, dependentType, reference string, arguments map[string]string) bool
 	MayCreateFirst(resourceType string, arguments map[string]string) bool
+	Succeeds(guestType, oldName, newName string) (may, must bool)
 	MaySet(resourceType string, arguments map[string]string, name string) bool
 	MayReferTo(dependentType string, dependent map[string]string, resourceType string, arguments map[string]string) bool
 }
@@ -34,5 +35,6 @@ type noFiles struct{}
 func (noFiles) MayForget(...string) bool                                             { return false }
 func (noFiles) HasDependent(_, _, _, _ string, _ map[string]string) bool             { return false }
 func (noFiles) MayReferTo(string, map[string]string, string, map[string]string) bool { return false }
+func (noFiles) Succeeds(_, _, _ string) (may, must bool)                             { return false, false }
 func (noFiles) MaySet(string, map[string]string, string) bool                        { return false }
 func (noFiles) MayCreateFirst(string, map[string]string) bool                        { return false }

@@ -61,7 +61,7 @@ func TestActionsDuringBackup(t *testing.T) {
 			each.config["vmid"], each.config["timeout"] = each.vmid, "1m"
 			progress, d := lab.InvokeAction(t, each.action, each.config)
 			backup.Finish(t)
-			if len(d) != 0 || !strings.Contains(strings.Join(progress, "\n"), "waiting: ") {
+			if len(d.Without("erases all newer data")) != 0 || !strings.Contains(strings.Join(progress, "\n"), "waiting: ") {
 				t.Fatalf("want a progress line about waiting and no diagnostics, got %q %s", progress, d)
 			}
 			if got := powerOn(t, lab, each.node, each.vmid); got != each.want {

@@ -50,6 +50,8 @@ type Apply struct {
 	placements *placement.Run
 	// newcomers is shared by the whole run.
 	newcomers *newcomers
+	// createsFirst reports whether the configuration's files give the guest create_before_destroy. It may be nil.
+	createsFirst func() bool
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
 }
@@ -150,7 +152,8 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
 
-// BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error.
+// BeginUpdate starts the Apply for an existing guest, provisioned or not. It returns nil on error, or if
+// the update is already done.
 func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateRequest, resp *resource.UpdateResponse) *Apply {
 	diags := &resp.Diagnostics
 	a := begin(ctx, r, req.Plan, tfbase.WriteOnlyOf(ctx, req.Config, diags), resp.Private, diags)
@@ -159,6 +162,10 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	}
 	a.result, a.identity = &resp.State, resp.Identity
 	a.State = settings.Load(ctx, req.State, diags)
+	if a.onlyAllowsNodes(ctx) {
+		a.Plan.Save(ctx, &resp.State.Raw, diags)
+		return nil
+	}
 	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
 	a.Applied, a.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
@@ -174,6 +181,18 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
 }
 
+// onlyAllowsNodes reports whether the update changes only allowed_nodes of a guest whose node is offline. It must not fail, because
+// the HA rule that lets the guest start elsewhere is updated after it.
+func (a *Apply) onlyAllowsNodes(ctx context.Context) bool {
+	const name = "allowed_nodes"
+	rest := a.Plan.Clone()
+	if rest.Values[name] = a.State.Values[name]; a.Plan.Values[name] == nil || a.Plan.Values[name].Equal(a.State.Values[name]) || !rest.Object().Equal(a.State.Object()) {
+		return false
+	}
+	nodes, _ := a.Client.View.Nodes(ctx) // The update then reports the error.
+	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == a.State.Node() && !node.Online() })
+}
+
 func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
 	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private}
 	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[guests.Decision](ctx, private, diags)
@@ -182,6 +201,11 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
 	a.newcomers, a.command = runfacts.Of[newcomers](r.Data.Facts), r.Data.Command
+	a.createsFirst = func() bool {
+		name := a.Plan.Text(r.Kind.NameAttribute)
+		_, must := r.Data.Files().Succeeds("proxmox_"+r.Name, name, name)
+		return must
+	}
 	// The clones that depend on a template are planned after this apply.
 	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)

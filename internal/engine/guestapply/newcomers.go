@@ -26,13 +26,13 @@ const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 type newcomers struct {
 	mu sync.Mutex
 	// byVMID has the guests that this run has provisioned, or tried to, and the members that it has seen ready
-	// after an earlier run did not.
+	// after an earlier run did not. One that was never created has a negative key.
 	byVMID map[int]*newcomer
 	// running has the applies that have not ended, and waitFor the planned wait_for of each updated guest.
 	running map[*Apply]guests.Successor
 	waitFor map[int]string
-	// graceEnds is when destroys no longer wait for an apply to begin.
-	graceEnds time.Time
+	// lastBusy is when a waiting destroy has last seen a running apply.
+	lastBusy time.Time
 }
 
 type newcomer struct {
@@ -53,7 +53,7 @@ type newcomer struct {
 	isPaired atomic.Bool
 }
 
-// asSuccessor returns the guest of an apply. A new one has no VMID before it is created.
+// asSuccessor returns the guest of an apply.
 func (a *Apply) asSuccessor() guests.Successor {
 	return guests.Successor{VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Plan.WaitFor()}
 }
@@ -81,27 +81,40 @@ func (a *Apply) announceRunning() (end func()) {
 	}
 }
 
-// The CLI begins the operations that do not depend on each other at about the same time.
 const (
-	newcomerGrace    = 2 * time.Second
+	// updateGrace is how long a destroy waits for an update to begin that may not be planned at all.
+	updateGrace = 2 * time.Second
+	// idleLimit is how long it waits for a planned successor while no guest is created or updated. The CLI may be
+	// busy with another provider, have skipped the successor after an error, or have no parallelism left.
+	idleLimit        = 30 * time.Second
 	newcomerInterval = 100 * time.Millisecond
 )
 
-// await waits until the selected applies have ended. It cannot wait for those that the CLI begins later,
-// because that may be after this destroy.
-func (all *newcomers) await(ctx context.Context, client *proxmox.Client, selects func(guests.Successor) bool) error {
-	for {
+// await waits until the applies of the expected successors have ended, and those of the selected guests that have begun, or do
+// so at once if hasGrace is set. It returns the expected ones that have not begun in time.
+func (all *newcomers) await(
+	ctx context.Context, client *proxmox.Client, kind *guests.Kind, expected []string, hasGrace bool, selects func(guests.Successor) bool,
+) (missing []string, _ error) {
+	for begin := client.Clock.Now(); ; {
 		all.mu.Lock()
-		if all.graceEnds.IsZero() {
-			all.graceEnds = client.Clock.Now().Add(newcomerGrace)
+		running, now := slices.Collect(maps.Values(all.running)), client.Clock.Now()
+		if len(running) > 0 || all.lastBusy.IsZero() {
+			all.lastBusy = now
 		}
-		running, isEarly := slices.Collect(maps.Values(all.running)), client.Clock.Now().Before(all.graceEnds)
+		isIdle, ended := now.Sub(all.lastBusy) > idleLimit, slices.Collect(maps.Values(all.byVMID))
 		all.mu.Unlock()
-		if !isEarly && !slices.ContainsFunc(running, selects) {
-			return nil
+
+		missing = slices.DeleteFunc(slices.Clone(expected), func(name string) bool {
+			return slices.ContainsFunc(ended, func(n *newcomer) bool { return n.kind == kind && (n.Name == name || name == "") })
+		})
+		isRunning := slices.ContainsFunc(running, func(guest guests.Successor) bool {
+			return selects(guest) || guest.Name != "" && (slices.Contains(expected, guest.Name) || slices.Contains(expected, ""))
+		})
+		if isEarly := hasGrace && now.Sub(begin) < updateGrace; !isEarly && !isRunning && (len(missing) == 0 || isIdle) {
+			return missing, nil
 		}
 		if err := client.Clock.Sleep(ctx, newcomerInterval); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }
@@ -121,7 +134,7 @@ func (a *Apply) expectReady(ctx context.Context) error {
 // releaseName completes the marker of a successor that only failed its wait. The state keeps it as not
 // provisioned. Its own successor would otherwise mistake it for the leftover of a killed run.
 func (a *Apply) releaseName(expired context.Context, err error) {
-	if waited := new(WaitError); a.hasNamesake && errors.As(err, &waited) {
+	if waited := new(WaitError); errors.As(err, &waited) && (a.hasNamesake || !a.State.Exists() && a.createsFirst != nil && a.createsFirst()) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 		defer cancel()
 		_, _ = a.Client.Complete(ctx, a.Guest, nil) // If it fails, the error of that create has a remedy.
@@ -131,7 +144,7 @@ func (a *Apply) releaseName(expired context.Context, err error) {
 // announceNewcomer records how the provisioning of a guest has ended.
 func (a *Apply) announceNewcomer(err error) {
 	hasRecovered := a.turn.served && !a.turn.taken
-	if a.newcomers == nil || a.State.Provisioned() && (!hasRecovered || a.Diags.HasError()) || a.Guest.VMID == 0 {
+	if a.newcomers == nil || a.State.Provisioned() && (!hasRecovered || a.Diags.HasError()) {
 		return
 	}
 	n := &newcomer{
@@ -143,7 +156,7 @@ func (a *Apply) announceNewcomer(err error) {
 	}
 	a.newcomers.mu.Lock()
 	defer a.newcomers.mu.Unlock()
-	a.newcomers.byVMID[a.Guest.VMID] = n
+	a.newcomers.byVMID[cmp.Or(a.Guest.VMID, -1-len(a.newcomers.byVMID))] = n
 }
 
 // lateCheck returns a function that waits for a member's checks after its apply, once for all callers. If

@@ -2,9 +2,11 @@ package guestapply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -29,7 +31,7 @@ import (
 //   - It plans that destroy again during the apply, which it does for no other destroy.
 //
 // Under another for_each key or address, the old guest is not deposed. The CLI then keeps that order only while a
-// dependent resource changes too, so the destroy waits for the applies of its successors.
+// dependent resource changes too, so the destroy waits for the successors that its plan has found.
 
 const reasonStopped = "It is not running, and no apply has seen it ready. Start it"
 
@@ -38,7 +40,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
 	isDeposed := r.Data.IsDestroyed("guest", vmid)
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, d.private, d.Diags) // No successor stays.
-	isRemoved := guests.PrivateRemoved.Get(ctx, d.private, d.Diags)
+	expected, isRemoved := guests.PrivateRemoved.Lookup(ctx, d.private, d.Diags)
 	if !isDeposed && (!isRemoved || isInDestroy || !d.State.Provisioned()) {
 		return
 	}
@@ -52,7 +54,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 		member = d.depose()
 		s.findForDeposed()
 	} else {
-		err = s.findForRemoved(ctx, r)
+		err = s.findForRemoved(ctx, r, expected)
 	}
 	unready, doubt := s.unready(ctx, isDeposed), ""
 	switch isByName := len(s.found) > 0 && s.found[0].Name == s.name; {
@@ -70,7 +72,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	}
 	detail, remedy := "The guest was not stopped or destroyed, because the guest that replaces it is not ready:\n\n"+rolling.Lines(unready), successorRemedy(vmid)
 	if !isDeposed {
-		doubt, remedy = "", removedRemedy
+		doubt, remedy = strings.TrimSuffix(doubt, " If it is none of these, apply this resource alone, with -target."), removedRemedy
 	}
 	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+remedy, d.Diags)
 }
@@ -126,37 +128,34 @@ func pairWithOne(ready []*newcomer) bool {
 	return slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
 }
 
-// findForRemoved finds the newcomers with the name of a guest that has left the configuration, or of a successor that it was
-// kept for. Failing that, it finds those that have no namesake, if the configuration's files give both create_before_destroy.
-func (s *succession) findForRemoved(ctx context.Context, r *guests.Resource) error {
-	createsFirst := func(name string) bool {
-		return r.Data.Files().MayCreateFirst("proxmox_"+r.Name, map[string]string{s.kind.NameAttribute: name})
+// findForRemoved finds the newcomers that the plan of a guest which has left the configuration expects, and those with its name or
+// that of an earlier successor. Failing that, it finds those that the configuration's files may have under another key.
+func (s *succession) findForRemoved(ctx context.Context, r *guests.Resource, expected []string) error {
+	wasKeptFor := func(other guests.Successor) bool {
+		return slices.ContainsFunc(s.keptFor, func(earlier guests.Successor) bool { return earlier.VMID == other.VMID || earlier.Name == other.Name })
 	}
-	isNamed := func(other guests.Successor) bool {
-		return other.Name == s.name || slices.ContainsFunc(s.keptFor, func(earlier guests.Successor) bool { return earlier.VMID == other.VMID || earlier.Name == other.Name })
-	}
-	isIntended := createsFirst(s.name)
-	isAlike := func(other guests.Successor) bool { return isIntended && other.Name != "" && createsFirst(other.Name) }
-	if isIntended || len(s.keptFor) > 0 {
-		if err := s.all.await(ctx, s.Client, func(other guests.Successor) bool { return isNamed(other) || isAlike(other) }); err != nil {
-			return err
-		}
-	}
+	missing, err := s.all.await(ctx, s.Client, s.kind, expected, len(s.keptFor) > 0, wasKeptFor)
 	var alike []*newcomer
 	for _, n := range s.all.ofKind(s.kind, s.State.VMID()) {
-		switch {
-		case n.hasFailed && !isIntended && len(s.keptFor) == 0: // It may need something that the old guest has to give up.
-		case isNamed(n.Successor):
+		may, must := r.Data.Files().Succeeds("proxmox_"+r.Name, s.name, n.Name)
+		switch isIntended := slices.Contains(expected, n.Name) || wasKeptFor(n.Successor); {
+		case n.hasFailed && !isIntended && !must: // It may need something that the old guest has to give up.
+		case isIntended, n.Name == s.name:
 			s.found = append(s.found, n)
-		case n.namesakes == 0 && isAlike(n.Successor):
+		case n.namesakes == 0 && may:
 			alike = append(alike, n)
 		}
 	}
 	if len(s.found) == 0 {
 		s.found = alike
 	}
-	return nil
+	for _, name := range missing {
+		s.found = append(s.found, &newcomer{Successor: guests.Successor{Name: name}, kind: s.kind, unfinished: errNotBegun})
+	}
+	return err
 }
+
+var errNotBegun = errors.New("its apply has not begun")
 
 // unready returns the successors that are not ready. It records those that a later run would not find: it updates an
 // unfinished successor before a deposed guest's destroy, but has no reason to update a stopped one.

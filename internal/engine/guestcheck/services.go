@@ -154,6 +154,15 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	}
 }
 
+// isDisabledForOfflineNode reports whether a new job is disabled, and its target offline. Proxmox VE creates such a job.
+func isDisabledForOfflineNode(ctx context.Context, c *guestplan.Change, target string) bool {
+	if !settings.IsFalse(settings.Field(settings.Entries(c.Config.Values[guestschema.Replication.Name])[target], "enabled")) {
+		return false
+	}
+	nodes, _ := c.Client.View.Nodes(ctx) // The check of the node reports the error.
+	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == target && !node.Online() })
+}
+
 // checkReplication rejects invalid replication targets. The apply takes an existing job over.
 func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.Replication.Name)
@@ -169,7 +178,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)
-		if prior[target] != nil || kept[target].ID != "" || !tfbase.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
+		if prior[target] != nil || kept[target].ID != "" || isDisabledForOfflineNode(ctx, c, target) || !tfbase.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
 			continue
 		}
 		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {

@@ -37,8 +37,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		r.Data.Replacements().Take(guest.VMID)
 		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
 		if !l.Replaced {
-			guests.PrivateRemoved.Set(ctx, resp.Private, true, diags)
-			planKeptGuest(ctx, r, l.Who(), req, resp)
+			planRemoval(ctx, r, state, req, resp)
 		}
 		if loss, wasRead := checkLoss(ctx, r, l, diags); wasRead {
 			saveUsesChecked(ctx, resp.Private, diags)
@@ -48,23 +47,6 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 	last := lastKnown(state, guest)
 	rejectLoss(l, refusalsOf(r.Kind, guests.WithBackupCopies(ctx, nil, guest, last), last), diags)
 	return nil
-}
-
-// planKeptGuest warns that a guest still waits for the successors that an earlier apply has kept it for. It does not wait for
-// those that the plan destroys too.
-func planKeptGuest(ctx context.Context, r *guests.Resource, who string, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	keptFor := guests.PrivateKeptFor.Get(ctx, req.Private, &resp.Diagnostics)
-	if len(keptFor) == 0 || r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, req.Private, &resp.Diagnostics) {
-		return
-	}
-	keptFor = tfbase.Staying(ctx, r.Data, keptFor, func(s guests.Successor) []tfbase.ResourceID { return []tfbase.ResourceID{tfbase.GuestID(s.VMID)} })
-	guests.SaveKeptFor(ctx, resp.Private, keptFor, &resp.Diagnostics)
-	for _, successor := range keptFor {
-		if _, exists, err := r.Data.Client.View.Guest(ctx, successor.VMID); exists || err != nil {
-			resp.Diagnostics.AddWarning("An old guest is kept until its successor is ready",
-				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which it has not done yet.", who, successor.Describe(r.Kind)))
-		}
-	}
 }
 
 // lastKnown returns what a state has of a guest's configuration, for when that cannot be read.

@@ -2,6 +2,8 @@ package guests
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -9,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Successor is a guest that may replace another.
+// Successor is a guest that may replace another. It has no VMID before it is created.
 type Successor struct {
 	VMID    int    `json:"vmid"`
 	UID     string `json:"uid"`
@@ -18,14 +20,20 @@ type Successor struct {
 }
 
 // Describe names the guest in a message.
-func (s Successor) Describe(k *Kind) string { return proxmox.NameGuest(k.Kind, s.VMID, s.Name, "") }
+func (s Successor) Describe(k *Kind) string {
+	if s.VMID == 0 {
+		return strings.TrimSuffix(fmt.Sprintf("the new %s %q", k, s.Name), ` ""`)
+	}
+	return proxmox.NameGuest(k.Kind, s.VMID, s.Name, "")
+}
 
 // PrivateKeptFor has the successors that were not ready when a guest was to be destroyed. The refused destroy writes it for
 // the next one, whose plan takes out the successors that are destroyed too.
 const PrivateKeptFor tfbase.PrivateKey[[]Successor] = "kept_for"
 
-// PrivateRemoved passes from the plan of a destroy to its apply that the destroy is not part of a replacement.
-const PrivateRemoved tfbase.PrivateKey[bool] = "removed"
+// PrivateRemoved passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
+// successors that the same apply creates or finishes, where "" is one that the plan does not know.
+const PrivateRemoved tfbase.PrivateKey[[]string] = "removed"
 
 // SaveKeptFor writes [PrivateKeptFor], or removes it if there is no successor.
 func SaveKeptFor(ctx context.Context, private tfbase.PrivateWriter, successors []Successor, diags *diag.Diagnostics) {

@@ -213,3 +213,34 @@ func TestSilentNodeIsAskedOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestAllowedNodesOfAGuestInRecoveryCanChange(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{vm, container} {
+		onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+			guest, config := c.Manage(t, kind), with(onStorage(kind, "shared-nfs"), o{"ha": o{}, "allowed_nodes": []any{"pve3"}})
+			rule, home := c.Manage(t, "proxmox_ha_rule"), with(confining, o{"nodes": o{"pve3": 1}})
+			c.apply(guest, config)
+			c.apply(rule, home)
+			c.kill("pve3")
+			c.wantOn("")
+			config = with(config, o{"allowed_nodes": []any{"pve3", "pve2"}})
+			c.apply(guest, config)
+			c.apply(rule, with(home, o{"nodes": o{"pve3": 1, "pve2": 1}}))
+			time.Sleep(settling)
+			c.wantOn("pve2")
+			c.wantNoChanges(guest, config)
+		})
+	}
+}
+
+func TestADisabledJobMayHaveAnOfflineTarget(t *testing.T) {
+	t.Parallel()
+	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
+		c.kill("pve2")
+		guest.Run(t, protocol.Step{Config: config}).Planning.Errors().Single(t, "pve2 is offline")
+		config = with(config, o{"replication": o{"pve2": o{"enabled": false}}})
+		c.apply(guest, config)
+		c.wantNoChanges(guest, config)
+	})
+}
