@@ -127,10 +127,12 @@ func compareWithPlan(ctx context.Context, config *guestconfig.Config) error {
 }
 
 // record adds a call to the context's journal, unless its error proves that it has changed nothing.
-// After any other error it may have: PVE keeps a part of a write that fails.
+// After any other error it may have: PVE keeps a part of a write that fails. That includes a denied one,
+// because PVE checks some privileges only when it comes to their key.
 func (g grant) record(ctx context.Context, w Write, err error) {
 	j, ok := ctx.Value(journalKey{}).(*Journal)
-	didNotBegin := apierrors.CanResendChange(err) || apierrors.IsDigestMismatch(err) || apierrors.IsPermission(err) || apierrors.IsNoWorker(err)
+	isDeniedAsAWhole := apierrors.IsPermission(err) && w.Op != OpConfigure
+	didNotBegin := apierrors.CanResendChange(err) || apierrors.IsDigestMismatch(err) || apierrors.IsNoWorker(err) || isDeniedAsAWhole
 	if !ok || didNotBegin {
 		return
 	}

@@ -177,3 +177,43 @@ func TestRevertAfterAFailedLastStep(t *testing.T) {
 		}
 	})
 }
+
+// PVE checks a VM's tags only when it comes to that key, and by then it has stored the password.
+func TestRevertRemovesWhatADeniedWriteAdded(t *testing.T) {
+	t.Parallel()
+	for _, resource := range []string{"proxmox_vm", "proxmox_template", "proxmox_container"} {
+		t.Run(resource, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := leftoversLab(t, resource)
+				protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/options", byhand.Params{"registered-tags": "prod"}, nil))
+				lab.Restrict(t, map[string]string{
+					"/": "Sys.Audit", "/storage": "Datastore.Audit Datastore.AllocateSpace", "/sdn/zones": "SDN.Use",
+					"/vms": "VM.Allocate VM.Audit VM.PowerMgmt VM.Config.Options VM.Config.CPU VM.Config.Memory VM.Config.Disk VM.Config.Network " +
+						"VM.Config.HWType VM.Config.CDROM VM.Config.Cloudinit",
+				})
+				guest, first := lab.Manage(t, resource), withVolume(resource, "local-lvm").With(t, "tags", []any{"web"})
+				next := first.With(t, "tags", []any{"web", "prod"}).With(t, "cpu.cores", 3)
+				hasPassword := resource != "proxmox_container" // A container's write is checked as a whole.
+				if hasPassword {
+					first = first.With(t, "cloud_init.user", "ops")
+					next = withAll(next, protocol.Object{"cloud_init": protocol.Object{"user": "ops", "password_wo": "secret", "password_wo_version": 1}})
+				}
+				converge(t, guest, first)
+				before := configOf(t, lab, 20000)
+
+				guest.Run(t, protocol.Step{Config: next}).Applying.Errors().WantContains(t, "tag 'prod'")
+				if failed := configOf(t, lab, 20000); (failed["cipassword"] != "") != hasPassword {
+					t.Fatalf("the denied write left %v", failed)
+				}
+				converge(t, guest, first)
+				after := configOf(t, lab, 20000)
+				for _, key := range []string{"cipassword", "tags", "cores"} {
+					if after[key] != before[key] {
+						t.Errorf("%s was %q, and is %q after the revert", key, before[key], after[key])
+					}
+				}
+			})
+		})
+	}
+}
