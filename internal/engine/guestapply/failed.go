@@ -32,8 +32,12 @@ type failedState struct {
 	known   []string
 }
 
+// WriteSaver adds what only one kind of guest has to the state of a failed update. It gets the guest's
+// configuration with the update's writes.
+type WriteSaver func(context.Context, settings.Document, *guestconfig.Config)
+
 // SaveFailed keeps the prior state after a failed update, and adds what the update has changed.
-func (a *Apply) SaveFailed(ctx context.Context) {
+func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	state := a.State.Clone()
 	if a.Guest.Node != "" {
 		state.SetNode(a.Guest.Node)
@@ -48,7 +52,7 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 	a.Configured = a.Configured && a.isNew()
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
-		a.saveWrites(ctx, state)
+		a.saveWrites(ctx, state, more)
 	}
 	if len(a.lostNICs) > 0 {
 		pending := slices.Compact(slices.Sorted(slices.Values(append(state.RebootRequired(), a.cloudInit.SortedKeys()...))))
@@ -63,22 +67,28 @@ func (a *Apply) SaveFailed(ctx context.Context) {
 func (a *Apply) isNew() bool { return !a.State.Provisioned() && len(a.Applied) == 0 }
 
 // saveWrites puts the settings and devices that the update has written into its state.
-func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
+func (a *Apply) saveWrites(ctx context.Context, state settings.Document, more []WriteSaver) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
 	failed := &failedState{Document: state}
 	failed.applied, failed.known = settings.AppliedIn(state)
-	before, after := a.readBack(ctx)
+	before, after, isFinal := a.readBack(ctx)
 	a.saveSettings(failed, guests.EffectiveValues(before), guests.EffectiveValues(after))
 	if !a.isNew() {
 		a.leaveUnmanaged(failed, before, after)
 	}
 	a.saveVolumes(failed, before, after)
+	if !isFinal {
+		a.disownDeleted(failed)
+	}
 	guests.SavePending(ctx, a.Private, after, a.Diags)
 	a.savePassword(failed, after)
 	a.saveGroups(failed, before, after)
 	a.saveServices(ctx, failed)
-	a.savePower(failed)
+	a.savePower(failed, before, after)
+	for _, save := range more {
+		save(ctx, state, after)
+	}
 	if a.isNew() && !a.Configured {
 		clear(failed.applied) // The next apply still has to drop what the guest has inherited.
 	}
@@ -89,8 +99,8 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document) {
 
 // readBack returns the guest's configuration without and with the update's writes. If the guest cannot
 // be read, the values whose result the gate has not seen count as written: a refresh drops what is not there.
-// So do those that a task may still write.
-func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config) {
+// So do those that a task may still write. isFinal is false in both cases.
+func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config, isFinal bool) {
 	writes := a.writes()
 	latest, isRead := a.journal.LastRead(a.Guest.VMID), a.read(ctx) == nil
 	if isRead {
@@ -111,7 +121,7 @@ func (a *Apply) readBack(ctx context.Context) (before, after *guestconfig.Config
 		maps.Copy(after.Current, outstanding(writes, latest))
 	}
 	maps.DeleteFunc(before.Current, func(_, value string) bool { return value == "" })
-	return before, after
+	return before, after, isRead && !a.stoppedWaiting
 }
 
 // outstanding returns the values whose last write has not changed a configuration yet.
@@ -155,11 +165,19 @@ func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Co
 }
 
 // savePower records a planned power state that the update has reached, since power acts only when it
-// changes. The marker has that of an unfinished create or reinstall.
-func (a *Apply) savePower(state *failedState) {
-	if a.reached != "" && a.reached == a.Plan.Power() && a.changesOnly() && !a.Decided.RunsReinstall {
+// changes. If the change has only begun, the value is dropped, so that either configuration acts: a task may
+// still finish it, it is part of a reinstall, or the guest already has the tag of a member that should run.
+// The marker has the power state of an unfinished create.
+func (a *Apply) savePower(state *failedState, before, after *guestconfig.Config) {
+	isOpen := (a.stoppedWaiting || a.Decided.RunsReinstall) && (a.writes().Has(proxmox.OpStart) || a.writes().Has(proxmox.OpStop))
+	hasJoined := groupsOf(before).Group != groupsOf(after).Group
+	switch {
+	case a.Plan.Power() == "", !a.changesOnly():
+	case a.reached == a.Plan.Power() && !a.Decided.RunsReinstall:
 		state.Values["power"] = a.Plan.Values["power"]
 		state.SetStatus(a.reached)
+	case a.Plan.Power() != a.State.Power() && (isOpen || hasJoined):
+		state.Values["power"] = types.StringNull()
 	}
 }
 
@@ -218,31 +236,46 @@ func (a *Apply) saveVolumes(state *failedState, before, after *guestconfig.Confi
 	}
 }
 
+// disownDeleted gives up the slots of removed devices that a write may have emptied unseen. If it has not, a destroy
+// asks before it deletes their volumes.
+func (a *Apply) disownDeleted(state *failedState) {
+	state.known = slices.DeleteFunc(state.known, func(slot string) bool { return a.hasDeleted(slot) && a.givesUp(slot) })
+}
+
+// hasDeleted reports whether one of the update's writes has asked to delete a key.
+func (a *Apply) hasDeleted(key string) bool {
+	return slices.ContainsFunc(a.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, key) })
+}
+
 // savePassword records a written password of cloud-init. No refresh can, because PVE masks it. That also
 // hides whether a change has arrived, so its version is dropped, and either configuration writes it again.
+// So is that of a removed password.
 func (a *Apply) savePassword(state *failedState, after *guestconfig.Config) {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
 	at := settings.At(object).AtName("password_wo")
-	switch {
-	case after.Get(key) == "" && a.Decided.Removed.Has(at):
-		state.applied.Forget(at)
-	case after.Get(key) != "" && a.writes().Sets(key):
+	setVersion := func(to attr.Value) {
 		shape := state.Types[object].(types.ObjectType).AttrTypes
 		fields := settings.Document{Types: shape}.Nulls()
 		maps.Copy(fields, settings.Fields(state.Values[object]))
-		fields[version] = types.Int64Null()
-		if a.writes()[0].Before.Wanted(key) == "" {
-			state.applied.Take(a.Decided.Applied, at.String())
-			fields[version] = settings.Fields(a.Plan.Values[object])[version]
-		}
+		fields[version] = to
 		state.Values[object] = types.ObjectValueMust(shape, fields)
+	}
+	isRemoved, isWritten := a.Decided.Removed.Has(at), after.Get(key) != "" && a.writes().Sets(key)
+	if isRemoved && after.Get(key) == "" {
+		state.applied.Forget(at)
+	}
+	switch {
+	case isWritten && a.writes()[0].Before.Wanted(key) == "":
+		state.applied.Take(a.Decided.Applied, at.String())
+		setVersion(settings.Fields(a.Plan.Values[object])[version])
+	case isWritten, isRemoved && a.hasDeleted(key) && !settings.IsNull(state.Values[object]):
+		setVersion(types.Int64Null())
 	}
 }
 
 // saveGroups adds the groups that the update has tagged the guest with.
 func (a *Apply) saveGroups(state *failedState, before, after *guestconfig.Config) {
-	_, had := records.SplitTags(before.Get(guests.TagsName))
-	_, has := records.SplitTags(after.Get(guests.TagsName))
+	had, has := groupsOf(before), groupsOf(after)
 	if has.AntiAffinity != had.AntiAffinity && has.AntiAffinity != "" {
 		state.Values[guestschema.AntiAffinityName] = types.StringValue(has.AntiAffinity)
 	}
@@ -250,6 +283,11 @@ func (a *Apply) saveGroups(state *failedState, before, after *guestconfig.Config
 		state.Values[guestschema.RollingName] = a.Plan.Values[guestschema.RollingName]
 		guests.SetRolling(state.Document, "ready", types.BoolValue(!has.NotReady))
 	}
+}
+
+func groupsOf(config *guestconfig.Config) records.GroupTags {
+	_, groups := records.SplitTags(config.Get(guests.TagsName))
+	return groups
 }
 
 // saveServices adds the HA and replication settings that the update has sent, read back if possible.

@@ -37,6 +37,9 @@ func (d *Draft) planPredicted() {
 	if !d.finishes {
 		d.planAddresses()
 	}
+	if !changes && d.Changes() { // A removed network device is gone already, and only the record still lists it.
+		d.planPaths()
+	}
 	if changes && guests.PolicyOf(d.Plan).Group != "" {
 		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
 		d.Decided.Disconnects = d.mayDisconnect()

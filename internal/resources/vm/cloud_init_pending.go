@@ -41,7 +41,7 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Config) {
 	changes := a.cloudInitWritten
 	if a.seed.wanted != nil {
-		changes = a.seedUpdate()
+		changes, a.seed.isRecorded = a.seedUpdate(), true
 	} else if vmmodel.DriveLocationOf(before).Slot == "" && settings.IsNull(a.Plan.Values[vmsettings.CloudInitGroup.Name]) {
 		changes = guests.CloudInitChanges{}
 	}

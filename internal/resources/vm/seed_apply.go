@@ -32,6 +32,8 @@ type seedWork struct {
 	isCurrent bool
 	// isRepeated is set if it has uploaded the same seed again: see [seedconfig.Model.RepeatsSecrets].
 	isRepeated bool
+	// isRecorded is set once the change of the seed is noted as one that waits for a boot.
+	isRecorded bool
 	// stateSlot is the seed's drive in the state, or "".
 	stateSlot string
 	// emptied lists other drives that had one of the VM's seeds.
@@ -262,6 +264,23 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 		}
 	}
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, planned, a.Diags)
+}
+
+// saveSwappedSeed records the seed that a failed update has put in place of another. A revert is then a change
+// of the seed like any other, whose plan tells that the user data runs again.
+func (a *vmApply) saveSwappedSeed(ctx context.Context, state settings.Document, config *guestconfig.Config) {
+	wanted, prior := a.seed.wanted, a.State.Seed()
+	if wanted == nil || prior == nil || !a.State.Provisioned() || a.Decided.RunsReinstall {
+		return
+	}
+	isOther := settings.IsKnown(wanted.VolumeID) && !wanted.VolumeID.Equal(prior["volume_id"])
+	if !isOther || vmmodel.MediumIn(config.Get(wanted.Slot.ValueString())) != wanted.VolumeID.ValueString() {
+		return
+	}
+	if !a.seed.isRecorded {
+		a.RecordCloudInit(ctx, a.seedUpdate())
+	}
+	a.saveSeed(ctx, state)
 }
 
 // restoreTimeout limits reinserting a seed, which is done even after the update has timed out.

@@ -54,7 +54,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		a.dropSeeds(cleanUp)
 	}
 	if a.Diags.HasError() {
-		a.SaveFailed(ctx)
+		a.SaveFailed(ctx, a.saveSwappedSeed)
 		a.saveSeedPrivate(ctx)
 		return
 	}
