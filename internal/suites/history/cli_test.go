@@ -141,7 +141,9 @@ func (w *world) plan(config configuration, s step) *plan {
 			continue
 		}
 		each := p.prior[address]
-		p.circumstances[address] = circumstances{config[address], w.inForce[address], each.Tainted, w.now.isMidReinstall(each.State), w.history.Source}
+		p.circumstances[address] = circumstances{
+			config[address], w.inForce[address], w.claimsOf[text(each.State, "uid")], each.Tainted, w.now.isMidReinstall(each.State), w.history.Source,
+		}
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })
 		p.predicted[address] = &predictions.Recorder{}

@@ -17,12 +17,16 @@
 //   - A guest that could start still can.
 //   - After a successful apply without drift the lab has what is configured, and nothing that an update
 //     has added and that is no longer configured. The plan is empty, and no volume is unreferenced.
+//   - After a failed update, the earlier configuration takes back what it has changed, and nothing else. The
+//     update owns only the slots that it has filled, and tells if it leaves the guest stopped.
+//   - An error has a cause: a fault, drift, or something that the lab or the configuration shows.
 //   - No unmanaged guest is touched, no guest is lost or doubled, and no secret is printed.
 //   - In the end a user who follows the advice in the errors converges, and a destroy leaves nothing.
 //
 // Beside that, the lab judges what the plans predict of each guest: see package predictions. That applies to each
-// successful apply without drift or faults, and the fixed seeds fail if too many parts are left unknown. The last
-// seeds clone or restore their guests from a source with unusual values.
+// successful apply without drift or faults, and the fixed seeds fail if too many parts are left unknown. Some
+// seeds clone or restore their guests from a source with unusual values. The last ones let updates fail, and
+// then revert them or destroy the guest.
 //
 // A provider that refuses everything loses no data. So a regression test says how each of its runs ends,
 // and the fixed seeds must reach each guard and a minimum of successful updates: see guards_test.go.

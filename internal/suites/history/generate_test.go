@@ -31,7 +31,7 @@ type generator struct {
 type chances struct{ drift, meddle, danger, silence, replace float64 }
 
 // generate returns a history's settings, and the source of its steps. Every second seed has a theme, and a few
-// more. The last ones of each [fixedSeeds] have a [source] instead.
+// more. The last ones of each [fixedSeeds] have a [source] instead, or are [failing].
 func generate(seed uint64, version string) (history, func(*world) (step, bool)) {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 48))}
 	h := history{Version: version, Storage: pick(g, storages...), Log: g.chance(0.05)}
@@ -41,7 +41,9 @@ func generate(seed uint64, version string) (history, func(*world) (step, bool)) 
 	g.length, g.second = 4+g.IntN(5), pick(g, storages...)
 	g.troubles = []troubleKind{pick(g, troubleKinds...), pick(g, troubleKinds...), pick(g, troubleKinds...)}
 	switch rare, isRare := rareThemes[seed%rarePeriod]; {
-	case (seed-1)%fixedSeeds >= fixedSeeds-inheritingSeeds:
+	case (seed-1)%fixedSeeds >= fixedSeeds-failingSeeds:
+		return h, g.failUpdates(h.Storage)
+	case (seed-1)%fixedSeeds >= fixedSeeds-failingSeeds-inheritingSeeds:
 		g.inherit(&h)
 	case isRare:
 		g.follow(rare, &h)
@@ -71,7 +73,8 @@ func (g *generator) mix(h *history) {
 		}
 	}
 	g.features = append(g.features, pick(g, everyday...))
-	g.acts = append(g.acts, pick(g, keys(operations)...), pick(g, keys(operations)...))
+	common := slices.DeleteFunc(keys(operations), func(do string) bool { return slices.Contains(onlyInThemes, do) })
+	g.acts = append(g.acts, pick(g, common...), pick(g, common...))
 	g.chances = chances{drift: pick(g, 0, 0.25, 0.5), meddle: pick(g, 0, 0, 0.3), danger: pick(g, 0, 0.25, 0.5), silence: pick(g, 0, 0, 0.4), replace: 0.08}
 }
 

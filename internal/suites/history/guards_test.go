@@ -53,7 +53,7 @@ const (
 // checkReach fails if the fixed seeds no longer reach what they are meant to test.
 func checkReach(t *testing.T, counted counts) {
 	t.Helper()
-	least := counts{updates: 1300, reinstalls: 190, meddled: 120, turnsWithURL: 80, succeededGuests: 20, otherSize: 1}
+	least := counts{updates: 1300, reinstalls: 190, meddled: 120, turnsWithURL: 80, succeededGuests: 20, failedUpdates: 100, reverts: 45, otherSize: 1}
 	for name := range guards {
 		least[name] = 1
 	}

@@ -34,6 +34,9 @@ func (s said) asksForReinstall() bool {
 
 // knows reports whether a slot comes from the guest's source or from its configuration.
 func (s said) knows(slot string) bool {
+	if isClaimed, isDecided := s.claims[slot]; isDecided {
+		return isClaimed
+	}
 	isFromSource := slot == "scsi0" || slot == "rootfs" || s.source.has(slot) || s.had("restore_from", nil) && diskSlot.MatchString(slot)
 	return isFromSource || s.had(s.attributeOf(slot), nil)
 }
@@ -48,7 +51,7 @@ func (s said) givesUp(slot string) bool {
 		// The disks of an unfinished guest count as those of its creation.
 		isUnfinished := get(s.Before, "provisioned") == false && (isContainer || diskSlot.MatchString(slot))
 		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished
-	case !isConfigured && s.had(attribute+".on_removal", "destroy"):
+	case !isConfigured && s.had(attribute+".on_removal", "destroy") && s.knows(slot):
 		return true
 	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
 		return false

@@ -115,21 +115,3 @@ func (r *run) checkAdditions(s said, g *guest) {
 		}
 	}
 }
-
-// harmless are the attributes whose change no guest has a reason to refuse.
-var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
-
-// checkRefusal checks that a run which does not succeed has a cause.
-func (w *world) checkRefusal(s step, p *plan, drifted bool) {
-	errors := p.output().Errors()
-	if len(errors) == 0 || drifted || len(s.Troubles) > 0 {
-		return
-	}
-	if errors.Contains("has changed since the plan") {
-		w.fail("a guest is said to have changed that nobody has touched", "%s", errors)
-	}
-	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool { return !slices.Contains(harmless, e.Path) })
-	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
-		w.fail("a harmless change is refused", "%s", errors)
-	}
-}

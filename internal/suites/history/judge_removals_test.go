@@ -15,8 +15,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	if s.Verb != protocol.Update {
 		return
 	}
-	block := r.plan.config.evaluate(s.address, func(other string) object { return r.plan.changes[other].After })
-	hasUnknown := strings.Contains(fmt.Sprint(block), fmt.Sprint(protocol.Unknown))
+	hasUnknown := r.plan.hasUnknown(s.address)
 	for _, name := range []string{"devices", "addresses", "mac_addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
 		mayBeUnknown := hasUnknown || name == "devices" && hasOpenCourse(s)
@@ -28,6 +27,12 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 		}
 	}
 	r.checkUnusedSlots(s, after)
+}
+
+// hasUnknown reports whether a resource's block refers to a value that is unknown until the apply.
+func (p *plan) hasUnknown(address string) bool {
+	block := p.config.evaluate(address, func(other string) object { return p.changes[other].After })
+	return strings.Contains(fmt.Sprint(block), fmt.Sprint(protocol.Unknown))
 }
 
 // checkUnusedSlots checks that the plan has listed exactly the unused slots that the guest has afterwards.

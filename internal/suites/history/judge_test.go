@@ -45,7 +45,7 @@ func (r *run) judge() {
 	r.checkLeftovers()
 	r.checkMissing()
 	r.checkSecrets(r.plan)
-	r.checkRefusal(r.step, r.plan, r.drifted)
+	r.checkRefusal(r.step, r.plan, r.before, r.drifted || r.network.wasTroubled)
 	if r.isSettled() && !r.plan.isEmpty() && !r.t.Failed() {
 		r.checkNextPlan()
 	}
@@ -65,6 +65,7 @@ func (r *run) judgeGuest(s said) {
 		r.checkEffects(s, g)
 		r.checkAdditions(s, g)
 	}
+	r.followFailures(s)
 }
 
 func (r *run) judgeUpdate(s said, before *guest) {

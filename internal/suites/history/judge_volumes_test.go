@@ -93,6 +93,7 @@ func hasAttached(t *truth, disk int) bool {
 const (
 	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
 	migrationSource = "excuses: a migration could not delete its source"
+	leftDrive       = "excuses: a failed update left a cloud-init drive's volume, and the VM was destroyed next"
 	abandonedSeed   = "excuses: a seed was uploaded by a killed run, and then no longer wanted"
 	abandonedJob    = "excuses: a replication job was created by a killed run, and then no longer wanted"
 )
@@ -148,6 +149,8 @@ func (r *run) checkLeftovers() {
 		at := placeOf(v)
 		isNew := !slices.ContainsFunc(r.before.orphans(), func(old pvelab.Volume) bool { return placeOf(old) == at })
 		switch {
+		case !isNew && r.destroysOwnerOfLeftDrive(v):
+			r.excusable[at] = leftDrive
 		case !isNew || !r.network.lockTimedOut:
 		case r.network.interrupted[v.VMID]:
 			r.excusable[at] = killedInMove
@@ -170,6 +173,13 @@ func (r *run) checkLeftovers() {
 			r.fail("a volume is orphaned", "%s %s", v.Node, v.ID)
 		}
 	}
+}
+
+// destroysOwnerOfLeftDrive reports whether the run destroys a VM whose state has a cloud-init volume as a leftover.
+func (r *run) destroysOwnerOfLeftDrive(v pvelab.Volume) bool {
+	return strings.Contains(v.ID, "-cloudinit") && slices.ContainsFunc(keys(r.plan.changes), func(address string) bool {
+		return r.plan.destroys(address) && names(text(r.plan.changes[address].Before, "applied"), v)
+	})
 }
 
 // tellsItStays reports whether a warning names a volume, other than as one that the apply deletes.
@@ -262,6 +272,7 @@ func (w *world) rollBack(s step) {
 	w.observe()
 	w.stale, w.isDisturbed = true, true
 	delete(w.additions, g.uid())
+	w.noteOperator(before, w.now)
 	w.countGuards(output.String())
 	w.checkUnmanaged()
 

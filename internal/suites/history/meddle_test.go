@@ -61,6 +61,7 @@ func (m *meddler) actBefore(req *http.Request) (hasActed bool) {
 	m.note("before %s %s:", req.Method, req.URL.Path)
 	m.carryOut(m.act, g)
 	m.from, m.to = from, m.look()
+	m.noteOperator(m.from, m.to)
 	return true
 }
 
@@ -69,7 +70,10 @@ func (m *meddler) actBefore(req *http.Request) (hasActed bool) {
 func (m *meddler) backdate(before *truth) *truth {
 	t, g := *before, *before.guestOf(m.values)
 	from, to := m.from.guests[g.vmid], m.to.guests[g.vmid]
-	g.config, g.current = maps.Clone(g.config), maps.Clone(g.current)
+	g.config, g.current, g.facts = maps.Clone(g.config), maps.Clone(g.current), maps.Clone(g.facts)
+	for _, name := range from.facts.changedTo(to.facts) {
+		g.facts[name] = to.facts[name]
+	}
 	for _, key := range slices.Concat(keys(from.config), keys(from.current), keys(to.config)) {
 		if from.config[key] != to.config[key] || from.current[key] != to.current[key] {
 			g.config[key], g.current[key] = to.config[key], to.current[key]

@@ -29,6 +29,7 @@ var operations = map[string]func(operator) error{
 	"leave a volume": operator.leaveVolume,
 	"set an option":  operator.setOption,
 	"swap":           operator.swap,
+	"attach twice":   func(o operator) error { return o.attach(o.To, volumeIn(o.guest.config[o.Slot])) },
 	"move":           operator.move,
 	"lend a disk":    func(o operator) error { return o.attach(o.Slot, o.now.guests[namesake].config["scsi0"]) },
 	"add a NIC":      operator.addNIC,
@@ -48,6 +49,10 @@ var operations = map[string]func(operator) error{
 	"delete":         operator.delete,
 	"take the VMID":  operator.takeVMID,
 }
+
+// onlyInThemes are the operations that a history without a theme does not draw. One more choice there would
+// change the history of each such seed.
+var onlyInThemes = []string{"attach twice"}
 
 // operate carries acts out, and reports whether there were any.
 func (w *world) operate(acts []act) (acted bool) {
@@ -75,10 +80,11 @@ func (w *world) carryOut(a act, g *guest) {
 
 // byHand makes changes outside the provider, which is not to blame for the volumes that they leave.
 func (w *world) byHand(change func()) {
-	before := w.now.orphans()
+	from, before := w.now, w.now.orphans()
 	change()
 	w.settle()
 	w.observe()
+	w.noteOperator(from, w.now)
 	for _, v := range w.now.orphans() {
 		if !slices.Contains(before, v) {
 			w.accounted[placeOf(v)] = true

@@ -10,14 +10,10 @@ func TestReplicatedVMThatRunsDespitePowerIsNotMigrated(t *testing.T) {
 			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
 		}, Want: succeeded},
 		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"running"`}},
-			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
-			Want:     failed + "Cannot update VM: timed out",
+			Before: []act{{Do: "start", On: "proxmox_vm.a"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
+			Want:   refused + "Cannot migrate the VM from pve1 to pve3",
 		},
-		{Edits: []edit{
-			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
-			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
-		}, Want: refused + "Cannot migrate the VM from pve1 to pve3"},
 	}})
 }
 

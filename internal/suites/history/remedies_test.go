@@ -26,6 +26,7 @@ var remedies = []struct {
 		size, _ := strconv.Atoi(r.match[2])
 		r.edit(r.attributeOf(r.match[1])+".size_gib", size)
 	}},
+	{regexp.MustCompile(`(\w+): it needs a size`), func(r refusal) { r.edit(r.attributeOf(r.match[1])+".size_gib", 1) }},
 	{regexp.MustCompile(`(\w+) was removed from the .* from the configuration`), func(r refusal) { r.edit(r.attributeOf(r.match[1]), nil) }},
 	{regexp.MustCompile(`Cannot (\w+) (\w+) of .* belongs to another guest.* remove this attribute`), func(r refusal) {
 		name := map[string]string{"grow": "size_gib", "resize": "size_gib", "move": "storage", "convert": "format"}[r.match[1]]
@@ -38,6 +39,11 @@ var remedies = []struct {
 	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`(?s)cannot migrate.*re-create the whole job`), func(r refusal) {
+		r.postponed = append(r.postponed, set(r.address, "node", r.block["node"]))
+		r.edit("node", r.guest.node)
+		r.edit("replication", nil)
+	}},
 	{regexp.MustCompile(`cannot be replicated`), func(r refusal) {
 		if r.edit("replication", nil); r.guest != nil { // The job may be an operator's.
 			r.byHand(func() { _ = r.call("DELETE", "/cluster/replication/"+strconv.Itoa(r.guest.vmid)+byOperator, nil) })

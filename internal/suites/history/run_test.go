@@ -12,8 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/acctest/predictions"
 )
 
-// fixedSeeds is the number of histories that CI runs, and inheritingSeeds that of those with a [source].
-const fixedSeeds, inheritingSeeds = 530, 30
+// fixedSeeds is the number of histories that CI runs. The last failingSeeds of them are [failing], and the
+// inheritingSeeds before those have a [source].
+const fixedSeeds, inheritingSeeds, failingSeeds = 630, 30, 100
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
@@ -41,7 +42,7 @@ func TestHistories(t *testing.T) {
 	if testing.Short() {
 		count /= 10
 	}
-	counted, kinds := counts{killedInMove: 0, migrationSource: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
+	counted, kinds := counts{killedInMove: 0, migrationSource: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
 	predictedParts = &predictions.Tally{}
 	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

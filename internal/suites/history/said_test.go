@@ -25,6 +25,8 @@ type circumstances struct {
 	// and those of all applies since, which may have taken effect in part.
 	block   object
 	inForce []object
+	// claims tells of some slots whether their disk is the configuration's, whatever the blocks of failed updates list.
+	claims map[string]bool
 
 	wasTainted, isMidReinstall bool
 	// source is the history's.

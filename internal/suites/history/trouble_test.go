@@ -31,6 +31,12 @@ const (
 	taskHangs     troubleKind = "a task outlasts the timeout"
 	storageLocked troubleKind = "a storage's lock times out"
 	freeLocked    troubleKind = "deletions time out on the storage's lock"
+	callFails     troubleKind = "a call fails"
+	callFailsLate troubleKind = "a write fails after it has taken effect"
+	callDenied    troubleKind = "a call is denied"
+	outage        troubleKind = "all calls fail after one"
+	lateOutage    troubleKind = "all calls fail after one for HA or replication"
+	guestResists  troubleKind = "the guest releases no device and does not shut down"
 )
 
 var troubleKinds = []troubleKind{
@@ -66,8 +72,8 @@ type network struct {
 	commands map[string]int
 	// passed has the requests of ready_url that succeeded.
 	passed []passedCheck
-	// lockTimedOut is known once the apply has ended.
-	lockTimedOut bool
+	// wasTroubled is set if a trouble has occurred. Like lockTimedOut, it is known once the apply has ended.
+	wasTroubled, lockTimedOut bool
 }
 
 func (w *world) newNetwork(troubles []trouble) *network {
@@ -93,10 +99,19 @@ func (w *world) newNetwork(troubles []trouble) *network {
 			add(faults.AddStorageLock(pvelab.StorageLockFault{Skip: each.After, Times: 2}))
 		case freeLocked:
 			add(faults.AddStorageLock(pvelab.StorageLockFault{Op: pvelab.StorageFree, Skip: each.After, Times: -1}))
+		case guestResists:
+			n.resist(true)
 		default:
 		}
 	}
 	return n
+}
+
+func (n *network) resist(resists bool) {
+	for vmid := range n.now.guests {
+		n.lab.Faults().RefuseUnplug(vmid, resists)
+		n.lab.Faults().IgnoreShutdown(vmid, resists)
+	}
 }
 
 const guestTasks = "qm.*|vz.*|move_volume|resize|img.*"
@@ -124,11 +139,15 @@ func (n *network) end() {
 	for _, each := range n.troubles {
 		switch {
 		case each.Is.kills() && n.isKilled():
+		case each.Is == guestResists:
+			n.resist(false)
 		case !occurred[each]:
 			n.miss("%v does not occur", each)
+			continue
 		case each.Is == storageLocked, each.Is == freeLocked:
 			n.lockTimedOut = true
 		}
+		n.wasTroubled = true
 	}
 	faults.Clear()
 }
@@ -155,7 +174,7 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 		return n.transport.RoundTrip(req)
 	}
 	fault := pvelab.Fault{Method: req.Method, Path: regexp.QuoteMeta(strings.TrimPrefix(strings.TrimPrefix(req.URL.Path, "/api2/json"), "/api2/extjs"))}
-	hit := cmp.Or(n.troubleOfHook(req), n.troubleOfNextChange())
+	hit := cmp.Or(n.troubleOfHook(req), n.troubleOfNextChange(req))
 	switch hit.Is {
 	case killedBefore, killedBeforeHook:
 		n.die()
@@ -170,6 +189,12 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 		fault.Status, fault.Text, fault.After = 596, "Connection timed out", true
 	case guestLocked:
 		fault = pvelab.LockTimeout(fault.Method, fault.Path, vmidIn(req.URL.Path))
+	case callFails, callFailsLate:
+		fault.Status, fault.Text, fault.After = http.StatusInternalServerError, "unable to write file", hit.Is == callFailsLate && writesKeyByKey(req)
+	case callDenied:
+		fault.Status, fault.Text, fault.After = http.StatusForbidden, "Permission check failed (/, Sys.Modify)", writesKeyByKey(req)
+	case outage, lateOutage:
+		defer n.inject(hit, pvelab.Fault{Path: ".*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: -1})
 	case readsFail:
 		defer n.inject(hit, pvelab.Fault{Method: http.MethodGet, Path: ".*", Status: http.StatusInternalServerError, Text: "unable to open file", Times: 3})
 	default:
@@ -179,6 +204,11 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	n.record(req, fault.Drop != pvelab.DropBefore && (fault.Status == 0 || fault.After))
 	return n.transport.RoundTrip(req)
+}
+
+// writesKeyByKey reports whether PVE may fail a call after it has carried out all of it but one key.
+func writesKeyByKey(req *http.Request) bool {
+	return req.Method == http.MethodPut && strings.Contains(req.URL.Path, "/qemu/") && strings.HasSuffix(req.URL.Path, "/config")
 }
 
 // die kills the run. Notes that the provider writes from now on are lost, as it could not write them.
@@ -201,12 +231,12 @@ func (n *network) adderFor(cause trouble) func(id int, err error) {
 	}
 }
 
-func (n *network) troubleOfNextChange() trouble {
+func (n *network) troubleOfNextChange(req *http.Request) trouble {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changes++
 	for _, each := range n.troubles {
-		if each.Is.hitsCalls() && each.After == n.changes-1 {
+		if each.Is.hitsCalls() && each.After == n.changes-1 || each.Is == lateOutage && strings.Contains(req.URL.Path, "/cluster/") {
 			return each
 		}
 	}
@@ -216,7 +246,7 @@ func (n *network) troubleOfNextChange() trouble {
 func (k troubleKind) kills() bool { return strings.HasPrefix(string(k), "killed") }
 
 func (k troubleKind) hitsCalls() bool {
-	return k != taskFails && k != taskHangs && k != storageLocked && k != freeLocked && k != killedBeforeHook && k != killedInHook
+	return !slices.Contains([]troubleKind{taskFails, taskHangs, storageLocked, freeLocked, guestResists, lateOutage, killedBeforeHook, killedInHook}, k)
 }
 
 var (

@@ -27,6 +27,7 @@ type guest struct {
 	vmid       int
 	node, kind string
 	running    bool
+	facts      facts
 	// config includes pending changes, and current does not.
 	config, current map[string]string
 	snapshots       map[string]map[string]string
@@ -197,6 +198,10 @@ func (w *world) look() *truth {
 		if g := t.guests[change.VMID]; g != nil {
 			g.running = change.Running
 		}
+	}
+	services := slices.Concat(w.readList("/cluster/ha/resources", nil), w.readList("/cluster/replication", nil))
+	for _, g := range t.guests {
+		g.facts = w.factsOf(g, services)
 	}
 	return t
 }

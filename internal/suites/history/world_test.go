@@ -85,6 +85,10 @@ type memory struct {
 	// leftOptions has, by uid, the paths of the options that failed updates have given to unmanaged devices,
 	// until an update succeeds.
 	leftOptions map[string][]string
+	// origins has, by uid, what the revert of a failed update has to bring back.
+	origins map[string]*origin
+	// claimsOf has the [circumstances.claims] by uid.
+	claimsOf map[string]map[string]bool
 	// abandoned has the names of the snapshots of the guests that operators have deleted.
 	abandoned map[string]bool
 	// accounted has the unreferenced volumes that operators left, a warning named, or the manual excuses.
@@ -174,6 +178,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{},
+			origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{},
 		},
 	}
@@ -222,7 +227,7 @@ func (w *world) take(s step) (*plan, outcome) {
 		w.counts[refused.counter()]++
 		w.notePlan(p)
 		w.checkSecrets(p)
-		w.checkRefusal(s, p, w.stale && s.NoRefresh)
+		w.checkRefusal(s, p, w.now, w.stale && s.NoRefresh)
 		if len(s.Between)+len(s.Troubles) > 0 || s.RollBack+s.During.Do != "" {
 			w.miss("nothing happens after the refused plan")
 		}

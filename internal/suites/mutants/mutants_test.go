@@ -64,11 +64,14 @@ var mutants = []mutant{
 	{name: "reboot-never-is-ignored", edits: []edit{
 		{"engine/guestplan/steps.go", "return isAllowed &&", "return (isAllowed || PLANTED) &&"},
 	}},
-	{name: "failed-update-forgets-its-additions", edits: []edit{
-		{"engine/guestapply/failed.go", "if len(a.writes()) > 0", "OLD && !PLANTED"},
-	}},
 	{name: "move-ignores-pending-options", edits: []edit{
 		{"lifecycle/move.go", "if hasPendingOptions(own.Config(), slot)", "OLD && !PLANTED"},
+	}},
+	{name: "pending-options-get-the-old-volume", edits: []edit{
+		{"lifecycle/move_pending.go", "value, err := withVolumeOf(pending, config.Get(slot))", "OLD; if PLANTED { value = pending }"},
+	}},
+	{name: "volume-in-another-slot-is-deleted", edits: []edit{
+		{"engine/guestplan/removals.go", "codec.VolumeIn(device) == c.OwnVolume(slot)", "OLD && !PLANTED"},
 	}},
 	{name: "command-is-sent-twice", edits: []edit{
 		{"lifecycle/agent/command.go", "result.Installation = InstallationOf(own.Config())", `OLD
@@ -76,6 +79,47 @@ var mutants = []mutant{
 				again, _ := c.Gate.Own(ctx, guest)
 				c.VMs.StartCommand(ctx, again, command.Arguments, command.Input)
 			}`},
+	}},
+
+	// What a failed update leaves.
+	{name: "failed-update-forgets-its-additions", edits: []edit{
+		{"engine/guestapply/failed.go", "if len(a.writes()) > 0", "OLD && !PLANTED"},
+	}},
+	{name: "failed-call-is-not-recorded", edits: []edit{
+		{"proxmox/journal.go", "if !ok || didNotBegin", "OLD || err != nil && PLANTED"},
+	}},
+	{name: "failed-write-is-not-recorded-if-denied", edits: []edit{
+		{"proxmox/journal.go", "w.Op != OpConfigure", "(OLD || PLANTED)"},
+	}},
+	{name: "failed-update-claims-a-listed-device", edits: []edit{
+		{"engine/guestapply/failed.go", "was == is || i < 0", "OLD || PLANTED"},
+	}},
+	{name: "failed-update-claims-an-emptied-slot", edits: []edit{
+		{"engine/guestapply/failed.go", "return known == slot", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
+		{"engine/guestapply/failed.go", "a.givesUp(slot)", "OLD && !PLANTED"},
+	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
+	{name: "failed-update-disowns-its-disk", edits: []edit{
+		{"engine/guestapply/failed.go", "if a.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-the-power", edits: []edit{
+		{"engine/guestapply/failed.go", "case a.reached == a.Plan.Power()", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-a-begun-change-of-power", edits: []edit{
+		{"engine/guestapply/failed.go", "(isOpen || hasJoined)", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-the-password", edits: []edit{
+		{"engine/guestapply/failed.go", "a.writes().Sets(key)", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-its-services", edits: []edit{
+		{"engine/guestapply/failed.go", "!settings.IsNull(a.Plan.Values[g.Name])", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-what-it-cannot-read", edits: []edit{
+		{"engine/guestapply/failed.go", "if !isRead && w.Before == latest", "OLD && !PLANTED"},
+	}},
+	{name: "failed-update-forgets-the-seed", edits: []edit{
+		{"resources/vm/seed_apply.go", "!= wanted.VolumeID.ValueString()", "OLD || PLANTED"},
 	}},
 
 	// Reinstalls.

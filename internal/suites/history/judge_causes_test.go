@@ -1,0 +1,159 @@
+package history
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// complaint is an error of a run that nothing has interfered with.
+type complaint struct {
+	*world
+	said
+	step step
+	// before is the lab when the run began, and guest the resource's guest in it, or nil.
+	before *truth
+	guest  *guest
+	// text is the error's summary and detail, and match has the groups of its cause's pattern.
+	text  string
+	match []string
+}
+
+// cause is a reason for an error. holds looks for it in the lab and the configuration.
+type cause struct {
+	message *regexp.Regexp
+	holds   func(complaint) bool
+}
+
+func because(message string, holds func(complaint) bool) cause {
+	return cause{regexp.MustCompile(message), holds}
+}
+
+// causes has the errors that an apply may end in without a trouble or drift, and those of a plan that
+// can be verified. The first one whose message matches decides.
+var causes = []cause{
+	because(`disks that are not configured`, complaint.namesTheUnknownDisks),
+	because(`(is|would be) protected`, func(c complaint) bool {
+		return c.guest == nil || c.guest.config["protection"] == "1" || c.block["protection"] == true
+	}),
+	because(`^(\w+) .*is larger than configured: The \w+ is`, func(c complaint) bool {
+		return c.guest == nil || c.before.in(c.guest, c.match[1]).Size > int64(number(c.block, c.attributeOf(c.match[1])+".size_gib"))<<30
+	}),
+	because(`group is halted`, func(c complaint) bool { return c.step.SilentAgent || c.anyGuest(isUnavailableMember) }),
+	because(`successor`, func(c complaint) bool { return c.isDisturbed }),
+	because(`the VM is stopped`, func(c complaint) bool {
+		return c.anyGuest(func(g *guest) bool { return !g.running && g.vmid != namesake })
+	}),
+	because(`guest agent`, func(c complaint) bool { return c.step.SilentAgent }),
+	because(`an earlier run left it unfinished`, func(c complaint) bool {
+		return c.anyGuest(func(g *guest) bool {
+			return strings.Contains(g.config["description"], " creating") || g.config["lock"] != ""
+		})
+	}),
+	because(`VMID is already in use|^vmid \d+ is taken|in use by linked clone|not managed by this provider`, func(c complaint) bool {
+		return len(c.unmanaged) > 1 || len(c.strays()) > 0
+	}),
+	because(`Cannot delete volume.*is in use`, func(c complaint) bool {
+		return slices.ContainsFunc(c.before.volumes, func(v pvelab.Volume) bool {
+			return names(c.text, v) && c.anyGuest(func(g *guest) bool { return g.vmid != v.VMID && g.refersTo(v) })
+		})
+	}),
+	because(`HA resource is in the error state`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["ha"] != "" }),
+	because(`until you delete the snapshots`, func(c complaint) bool { return c.guest != nil && len(c.guest.snapshots) > 0 }),
+	because(`qm cloudinit update`, func(c complaint) bool {
+		return c.guest != nil && slices.ContainsFunc(keys(c.guest.config), func(slot string) bool {
+			return strings.Contains(c.guest.config[slot], "-cloudinit") && c.before.in(c.guest, slot).ID == ""
+		})
+	}),
+	because(`changed since the reinstall started`, func(c complaint) bool { return c.isMidReinstall }),
+	because(`the data of the proxmox_volume in (\w+) was moved`, func(c complaint) bool {
+		return c.guest == nil || c.before.in(c.guest, c.match[1]).VMID == c.guest.vmid
+	}),
+	because(`the storage does not have|volume '\S+' does not exist|HA state is now "error"|startup for container`, func(c complaint) bool {
+		hasLentDisk := c.guest != nil && slices.ContainsFunc(c.guest.disks(), func(slot string) bool { return c.before.in(c.guest, slot).VMID == namesake })
+		return c.guest == nil && c.Verb == protocol.Refused || hasLentDisk || c.guest != nil && c.before.obstacleToStart(c.guest) != ""
+	}),
+	because(`a volume of an earlier guest has its VMID`, func(c complaint) bool { return len(c.before.orphans())+len(c.now.orphans()) > 0 }),
+	because(`No common base snapshot`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["replication"] != "" }),
+	because(`may still contain the snapshot`, func(c complaint) bool { return c.isDisturbed }),
+	because(`does not support snapshots`, func(c complaint) bool {
+		return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
+	}),
+	because(`^Cannot create (a|the) snapshot`, func(c complaint) bool {
+		return c.anyGuest(func(g *guest) bool { return g.snapshots[text(c.block, "name")] != nil })
+	}),
+}
+
+func (c complaint) anyGuest(is func(*guest) bool) bool {
+	return slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Values(c.before.guests)), maps.Values(c.now.guests)), is)
+}
+
+func isUnavailableMember(g *guest) bool {
+	tags := g.config["tags"]
+	return strings.Contains(tags, "tf-rolling") && !g.running || strings.Contains(tags, "tf-rolling-not-ready")
+}
+
+func lacksSnapshots(v pvelab.Volume) bool {
+	return slices.Contains([]string{"local-thick", "local-dir", "shared-nfs"}, storageOf(v)) && !strings.HasSuffix(v.ID, ".qcow2")
+}
+
+// namesTheUnknownDisks reports whether a refused destroy names no disk that an apply has made, and each one
+// that an operator has put into a slot which a failed update did not fill.
+func (c complaint) namesTheUnknownDisks() bool {
+	if c.guest == nil || c.Before["provisioned"] != true {
+		return true
+	}
+	for _, slot := range c.guest.disks() {
+		isClaimed, isDecided := c.claims[slot]
+		isNamed, isItsOwn := strings.Contains(c.text, " "+slot+"="), c.before.in(c.guest, slot).VMID == c.guest.vmid
+		if isDecided && isItsOwn && isClaimed == isNamed {
+			return false
+		}
+	}
+	return true
+}
+
+// harmless are the attributes whose change no guest has a reason to refuse.
+var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
+
+// checkRefusal checks that each error of a run has a cause. before is the lab when the run began, and
+// isExcused is set if drift or a trouble has hit the run.
+func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
+	errors := p.output().Errors()
+	if len(errors) == 0 || isExcused {
+		return
+	}
+	if errors.Contains("has changed since the plan") {
+		w.fail("a guest is said to have changed that nobody has touched", "%s", errors)
+	}
+	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool { return !slices.Contains(harmless, e.Path) })
+	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
+		w.fail("a harmless change is refused", "%s", errors)
+	}
+	for _, address := range keys(p.changes) {
+		c := complaint{world: w, said: p.said(address), step: s, before: before, guest: before.guestOf(p.changes[address].Before)}
+		for _, each := range c.Diagnostics().Errors() {
+			c.text = each.Summary + ": " + each.Detail
+			if !c.hasCause(p) {
+				w.fail("an error has no cause: "+identity.ReplaceAllString(each.Summary, ""), "%s: %s", address, each.Detail)
+			}
+		}
+	}
+}
+
+// hasCause reports whether there is a cause for the error. A plan may also refuse for one that is not listed, since
+// that changes nothing, and the history has to converge by its advice. So may the plan that an apply repeats.
+func (c complaint) hasCause(p *plan) bool {
+	for _, each := range causes {
+		if c.match = each.message.FindStringSubmatch(c.text); c.match != nil {
+			return each.holds(c)
+		}
+	}
+	after := c.now.guestOf(c.state.values(c.address))
+	isUntouched := after == nil || c.guest != nil && maps.Equal(c.guest.config, after.config)
+	return c.Verb == protocol.Refused || p.hasUnknown(c.address) && isUntouched
+}
