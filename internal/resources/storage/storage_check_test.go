@@ -67,7 +67,7 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 	goes := []string{"These guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
 	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "on a replaced storage", "No volume is copied")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "create_before_destroy")...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "cannot rename a storage")...)
 
 	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
 		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "on a changed storage", "101")
