@@ -147,7 +147,7 @@ func TestUnknownInputReachesOnlyWhatDependsOnIt(t *testing.T) {
 		got := predict.Apply(c.start, c.steps)
 		if unknownKeys(got) != c.keys || !maps.Equal(got.Pending, c.pending) || got.GoesDown != c.goesDown || got.Disconnects() != no {
 			t.Errorf("%s: unknown: %q, pending: %v, goes down: %s, disconnects: %s; want %q, %v, %s, no",
-				name, unknownKeys(got), got.Pending, got.GoesDown, got.Disconnects, c.keys, c.pending, c.goesDown)
+				name, unknownKeys(got), got.Pending, got.GoesDown, got.Disconnects(), c.keys, c.pending, c.goesDown)
 		}
 	}
 }

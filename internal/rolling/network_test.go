@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -20,27 +21,32 @@ func TestDisconnectTakesATurn(t *testing.T) {
 	both := []object{{"bridge": "vmbr1"}, {"vlan": 7}, {"firewall": true}, {"link_down": true}}
 	for resource, own := range map[string][]object{
 		vmType:        {{"mtu": 1400}, {"queues": 2}, {"model": "e1000"}},
-		containerType: {{"name": "lan"}, {"ipv4": object{"method": "dhcp"}}},
+		containerType: {{"name": "lan"}, {"ipv4": object{"address": "192.0.2.9/24"}}},
 	} {
 		for _, change := range slices.Concat(both, own) {
 			onFakeClock(t, fmt.Sprint(resource, change), func(t *testing.T) {
 				lab := newLab(t)
+				var isLinkUp atomic.Bool // Taking a link up again is no disconnect.
 				url := lab.Serve(t, func(w http.ResponseWriter, r *http.Request) {
-					if len(lab.Disconnects()) == 1 && path.Base(r.URL.Path) == "m-0" {
+					if len(lab.Disconnects()) == 1 && !isLinkUp.Load() && path.Base(r.URL.Path) == "m-0" {
 						w.WriteHeader(http.StatusServiceUnavailable)
 					}
 				})
 				base := object{"rolling_update": object{"group": "a", "ready_url": url + "/{name}", "ready_timeout": "3s"}}
 				if resource == containerType {
-					base = merged(base, nic(object{"name": "eth0"}))
+					base = merged(base, nic(object{"name": "eth0", "ipv4": object{"method": "dhcp"}}))
 				}
 				f := newMembers(t, lab, resource, 2, base)
 				plans := f.apply(t, 10, nic(change))
 				plans[0].Planning.Warnings().WantContains(t, "go down 1 at a time")
 				plans[0].Applying.Errors().WantContains(t, "status 503", "revert its configuration")
 				plans[1].Applying.Errors().WantContains(t, halted)
+				want := 2
+				if isLinkUp.Store(change["link_down"] == true); isLinkUp.Load() {
+					want = 1
+				}
 				f.mustApply(t, nil)
-				if all := lab.Disconnects(); len(all) != 2 || all[0].VMID != firstVMID || all[1].VMID != firstVMID {
+				if all := lab.Disconnects(); len(all) != want || all[0].VMID != firstVMID || all[want-1].VMID != firstVMID {
 					t.Errorf("the disconnects are %v, want the change and the revert of the first member", all)
 				}
 			})

@@ -32,9 +32,14 @@ func (d *ProviderData) Files() Files {
 
 type noFiles struct{}
 
-func (noFiles) MayForget(...string) bool                                             { return false }
-func (noFiles) HasDependent(_, _, _, _ string, _ map[string]string) bool             { return false }
+func (noFiles) MayForget(...string) bool { return false }
+
+func (noFiles) HasDependent(_, _, _, _ string, _ map[string]string) bool { return false }
+
 func (noFiles) MayReferTo(string, map[string]string, string, map[string]string) bool { return false }
-func (noFiles) Succeeds(_, _, _ string) (may, must bool)                             { return false, false }
-func (noFiles) MaySet(string, map[string]string, string) bool                        { return false }
-func (noFiles) MayCreateFirst(string, map[string]string) bool                        { return false }
+
+func (noFiles) Succeeds(_, _, _ string) (may, must bool) { return false, false }
+
+func (noFiles) MaySet(string, map[string]string, string) bool { return false }
+
+func (noFiles) MayCreateFirst(string, map[string]string) bool { return false }

@@ -25,7 +25,7 @@ func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings
 	}
 	statements := c.statements(ctx, f)
 	isOpen := slices.ContainsFunc(statements, func(s consequences.Statement) bool { return s.Holds == predict.Maybe })
-	if isOpen && c.Client != nil && !c.WasRead() && c.Config.IsFullyKnown() { //nolint:contextcheck // It makes no call.
+	if isOpen && c.Client != nil && !c.WasRead() && c.Config.IsFullyKnown() {
 		read, _ := c.Read(ctx) // After an error, the statements stay uncertain.
 		statements = read.statements(ctx, f)
 	}

@@ -66,7 +66,7 @@ func TestDestroyOfAFenceWarnsOnlyOfWhatStaysDown(t *testing.T) {
 		}
 		lab.NextRun(t)
 		_, asInDestroy := effective.Plan(t, nil)
-		if said := append(asInDestroy, idle.Save(t, protocol.Step{}).Planning...); len(said) > 0 {
+		if said := slices.Concat(asInDestroy, idle.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 			t.Errorf("want no diagnostics, got: %s", said)
 		}
 		effective.Save(t, protocol.Step{}).Planning.Single(t, "does not undo it", "VM 20000")

@@ -1,6 +1,7 @@
 package objects_test
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -78,7 +79,7 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 				destroyBeside(t, object, nil).Planning.Single(t, "WARNING", each.want)
 
 				lab.NextRun(t)
-				if said := append(user.Save(t, protocol.Step{}).Planning, object.Save(t, protocol.Step{}).Planning...); len(said) > 0 {
+				if said := slices.Concat(user.Save(t, protocol.Step{}).Planning, object.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 					t.Errorf("the plan destroys the user first, but: %s", said)
 				}
 

@@ -47,7 +47,7 @@ func TestCephPoolThatThePlanEmptiesIsQuiet(t *testing.T) {
 		t.Fatal(failed)
 	}
 	lab.NextRun(t)
-	if said := append(volume.Save(t, protocol.Step{}).Planning, pool.Save(t, protocol.Step{}).Planning...); len(said) > 0 {
+	if said := slices.Concat(volume.Save(t, protocol.Step{}).Planning, pool.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 		t.Errorf("want no diagnostics, got: %s", said)
 	}
 }

@@ -198,7 +198,7 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 func TestAccVM_haImported(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it requires ZFS")
-	config := onZFS(target, "acc-ha-imported", "ha = { max_restart = 2 }\nreplication = { pve3 = { comment = \"x\" } }")
+	config := onZFS(target, "acc-ha-imported", "ha = { max_restart = 2 }\nreplication = { pve2 = {}, pve3 = { comment = \"x\" } }")
 	workspace, vm := applied(t, target, config)
 	acctest.MustRun(t, workspace, "state", "rm", address)
 	acctest.MustRun(t, workspace, "import", address, fmt.Sprint(vmidOf(vm)))

@@ -79,7 +79,7 @@ func TestReinstallFromAnotherTemplate(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newDevice(t, version)
-		around := block{"storage": "local-zfs", "ha": block{}, "replication": block{"pve2": block{}, "pve3": block{}}, "wait_for": "cloud-init"}
+		around := block{"storage": "local-zfs", "ha": block{"check_failover": false}, "replication": block{"pve2": block{}, "pve3": block{}}, "wait_for": "cloud-init"}
 		d.apply(t, reinstallable(9000, nil, around))
 		before, uid := d.real(t), d.State["uid"]
 

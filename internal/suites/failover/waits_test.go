@@ -53,7 +53,7 @@ func TestGuestIsMovedWhileHAStillStartsIt(t *testing.T) {
 
 func TestApplyEndsWhenHAHasFinished(t *testing.T) {
 	t.Parallel()
-	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
+	eachKind(t, func(_ *testing.T, c cluster, guest *protocol.Resource, config o) {
 		config = with(config, o{"ha": o{}})
 		c.apply(guest, config)
 		time.Sleep(settling)

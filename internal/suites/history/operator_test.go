@@ -233,6 +233,15 @@ func (t *truth) lastBackup(g *guest) (volid string) {
 	return volid
 }
 
+// isRecoveryOf reports whether the state lists a uid as one that the guest had before a recovery.
+func (o operator) isRecoveryOf(uid string) bool {
+	return slices.ContainsFunc(keys(o.state), func(address string) bool {
+		values := o.state.values(address)
+		earlier, _ := values["earlier_uids"].([]any)
+		return values["uid"] == o.guest.uid() && slices.Contains(earlier, any(uid))
+	})
+}
+
 // restore replaces the guest with its last backup.
 func (o operator) restore() error {
 	archive := o.now.lastBackup(o.guest)
@@ -250,7 +259,7 @@ func (o operator) restore() error {
 		with["pool"] = o.history.Pool
 	}
 	err := o.call("POST", "/nodes/"+o.guest.node+"/"+o.guest.kind, with)
-	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); restored.config != nil && restored.uid() != o.guest.uid() {
+	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); restored.config != nil && restored.uid() != o.guest.uid() && !o.isRecoveryOf(restored.uid()) {
 		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID, or the restore failed.
 	}
 	for _, v := range o.lab.Volumes() {

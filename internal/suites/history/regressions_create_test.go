@@ -54,7 +54,7 @@ func TestFailedCloneLeavesTheContainerTemplateUnlocked(t *testing.T) {
 	}})
 }
 
-func TestBackupOfAnEarlierContainerTakesAFixedVMID(t *testing.T) {
+func TestBackupFromBeforeARecoveryStaysManaged(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: container("c")},
@@ -63,11 +63,8 @@ func TestBackupOfAnEarlierContainerTakesAFixedVMID(t *testing.T) {
 		}, Want: succeeded},
 		{Between: []act{{Do: "back up", On: "proxmox_container.c"}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}}, Want: succeeded},
-		{
-			Before: []act{{Do: "restore", On: "proxmox_container.c"}},
-			Want:   failed + "Cannot create container: the VMID is already in use",
-		},
-	}, Obstacles: []outcome{failed + "Cannot create container: the VMID is already in use"}})
+		{Before: []act{{Do: "restore", On: "proxmox_container.c"}}, Want: succeeded},
+	}})
 }
 
 func TestKilledReplacementTakesAFixedVMID(t *testing.T) {
