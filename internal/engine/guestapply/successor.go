@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -60,7 +59,10 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	switch isByName := len(s.found) > 0 && s.found[0].Name == s.name; {
 	case isByName, len(s.found) == 0 && len(unready) > 0:
 	case len(unready) > 0:
-		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it. If it is none of these, apply this resource alone, with -target."
+		doubt = "\n\nNo new guest has the old one's name, so the provider cannot tell which one replaces it."
+		if isDeposed {
+			doubt += " If it is none of these, apply this resource alone, with -target."
+		}
 	case isDeposed && !isInDestroy: // A finished member of a rolling update group may date from an earlier run.
 		unready, err = d.unreadyInGroup(ctx, member, s.found, s.isPaired)
 		doubt = "\n\nTerraform does not tell which member of the group replaces this guest. If these members are to be destroyed too, apply again, with a -parallelism above their number. " +
@@ -72,7 +74,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	}
 	detail, remedy := "The guest was not stopped or destroyed, because the guest that replaces it is not ready:\n\n"+rolling.Lines(unready), successorRemedy(vmid)
 	if !isDeposed {
-		doubt, remedy = strings.TrimSuffix(doubt, " If it is none of these, apply this resource alone, with -target."), removedRemedy
+		remedy = removedRemedy
 	}
 	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+remedy, d.Diags)
 }
