@@ -89,7 +89,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	defer leaving(d.groups, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.Managed(ctx, d.State, d.private, d.Diags)
 	destroyed, err := lifecycle.Destroy(d.asPlanned(ctx), d.Client, guest.Guest, d.options(ctx, guest))
-	if err == nil && destroyed.Unmanaged != nil && !guest.HasFallbackIdentity() {
+	if err == nil && destroyed.Unmanaged != nil && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
 		err = d.checkGone(ctx)
 	}
 	var refused guests.Refusal
@@ -150,9 +150,12 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 }
 
 // checkGone returns an error if the guest that seems unmanaged is the one in the state, without its
-// marker. The CLI sends no private state, and so no fallback identity, for a tainted guest.
+// marker or with an earlier one. The CLI sends no private state, and so no fallback identity, for a tainted guest.
 func (d *Deletion) checkGone(ctx context.Context) error {
 	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
+	if err == nil && guests.HasEarlierUID(d.State, inspection) {
+		return &guests.ChangedError{Changes: []string{"a backup from before its recovery was restored"}}
+	}
 	if err != nil || inspection.Ownership.Lost() {
 		return err
 	}

@@ -47,16 +47,27 @@ func uidSet(uids []string, current string) attr.Value {
 	return types.SetValueMust(types.StringType, settings.Texts(uids))
 }
 
-// returnToEarlierUID changes the state's uid if the guest that has its VMID has one of its earlier uids, and reports
-// whether it did.
-func returnToEarlierUID(state settings.Document, inspection proxmox.Inspection) bool {
+// IsRecovered reports whether a state's guest has had other uids.
+func IsRecovered(state settings.Document) bool {
+	return len(state.List(guestschema.EarlierUIDsName)) > 0
+}
+
+// HasEarlierUID reports whether the guest that has a state's VMID has one of its earlier uids.
+func HasEarlierUID(state settings.Document, inspection proxmox.Inspection) bool {
 	if inspection.Ownership != proxmox.Unmanaged || inspection.Config == nil {
 		return false
 	}
 	marker, marked := inspection.Config.Marker()
-	if !marked || !slices.Contains(state.List(guestschema.EarlierUIDsName), marker.UID) {
+	return marked && slices.Contains(state.List(guestschema.EarlierUIDsName), marker.UID)
+}
+
+// returnToEarlierUID changes the state's uid if the guest that has its VMID has one of its earlier uids, and reports
+// whether it did.
+func returnToEarlierUID(state settings.Document, inspection proxmox.Inspection) bool {
+	if !HasEarlierUID(state, inspection) {
 		return false
 	}
+	marker, _ := inspection.Config.Marker()
 	state.Values[guestschema.EarlierUIDsName] = uidSet(uidsOf(state), marker.UID)
 	state.Values["uid"] = types.StringValue(marker.UID)
 	return true

@@ -44,7 +44,7 @@ func TestEditsWithoutEffect(t *testing.T) {
 	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 	follow(t, container, []remedy{
 		{
-			"Change the keys inside the container",
+			"authorized_keys inside the container",
 			do(applied("reinstall.trigger", "1"), set("ssh_keys", list{key})),
 			either(do(set("reinstall.trigger", "2"), isNotTold("keys inside"))),
 		},
