@@ -112,7 +112,11 @@ func (l printedLab) withSiteToken(t *testing.T, site, version, sites string) str
 		t.Fatalf("the example has no command or no token for %s", site)
 	}
 	n := newNode(t, version)
-	n.run(t, append(l.scriptEnv(), strings.Fields(command[1])...), strings.Fields(command[2])...)
+	variables := regexp.MustCompile(`\w+=("[^"]*"|\S*)`).FindAllString(command[1], -1)
+	for i, each := range variables {
+		variables[i] = strings.ReplaceAll(each, `"`, "")
+	}
+	n.run(t, append(l.scriptEnv(), variables...), strings.Fields(command[2])...)
 	secret := secretPattern.FindStringSubmatch(n.file(t, "proxmox.auto.tfvars"))[1]
 	return strings.Replace(sites, full, fmt.Sprintf(credentials, "bootstrap@pve!provider", secret), 1)
 }
