@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,10 +17,10 @@ func TestProtectedBackupsAreLimited(t *testing.T) {
 			t.Errorf("protected backup %d ends with %q, want %q", i+1, got, want)
 		}
 	}
-	c.must("POST", "/nodes/pve1/vzdump", "vmid=210", "storage=local", "protected=1")
-	c.must("POST", "/nodes/pve1/vzdump", "vmid=110", "prune-backups=keep-all=1")
-	all := c.backups("local")
-	if _, got := c.fails("PUT", "/nodes/pve1/storage/local/content/"+all[len(all)-1], "protected=1"); !strings.Contains(got, "limited to 1") {
+	c.task("POST", "/nodes/pve1/vzdump", "vmid=210", "storage=local", "protected=1")
+	c.task("POST", "/nodes/pve1/vzdump", "vmid=110", "prune-backups=keep-all=1")
+	newest := slices.Max(c.backups("local")) // Those of VMs sort last.
+	if _, got := c.fails("PUT", "/nodes/pve1/storage/local/content/"+newest, "protected=1"); !strings.Contains(got, "limited to 1") {
 		t.Errorf("protecting a second backup: %s", got)
 	}
 }
