@@ -20,11 +20,17 @@ type lunSurvey struct {
 
 var lunSurveyKey = viewKey[lunSurvey]{viewID{what: "LUN uses", ttl: foreignUsesTTL}}
 
-// LUNUses returns the slots of VMs that have one of the matching LUNs, or get it at their next start. All VMs
+// LUNUses returns the slots of VMs that have a matching LUN or host device, or get it at their next start. All VMs
 // are read once for all callers, and those that cannot be read are omitted. Each use is then confirmed.
 func (v *View) LUNUses(ctx context.Context, matches func(volid string) bool) ([]ForeignUse, error) {
 	all, err := shared(ctx, v, lunSurveyKey, v.surveyLUNs)
 	return slices.DeleteFunc(slices.Clone(all.uses), func(use ForeignUse) bool { return !matches(use.Volume) || v.hasEnded(ctx, use) }), err
+}
+
+// UsesOfLUN is [View.LUNUses] for one LUN under all its names.
+func (v *View) UsesOfLUN(ctx context.Context, volid string) ([]ForeignUse, error) {
+	lun := v.LUN(ctx, volid)
+	return v.LUNUses(ctx, func(other string) bool { return v.LUN(ctx, other).Is(lun) })
 }
 
 // NodesWithUnknownLUNUses returns the sorted nodes of the VMs that [View.LUNUses] omits.
@@ -69,8 +75,8 @@ func (v *View) surveyLUNs(ctx context.Context) (lunSurvey, error) {
 		guest.Name = config.Name()
 		for _, values := range []map[string]string{config.Current, config.Pending} {
 			for slot, value := range values {
-				if guestconfig.DiskSlots.Has(slot) && codec.IsLUN(codec.VolumeIn(value)) {
-					uses = append(uses, ForeignUse{Volume: codec.VolumeIn(value), Slot: slot, User: guest})
+				if volume := codec.VolumeIn(value); guestconfig.DiskSlots.Has(slot) && (codec.IsLUN(volume) || lunDevice.MatchString(volume)) {
+					uses = append(uses, ForeignUse{Volume: volume, Slot: slot, User: guest})
 				}
 			}
 		}

@@ -101,6 +101,8 @@ type StorageConfig struct {
 	Pool        string `json:"pool"`
 	// Base is the volume ID of the LUN under an LVM storage, if PVE knows it.
 	Base string `json:"base"`
+	// Target is the name of an iSCSI storage's target.
+	Target string `json:"target"`
 	// Nodes are the nodes that the storage is restricted to. Empty means all.
 	Nodes NameList `json:"nodes"`
 	// Retention is what backups without a retention of their own keep.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -16,15 +17,37 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// lunClaims has the first new user that this run plans for each LUN.
-var lunClaims runfacts.Map[string, string]
+// lunClaim is a new user that this run plans for a LUN.
+type lunClaim struct {
+	lun         proxmox.LUN
+	volid, user string
+}
+
+type lunClaims struct {
+	mu  sync.Mutex
+	all []lunClaim
+}
 
 // ClaimLUN records a new user of a LUN, and adds an error if this run has planned another.
-func ClaimLUN(client *proxmox.Client, volid, user string, at path.Path, diags *diag.Diagnostics) {
-	if first, _ := lunClaims.Claim(client.Facts, volid, user); first != user {
+func ClaimLUN(ctx context.Context, client *proxmox.Client, volid, user string, at path.Path, diags *diag.Diagnostics) {
+	claim, claims := lunClaim{client.View.LUN(ctx, volid), volid, user}, runfacts.Of[lunClaims](client.Facts)
+	claims.mu.Lock()
+	defer claims.mu.Unlock()
+	i := slices.IndexFunc(claims.all, func(other lunClaim) bool { return other.lun.Is(claim.lun) })
+	if i < 0 {
+		claims.all = append(claims.all, claim)
+	} else if first := claims.all[i]; first.user != user {
 		diags.AddAttributeError(at, "Cannot use a LUN twice",
-			fmt.Sprintf("%s is configured for %s and for %s, which would overwrite each other's data. Use a separate LUN for each.", volid, first, user))
+			fmt.Sprintf("%s is configured for %s and for %s, which would overwrite each other's data. Use a separate LUN for each.%s", volid, first.user, user, SameLUN(volid, first.volid)))
 	}
+}
+
+// SameLUN returns a further sentence for a message if it is about two names of one LUN.
+func SameLUN(volume, other string) string {
+	if volume == other {
+		return ""
+	}
+	return fmt.Sprintf(" %s and %s are the same disk.", volume, other)
 }
 
 // CheckLUN adds an error unless a VM on a node can use a LUN. The token needs Datastore.Allocate to see it.
@@ -59,12 +82,12 @@ func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, a
 // planned change would do to such a VM.
 func LUNUses(ctx context.Context, client *proxmox.Client, volid, risk string, at path.Path, diags *diag.Diagnostics) []proxmox.ForeignUse {
 	WarnUnseenUsers(ctx, client, volid, risk, diags)
-	uses, err := client.View.LUNUses(ctx, func(lun string) bool { return lun == volid })
+	uses, err := client.View.UsesOfLUN(ctx, volid)
 	explain.AddAttributeError(diags, at, "check which VMs use "+volid, err)
 	if nodes := client.View.NodesWithUnknownLUNUses(ctx); len(nodes) > 0 {
 		diags.AddAttributeWarning(at, "Cannot check every VM that may use a LUN",
 			fmt.Sprintf("VMs on %s cannot be read, as when a node is offline. If one of them has %s attached, %s. "+
-				"Plan again when they can be read, or run `grep -rF %[2]s /etc/pve/nodes` on any node.", strings.Join(nodes, ", "), volid, risk))
+				"Plan again when they can be read, or run `grep -rF %s /etc/pve/nodes` on any node.", strings.Join(nodes, ", "), volid, risk, client.View.LUN(ctx, volid).SearchText()))
 	}
 	return uses
 }

@@ -18,10 +18,10 @@ func checkBaseIsFree(ctx context.Context, c *objects.Change) {
 	if base == "" || c.State.Exists() {
 		return
 	}
-	tfbase.ClaimLUN(c.Client, base, "the base of an LVM storage", at, c.Diags)
+	tfbase.ClaimLUN(ctx, c.Client, base, "the base of an LVM storage", at, c.Diags)
 	if uses := tfbase.LUNUses(ctx, c.Client, base, "the new volume group overwrites its data", at, c.Diags); len(uses) > 0 {
 		c.Diags.AddAttributeError(at, "Cannot build a storage on a LUN that is in use",
-			uses[0].String()+". Proxmox VE would overwrite it with a volume group. Choose another LUN, or detach this one first, in a separate apply.")
+			uses[0].String()+". Proxmox VE would overwrite it with a volume group. Choose another LUN, or detach this one first, in a separate apply."+tfbase.SameLUN(base, uses[0].Volume))
 	}
 }
 

@@ -16,7 +16,7 @@ func (a *vmApply) checkLUNsFree(ctx context.Context) error {
 		if volid == "" || volid == codec.VolumeIn(settings.TextOf(a.State.Devices()[slot])) || settings.IsTrue(settings.Fields(disk)["shared"]) {
 			continue
 		}
-		uses, err := a.Client.View.LUNUses(ctx, func(lun string) bool { return lun == volid })
+		uses, err := a.Client.View.UsesOfLUN(ctx, volid)
 		if err != nil {
 			return fmt.Errorf("cannot check which VMs use %s: %w", volid, err)
 		}

@@ -141,6 +141,36 @@ func TestLUNHasOneUser(t *testing.T) {
 	other.settleWithLUN(t, protocol.Step{Config: onLUN(block{"shared": true}, second)}, firstLUN)
 }
 
+func TestLUNIsOneDiskUnderEveryStorage(t *testing.T) {
+	t.Parallel()
+	const firstAgain, secondAgain, third = "sanb:0.0.7.dm-uuid-mpath-361", "sanb:0.0.1.scsi-362", "sanb:0.0.2.scsi-363"
+	d := withSAN(t)
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/storage", byhand.Params{"storage": "sanb", "type": "iscsi", "portal": "192.0.2.10", "target": "iqn.2003-01.org.example:b"}, nil))
+	for _, volid := range []string{firstAgain, secondAgain, third} {
+		protocol.Must(t, d.lab.AddLUN(volid, 1<<30))
+	}
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPost, "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "vg0", "base": secondLUN}, nil))
+	d.wantPlanError(t, onLUN(block{"lun": secondAgain}, nil), "volume group of storage thick", "are the same disk")
+	d.wantPlanError(t, onLUN(block{"lun": nil, "host_device": "/dev/disk/by-id/wwn-0x62"}, nil), "volume group of storage thick")
+	d.wantPlanError(t, config(block{"disks": block{"scsi1": block{"lun": firstLUN}, "scsi2": block{"lun": firstAgain}}}), "Cannot use a LUN twice")
+
+	other := &device{d.lab.Manage(t, "proxmox_vm"), d.lab}
+	second := block{"name": "other", "vmid": 20050, "template": nil}
+	d.lab.Restart(t)
+	early := other.Save(t, protocol.Step{Config: onLUN(block{"lun": firstAgain}, second)})
+	if early.Verb != protocol.Create {
+		t.Fatal(early.Planning)
+	}
+	d.lab.Restart(t)
+	d.settleWithLUN(t, protocol.Step{Config: onLUN(nil, nil)}, firstLUN)
+	early.Apply(t).Errors().Single(t, "in use by VM 20000")
+	lvm := block{"name": "second", "lvm": block{"volume_group": "vg1", "base": firstAgain}}
+	d.lab.Manage(t, "proxmox_storage").Run(t, protocol.Step{Config: lvm}).Planning.Errors().Single(t, "would overwrite it", "are the same disk")
+
+	other.settleWithLUN(t, protocol.Step{Config: onLUN(block{"lun": third}, second)}, third)
+	d.settleWithLUN(t, protocol.Step{Config: onLUN(block{"lun": firstAgain}, nil)}, firstAgain)
+}
+
 func TestLUNIsNotRestored(t *testing.T) {
 	t.Parallel()
 	for _, included := range []bool{true, false} {

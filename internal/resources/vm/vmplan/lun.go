@@ -79,19 +79,24 @@ func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		}
 		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
 			tfbase.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
-			checkNoStorageOn(ctx, c, f, slot, volid)
+			checkNoStorageOn(ctx, c, f, lunAt(slot), volid)
 			checkLUNUsers(ctx, c, f, slot, volid, disk["shared"])
+		}
+		if device := settings.TextOf(disk["host_device"]); device != "" && device != codec.VolumeIn(c.Device(slot)) {
+			checkNoStorageOn(ctx, c, f, lunAt(slot).ParentPath().AtName("host_device"), device)
 		}
 	}
 }
 
 // checkNoStorageOn rejects a LUN that is the base of an LVM storage.
-func checkNoStorageOn(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
+func checkNoStorageOn(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volume string) {
 	storages, err := c.Client.View.StorageConfigs(ctx)
-	explain.AddAttributeError(&f.Diagnostics, lunAt(slot), "check whether a storage is built on "+volid, err)
-	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return s.Base == volid }); i >= 0 {
-		f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that a storage is built on",
-			fmt.Sprintf("%s has the volume group of storage %s, whose disks the VM would overwrite. Choose another LUN, or create a disk on %[2]s.", volid, storages[i].Storage))
+	explain.AddAttributeError(&f.Diagnostics, at, "check whether a storage is built on "+volume, err)
+	lun := c.Client.View.LUN(ctx, volume)
+	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return c.Client.View.LUN(ctx, s.Base).Is(lun) }); i >= 0 {
+		f.AddAttributeError(at, "Cannot attach a LUN that a storage is built on",
+			fmt.Sprintf("%s has the volume group of storage %s, whose disks the VM would overwrite. Choose another LUN, or create a disk on %[2]s.", volume, storages[i].Storage)+
+				tfbase.SameLUN(volume, storages[i].Base))
 	}
 }
 
@@ -101,15 +106,15 @@ func checkLUNUsers(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	case settings.IsUnknown(shared), settings.IsUnknown(c.Plan.Values["name"]):
 		return
 	case settings.IsTrue(shared):
-		tfbase.ClaimLUN(c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)
+		tfbase.ClaimLUN(ctx, c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)
 		return
 	}
-	tfbase.ClaimLUN(c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
+	tfbase.ClaimLUN(ctx, c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
 	for _, use := range tfbase.LUNUses(ctx, c.Client, volid, "attaching it again corrupts its data", lunAt(slot), &f.Diagnostics) {
 		// The apply checks that the replaced VM is gone.
 		isReplaced := c.Creates() && (use.User.Name == c.Plan.Name() || c.Data.IsReplaced(use.User.VMID))
 		if isThisDisk := use.User.VMID == c.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
-			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+".")
+			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+"."+tfbase.SameLUN(volid, use.Volume))
 		}
 	}
 }
