@@ -42,6 +42,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.AnnounceDestroyed(r.Kind.Name, r.Kind.id(change.State))
 		r.waiveInDestroy(ctx, &change, resp.Private)
 		r.check(ctx, &change)
+		r.Kind.warnOfSharedSettings(ctx, &change, resp.Private, false)
 		return
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
@@ -75,10 +76,12 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
 		privateAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
+	r.warnOfSecondResource(&change)
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {
 		return
 	}
 	r.check(ctx, &change)
+	r.Kind.warnOfSharedSettings(ctx, &change, resp.Private, !change.State.Exists() && prior == r.Kind.id(change.Plan))
 	switch {
 	case change.State.Exists():
 	case prior == r.Kind.id(change.Plan):
@@ -109,7 +112,6 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	r.Kind.checkVersions(ctx, change)
-	r.Kind.warnOfFirstLists(ctx, change)
 	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}

@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -88,6 +89,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
+	loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics).save(ctx, resp.Private, &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
 	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
@@ -146,7 +148,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		r.Data.AnnounceManaged(r.Kind.describe(state))
 		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
+		known := state
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
+		r.Kind.noteForeignChanges(ctx, known, state, resp.Private, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
 			r.Kind.Inspect(ctx, &Change{Client: client, State: state, Diags: &resp.Diagnostics, kind: r.Kind, found: found})

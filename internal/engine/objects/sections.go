@@ -23,6 +23,8 @@ type Section struct {
 	Method string
 	// Keys are the keys at this path; nil means all.
 	Keys []string
+	// Presets are the values of a new installation, by key. Nobody has chosen them.
+	Presets map[string]string
 }
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }

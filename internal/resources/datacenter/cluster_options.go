@@ -23,8 +23,12 @@ var clusterID = types.StringValue("cluster")
 var clusterOptions = objects.Kind{
 	Name: "cluster_options", Noun: "options of the", ID: "{id}",
 	Doc: "Manages options of the cluster (Datacenter > Options).\n\nOnly the configured options are read and changed. " +
-		"Removing an option, or destroying the resource, resets it to the default of Proxmox VE. Several resources can manage different options.",
-	Sections: []objects.Section{{Path: "/cluster/options"}},
+		"Removing an option, or destroying the resource, resets it to the default of Proxmox VE, not to the value that it had before. " +
+		"To keep the values, use a `removed` block with `destroy = false`.\n\n" +
+		"Several resources and states can manage different options. Set each option in one place only: with two, each apply overwrites the other's value, and a destroy of either resets the option for both. " +
+		"Proxmox VE does not record who has set an option. So the plan warns when the resource first sets an option that already has a value, when a value that it has overwritten comes back, and before it resets such an option. " +
+		"The state that came first gets no warning while both set the same value.",
+	Sections: []objects.Section{{Path: "/cluster/options", Presets: map[string]string{"keyboard": "en-us", "mac_prefix": "BC:24:11"}}},
 	Decode: func(options proxmox.Object) {
 		options.FlattenProperties()
 		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")

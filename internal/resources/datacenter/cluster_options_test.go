@@ -22,11 +22,11 @@ func TestOnlyConfiguredOptionsChange(t *testing.T) {
 	}
 	hand(http.MethodPut, "/cluster/options", byhand.Params{"language": "de", "migration": "type=insecure", "keyboard": "fr"})
 	options := lab.Manage(t, "proxmox_cluster_options")
-	objecttest.Settle(t, lab, options, protocol.Object{"keyboard": "de", "migration": protocol.Object{"network": "10.99.0.0/24"}})
+	run(t, options, protocol.Step{Config: protocol.Object{"keyboard": "de", "migration": protocol.Object{"network": "10.99.0.0/24"}}}, takesOver)
 	if now := hand(http.MethodGet, "/cluster/options", nil); now["keyboard"] != "de" || now["migration"].(map[string]any)["type"] != "insecure" {
 		t.Errorf("an apply leaves %v", now)
 	}
-	objecttest.Settle(t, lab, options, nil)
+	run(t, options, protocol.Step{}, resets)
 	if now := hand(http.MethodGet, "/cluster/options", nil); now["keyboard"] != nil || now["language"] != "de" {
 		t.Errorf("the deletion leaves %v", now)
 	}
@@ -82,10 +82,7 @@ func TestAFirstListNamesTheEntriesThatItRemoves(t *testing.T) {
 	plan(tags(protocol.Unknown)).Single(t, "may remove kept", "theirs")
 
 	all := tags([]any{"kept", "ours", "theirs"})
-	if said := plan(all); len(said) != 0 {
-		t.Errorf("a list that removes nothing: %s", said)
-	}
-	objecttest.Settle(t, lab, options, all)
+	run(t, options, protocol.Step{Config: all}, takesOver)
 	if said := plan(tags([]any{"ours"})); len(said) != 0 {
 		t.Errorf("a removal that the plan shows: %s", said)
 	}

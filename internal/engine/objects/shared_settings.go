@@ -1,0 +1,222 @@
+package objects
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// An object with sections always exists, and PVE does not record who has set which of its settings. So
+// another state shows only in values that this resource has not written.
+
+// foreignValue is the last value that somebody else has given a setting.
+type foreignValue struct {
+	// Hash stands for the value, which may be long or contain a password.
+	Hash string `json:"hash"`
+	// IsShared is set if that was more than a single change: the value was there before this resource,
+	// or it has come back after an apply.
+	IsShared bool `json:"shared,omitempty"`
+}
+
+// foreignValues has them by attribute path.
+type foreignValues map[string]foreignValue
+
+// privateForeign is written by the plan that first sets a setting, and by the refresh that finds one
+// changed. Later plans and refreshes read it, for warnings only.
+const privateForeign tfbase.PrivateKey[foreignValues] = "foreign_values"
+
+func (f foreignValues) save(ctx context.Context, private privateState, diags *diag.Diagnostics) {
+	if len(f) == 0 {
+		privateForeign.Drop(ctx, private, diags)
+		return
+	}
+	privateForeign.Set(ctx, private, f, diags)
+}
+
+func loadForeignValues(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) foreignValues {
+	all := foreignValues{}
+	maps.Copy(all, privateForeign.Get(ctx, private, diags))
+	return all
+}
+
+func hashOf(s *settings.Setting, value attr.Value) string {
+	if settings.IsNull(value) {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(s.Form.Print(value)))
+	return hex.EncodeToString(sum[:4])
+}
+
+// eachSet visits the configured settings that a document sets, with their values in another one.
+func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
+	k.Settings.EachIn(path.Empty(), d.Object(), d.Object(), other.Object(), func(s *settings.Setting, at path.Path, value, otherValue attr.Value) {
+		if s.Source == settings.Configured {
+			visit(s, at, value, otherValue)
+		}
+	})
+}
+
+// noteForeignChanges records what a refresh has found changed. It warns of a value that has come back
+// after an apply, because a single change is ordinary drift.
+func (k *Kind) noteForeignChanges(ctx context.Context, before, now settings.Document, private privateState, diags *diag.Diagnostics) {
+	if k.Sections == nil {
+		return
+	}
+	foreign := loadForeignValues(ctx, private, diags)
+	var contested []string
+	k.eachSet(before, now, func(s *settings.Setting, at path.Path, known, actual attr.Value) {
+		if settings.IsSame(known, actual) {
+			return
+		}
+		last, isRecorded := foreign[at.String()]
+		hasReturned := isRecorded && last.Hash == hashOf(s, actual)
+		if hasReturned {
+			contested = append(contested, at.String())
+		}
+		foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: last.IsShared || hasReturned}
+	})
+	foreign.save(ctx, private, diags)
+	if len(contested) > 0 {
+		diags.AddWarning("Somebody else keeps changing a setting of this resource",
+			fmt.Sprintf("In the %s, the value of %s that an apply had replaced is back. If another Terraform state sets it too, each apply undoes the other. Set it in one place only.",
+				k.describe(before), strings.Join(contested, ", ")))
+	}
+}
+
+// plannedSettings has the first value that the run plans for each setting of an object with sections.
+var plannedSettings runfacts.Map[string, attr.Value]
+
+// warnOfSecondResource warns of a setting to which another resource of the run gives another value.
+func (r *Resource) warnOfSecondResource(c *Change) {
+	if r.Kind.Sections == nil || !r.Ready() || r.Kind.id(c.Plan) == "" {
+		return
+	}
+	r.Kind.eachSet(c.Config, c.Plan, func(s *settings.Setting, at path.Path, _, planned attr.Value) {
+		if !settings.IsFullyKnown(planned) {
+			return
+		}
+		if first, _ := plannedSettings.Claim(r.Data.Facts, r.Kind.describe(c.Plan)+" "+at.String(), planned); !s.Form.Same(first, planned) {
+			c.Diags.AddAttributeWarning(at, "Two resources give a setting different values",
+				fmt.Sprintf("Another resource also sets %s in the %s, so each apply undoes one of them. Set it in one resource only.", at, r.Kind.describe(c.Plan)))
+		}
+	})
+}
+
+// warnOfSharedSettings warns of what a change does to settings that somebody else has set.
+func (k *Kind) warnOfSharedSettings(ctx context.Context, c *Change, private privateState, isReplacement bool) {
+	if k.Sections == nil || c.Client == nil || c.Diags.HasError() {
+		return
+	}
+	foreign := loadForeignValues(ctx, private, c.Diags)
+	k.warnOfResets(c, foreign)
+	if c.Plan.Exists() && k.id(c.Plan) != "" {
+		k.warnOfTakeovers(ctx, c, foreign, isReplacement)
+	}
+	foreign.save(ctx, private, c.Diags)
+}
+
+// warnOfResets names the settings of others that a destroy, or their removal from the configuration, resets.
+func (k *Kind) warnOfResets(c *Change, foreign foreignValues) {
+	var reset []string
+	k.eachSet(c.State, c.Plan, func(s *settings.Setting, at path.Path, value, planned attr.Value) {
+		last, isRecorded := foreign[at.String()]
+		if !isRecorded || !c.Deletes && !settings.IsNull(planned) {
+			return
+		}
+		delete(foreign, at.String())
+		if !s.Kept && (last.IsShared || last.Hash == hashOf(s, value)) {
+			reset = append(reset, at.String())
+		}
+	})
+	if len(reset) > 0 {
+		c.Diags.AddWarning("A setting that somebody else has set will be reset",
+			fmt.Sprintf("The apply resets %s in the %s to the default of Proxmox VE. If another Terraform state sets it too, apply that state afterwards. "+
+				"To keep all current values, replace this resource with a removed block that has destroy = false.", strings.Join(reset, ", "), k.describe(c.State)))
+	}
+}
+
+// warnOfTakeovers names the values that PVE already has for newly configured settings. The state has only
+// the configured settings, so the plan's diff cannot show them. A setting that PVE never lacks, such as a
+// node's DNS servers, is configured in order to replace it, and gets no warning.
+func (k *Kind) warnOfTakeovers(ctx context.Context, c *Change, foreign foreignValues, isReplacement bool) {
+	var first path.Paths
+	k.eachSet(c.Plan, c.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		_, wasReset := foreign[at.String()] // The diff shows that drift.
+		if !s.Kept && !wasReset && (settings.IsNull(prior) || c.Deletes) {
+			first.Append(at)
+		}
+	})
+	if len(first) == 0 {
+		return
+	}
+	found, there, err := k.find(ctx, c.Client, c.Plan, true)
+	explain.AddWarningAs(c.Diags, "Cannot tell which existing values the resource replaces", "read "+k.describe(c.Plan), err)
+	if !there {
+		return
+	}
+	now := k.read(c.Plan, k.withoutPresets(found), false, new(diag.Diagnostics)) // The apply overwrites what cannot be parsed.
+	var taken []string
+	k.eachSet(c.Plan, now, func(s *settings.Setting, at path.Path, planned, actual attr.Value) {
+		if !first.Contains(at) || isReplacement || isUnset(s, actual) {
+			return
+		}
+		foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: true}
+		switch {
+		case k.warnOfRemovedEntries(c, s, at, planned, actual):
+		case settings.IsFullyKnown(planned) && !s.Form.Same(planned, actual):
+			taken = append(taken, at.String()+" (with another value)")
+		default:
+			taken = append(taken, at.String())
+		}
+	})
+	if len(taken) > 0 {
+		c.Diags.AddWarning("The resource takes over a setting that is already set",
+			fmt.Sprintf("Somebody has already set %s in the %s. The apply writes the configured value, and a destroy resets it to the default of Proxmox VE. "+
+				"If another Terraform state sets it, set it in one state only.", strings.Join(taken, ", "), k.describe(c.Plan)))
+	}
+}
+
+// isUnset reports whether a value is missing, or is the default that PVE requires beside another property.
+func isUnset(s *settings.Setting, value attr.Value) bool {
+	property, _ := s.Place.(settings.Prop)
+	return settings.IsNull(value) || s.Form.Print(value) == "" || s.Form.Print(value) == property.Off
+}
+
+// withoutPresets returns an object without the values that every new installation has.
+func (k *Kind) withoutPresets(found proxmox.Object) proxmox.Object {
+	found = maps.Clone(found)
+	for _, section := range k.Sections {
+		maps.DeleteFunc(found, func(key, value string) bool { return section.Presets[key] == value })
+	}
+	return found
+}
+
+// warnOfRemovedEntries names the entries that a list loses when it is first configured, and reports
+// whether there are any.
+func (k *Kind) warnOfRemovedEntries(c *Change, s *settings.Setting, at path.Path, planned, actual attr.Value) bool {
+	removed, verb := entriesBeyond(s, actual, planned), "removes"
+	if len(removed) == 0 {
+		return false
+	}
+	if !settings.IsFullyKnown(planned) {
+		verb = "may remove"
+	}
+	slices.Sort(removed)
+	c.Diags.AddAttributeWarning(at, fmt.Sprintf("Setting %s %s entries that Proxmox VE already has", at, verb),
+		fmt.Sprintf("The configured list replaces the one in the %s, so the apply %s %s. Add the entries that should stay to %s.", k.describe(c.Plan), verb, strings.Join(removed, ", "), at))
+	return true
+}
