@@ -52,6 +52,9 @@ type Course struct {
 // AlwaysExists reports whether the object exists without being created, so that it has no import.
 func (c Course) AlwaysExists() bool { return c.alwaysExists }
 
+// Changes returns the in-place updates of Config.
+func (c Course) Changes() []protocol.Object { return c.changes }
+
 // Call is a direct API call, which bypasses the provider.
 type Call struct {
 	Method, Path string

@@ -52,9 +52,8 @@ var (
 // Register creates the default ACME account, which only root@pam may do.
 func Register(t *testing.T, lab *protocol.Lab) {
 	t.Helper()
-	root, err := byhand.Login(t.Context(), lab.URL(), "root@pam", lab.RootPassword(), lab.CAPEM())
+	_, err := lab.Do(http.MethodPost, "/cluster/acme/account", map[string]string{"contact": "a@example.com"})
 	protocol.Must(t, err)
-	protocol.Must(t, root.Task(t.Context(), http.MethodPost, "/cluster/acme/account", byhand.Params{"contact": "a@example.com"}))
 }
 
 // SelfSigned returns a self-signed certificate and its key. The certificate includes the lab's address,

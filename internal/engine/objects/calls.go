@@ -17,7 +17,8 @@ type Calls struct {
 	// at least the named one. With refresh set it may use responses cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
 	// Write creates the object if found is nil, and updates it otherwise. The parameters are empty
-	// if only attributes that PVE does not store have changed.
+	// if only attributes that PVE does not store have changed. After an error, a new object must
+	// be gone again, or the error an [UnfinishedError].
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
 	// Delete deletes the object.
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error

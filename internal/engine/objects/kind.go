@@ -99,7 +99,8 @@ type Kind struct {
 
 	// Validate checks a configuration without the cluster.
 	Validate func(config settings.Document, diags *diag.Diagnostics)
-	// Adjust corrects the plan of an existing object where that needs the cluster.
+	// Adjust corrects the plan of an existing object where that needs the cluster. Unlike Check, it
+	// also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
 	// Check reports what would fail at apply.
 	Check func(context.Context, *Change)
@@ -149,6 +150,9 @@ type Request struct {
 	Params url.Values
 	// IsUpdate is set if the request changes an existing object.
 	IsUpdate bool
+	// Sent gets the keys of the top-level secrets that [Kind.Encode] has sent itself in an update. The state
+	// records their versions even if the rest fails.
+	Sent map[string]bool
 }
 
 // Versions is a range of major versions of PVE; 0 means no limit.

@@ -29,7 +29,7 @@ type decision struct {
 }
 
 // ModifyPlan plans the configured attributes and no others. A plan without changes sends no
-// request.
+// request, except those of [Kind.Adjust].
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind, data: r.Data}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
@@ -184,6 +184,12 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 // plannedObjects has the objects that this run plans to create, each with the id of the object
 // that it replaces, or "".
 var plannedObjects runfacts.Map[string, string]
+
+// IsCreated reports whether this provider block has planned to create an object of another kind.
+func (c *Change) IsCreated(k *Kind, id string) bool {
+	_, planned := plannedObjects.Get(c.data.Facts, k.Noun+" "+id)
+	return planned
+}
 
 // reserve reports whether no other resource plans to create the object. The CLI may plan a replacement
 // twice, which the replaced object's id shows. For a tainted resource, the refresh in between ends the reservation.

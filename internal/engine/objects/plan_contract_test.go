@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // TestUpdateSendsOnlyPlannedChanges updates a user whose other attributes are ignored, or were
@@ -39,6 +40,18 @@ func TestUnrelatedUpdateSendsNoSecrets(t *testing.T) {
 	target.Run(t, protocol.Step{Config: config.With(t, "comment", "new").With(t, "webhook.secrets_wo", protocol.Object{})})
 	if stored := objecttest.StoredObject(t, lab, "/cluster/notifications/endpoints/webhook/chat"); stored["comment"] != "new" || stored["secret"] == nil {
 		t.Errorf("PVE has %v", stored)
+	}
+}
+
+func TestSecretIsSentAgainAfterALostRequest(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	config := protocol.Object{"name": "dns1", "dns": protocol.Object{"api": "cf", "data_wo": "CF_Token=old", "data_wo_version": 1}}
+	plugin := objecttest.Created(t, lab, "proxmox_acme_plugin", config)
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: ".*/plugins/dns1", Drop: pvelab.DropBefore})
+	said := plugin.Run(t, protocol.Step{Config: config.With(t, "dns.data_wo", "CF_Token=new").With(t, "dns.data_wo_version", 2)}).Diagnostics()
+	if stored := objecttest.StoredObject(t, lab, "/cluster/acme/plugins/dns1"); stored["data"] != "CF_Token=new" || len(said) != 0 {
+		t.Errorf("PVE has %v: %s", stored, said)
 	}
 }
 

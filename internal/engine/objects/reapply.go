@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -30,14 +29,14 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 }
 
 // updateOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
-func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, managed, plan, state settings.Document) error {
-	k := r.Kind
+func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, e edit) error {
+	k, managed, plan, state := r.Kind, e.managed, e.plan, e.state
 	if k.Updates == PutOnly {
 		_, err := k.create(ctx, client, managed, plan) // The same PUT updates and restores.
 		return err
 	}
-	restores := k.Guests != nil && r.IsReplaced(k.Guests(state)...)
-	if restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
+	e.restores = k.Guests != nil && r.IsReplaced(k.Guests(state)...)
+	if e.restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
 		_, there, err := k.find(ctx, client, plan, false)
 		if err != nil {
 			return err
@@ -47,5 +46,5 @@ func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, 
 			return err
 		}
 	}
-	return k.update(ctx, client, edit{managed: managed, plan: plan, state: state, restores: restores})
+	return k.update(ctx, client, e)
 }

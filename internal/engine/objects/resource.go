@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,12 +78,14 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	reported, err := r.Kind.create(ctx, client, decided.Configured.Select(plan, writeOnly), plan)
-	if apierrors.IsExists(err) {
+	lost := apierrors.IsLostResponse(err) && r.Kind.KeepResponse == nil
+	switch {
+	case errors.As(err, new(UnfinishedError)):
+		explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(plan), err)
+	case apierrors.IsExists(err):
 		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
 		return
-	}
-	lost := apierrors.IsLostResponse(err) && r.Kind.KeepResponse == nil
-	if err != nil && (!lost || !r.Kind.matchesPlan(ctx, client, plan)) {
+	case err != nil && (!lost || !r.Kind.matchesPlan(ctx, client, plan)):
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
@@ -183,9 +186,18 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(plan), &resp.Diagnostics)
 		return
 	}
-	err := r.updateOrRestore(ctx, client, decided.Configured.Select(plan, writeOnly), plan, state)
-	if err != nil && (!apierrors.IsLostResponse(err) || !r.Kind.matchesPlan(ctx, client, plan)) {
+	e := edit{managed: decided.Configured.Select(plan, writeOnly), plan: plan, state: state, sent: map[string]bool{}}
+	err := r.updateOrRestore(ctx, client, e)
+	switch {
+	case !apierrors.IsLostResponse(err):
+	case r.Kind.sendsSecrets(e):
+		err = r.updateOrRestore(ctx, client, e) // No read shows whether they have arrived.
+	case r.Kind.matchesPlan(ctx, client, plan):
+		err = nil
+	}
+	if err != nil {
 		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err)
+		r.Kind.withSentSecrets(e).Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		return
 	}
 	if err := r.Kind.after(ctx, client, plan); err != nil {

@@ -76,21 +76,23 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 // updateSections sends what differs to each section. An attribute that was removed from the configuration
 // returns to PVE's default. After a lost response it compares and sends again. It does the same
 // after a concurrent change, because another resource may manage the section's other keys.
+// After an error it restores the sections that it has changed.
 func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, e edit) error {
+	written := overwrites{}
 	for lost := 0; ; {
-		err := k.updateSectionsOnce(ctx, client, e)
+		err := k.updateSectionsOnce(ctx, client, e, written)
 		if apierrors.IsLostResponse(err) {
 			lost++
 		} else if !apierrors.IsDigestMismatch(err) {
-			return err
+			return k.restoreSections(ctx, client, k.names(e.plan), written, err)
 		}
 		if lost > len(k.Sections) {
-			return err
+			return k.restoreSections(ctx, client, k.names(e.plan), written, err)
 		}
 	}
 }
 
-func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e edit) error {
+func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e edit, written overwrites) error {
 	names := k.names(e.plan)
 	found, _, err := k.readSections(ctx, client, names, append(k.keysOf(e.plan), k.keysOf(e.state)...), false)
 	if err != nil {
@@ -105,23 +107,33 @@ func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e
 	}
 	for i := range k.Sections {
 		section := &k.Sections[i]
-		params := section.params(w.Update(), w.Desired, k.keysWhere(isAlwaysSent))
-		if len(params) == 0 {
-			continue
+		err := k.writeSection(ctx, client, section, names, w)
+		if err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil {
+			written.add(section, w)
 		}
-		if digest := found[section.digest()]; digest != "" {
-			params.Set("digest", digest)
-		}
-		if k.Encode != nil {
-			if err := k.Encode(ctx, Request{Client: client, Names: names, Params: params, IsUpdate: true}); err != nil {
-				return err
-			}
-		}
-		if _, err := client.Objects.Change(ctx, cmp.Or(section.Method, http.MethodPut), section.Path, names, params); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeSection sends a section's part of an update, if it has any.
+func (k *Kind) writeSection(ctx context.Context, client *proxmox.Client, section *Section, names map[string]string, w *settings.Writer) error {
+	params := section.params(w.Update(), w.Desired, k.keysWhere(isAlwaysSent))
+	if len(params) == 0 {
+		return nil
+	}
+	if digest := w.Actual[section.digest()]; digest != "" {
+		params.Set("digest", digest)
+	}
+	if k.Encode != nil {
+		if err := k.Encode(ctx, Request{Client: client, Names: names, Params: params, IsUpdate: true}); err != nil {
+			return err
+		}
+	}
+	_, err := client.Objects.Change(ctx, cmp.Or(section.Method, http.MethodPut), section.Path, names, params)
+	return err
 }
 
 // params returns the parameters that update the section, or nil if nothing differs. Keys

@@ -182,7 +182,7 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 		}
 	}
 	if k.Encode != nil {
-		return params, k.Encode(ctx, Request{Client: client, Names: k.names(plan), Params: params, IsUpdate: found != nil})
+		return params, k.Encode(ctx, Request{Client: client, Names: k.names(plan), Params: params, IsUpdate: found != nil, Sent: e.sent})
 	}
 	return params, nil
 }

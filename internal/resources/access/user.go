@@ -167,7 +167,8 @@ func changePassword(ctx context.Context, req objects.Request) error {
 	}
 	err := set()
 	if apierrors.IsLostResponse(err) {
-		return set() // Repeating is harmless, and a password cannot be read back.
+		err = set() // Repeating is harmless, and a password cannot be read back.
 	}
+	req.Sent["password"] = err == nil
 	return err
 }

@@ -31,6 +31,11 @@ type job struct {
 	update *update
 
 	cur current
+	// before is what the first attempt found, and changed is set once a call may have changed that.
+	before  *ruleset
+	changed bool
+	// restoring is set while the job returns to before.
+	restoring bool
 	// unwritten are the comments that this attempt has yet to write.
 	unwritten map[subject]string
 	// pausedRules has the disabled forms of the rules that an attempt may have left disabled; see [paused].
@@ -95,20 +100,26 @@ func shouldRetry(err error) bool {
 
 // change makes one mutating call, with a fresh permission.
 func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) error) error {
-	if !j.scope.IsGuest() {
-		shared, err := j.client.Gate.SharedFirewall(j.scope, j.foreign)
-		if err != nil {
-			return err
-		}
-		return call(shared)
-	}
-	own, err := j.client.Gate.Own(ctx, j.guest)
+	permission, err := j.permission(ctx)
 	if err != nil {
 		return err
 	}
+	err = call(permission)
+	j.changed = j.changed || err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil
+	return err
+}
+
+func (j *job) permission(ctx context.Context) (proxmox.FirewallPermission, error) {
+	if !j.scope.IsGuest() {
+		return j.client.Gate.SharedFirewall(j.scope, j.foreign)
+	}
+	own, err := j.client.Gate.Own(ctx, j.guest)
+	if err != nil {
+		return nil, err
+	}
 	j.scope.Node, j.guest.Node = own.Node(), own.Node()
 	j.checkNICs(own.Config())
-	return call(own)
+	return own, nil
 }
 
 // checkNICs warns once about network devices that the firewall does not filter.
@@ -132,6 +143,9 @@ func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config,
 func (j *job) attempt(ctx context.Context) error {
 	if err := j.read(ctx); err != nil {
 		return err
+	}
+	if j.before == nil {
+		j.before = j.snapshot()
 	}
 	if err := sequence(ctx, j.keepUnplanned, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
 		return err

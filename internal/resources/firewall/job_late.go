@@ -9,10 +9,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// checkLateEntries fails if an update or a destroy would remove or overwrite an entry that is in neither
+// checkLateEntries fails if an update, a destroy or a rollback would remove or overwrite an entry that is in neither
 // state nor plan, so that the plan did not show it. What an earlier attempt wrote is in the plan.
 func (j *job) checkLateEntries(context.Context) error {
-	if j.update == nil && !j.destroying {
+	if j.update == nil && !j.destroying && !j.restoring {
 		return nil
 	}
 	late := slices.Concat(j.lateRules(), j.lateMembers(), j.lateAliases())

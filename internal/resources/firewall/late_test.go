@@ -1,6 +1,7 @@
 package firewall_test
 
 import (
+	"errors"
 	"net/http"
 	"testing"
 
@@ -51,6 +52,28 @@ func TestRuleAddedToAGroupAfterThePlanIsNotDeleted(t *testing.T) {
 	destroy := group.Save(t, protocol.Step{})
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups/web", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
 	destroy.Apply(t).Single(t, "changed since the plan", "in DROP from 10.0.0.8")
+}
+
+func TestRollbackKeepsARuleAddedMeanwhile(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	firewall := lab.Manage(t, "proxmox_firewall")
+	apply(t, firewall, of(20000, object{"rules": []any{}}))
+	held, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodPost, Path: ".*/ipset/new", Hold: true, Status: http.StatusInternalServerError, Text: "not now", After: true})
+	protocol.Must(t, err)
+	added := make(chan error, 1)
+	go func() {
+		defer lab.Faults().Release(held)
+		added <- errors.Join(
+			lab.Faults().Reached(t.Context(), held),
+			lab.Hand.Call(t.Context(), http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1}, nil),
+		)
+	}()
+	said := firewall.Apply(t, of(20000, object{"rules": []any{}, "ip_sets": object{"new": []any{"192.0.2.1"}}}))
+	protocol.Must(t, <-added)
+	said.WantContains(t, "not now", "partly in effect")
+	wantRules(t, lab.Hand, at(20000), "in DROP")
 }
 
 // TestOwnWritesAreNoChangeSinceThePlan loses the response to each kind of write, after which the job finds

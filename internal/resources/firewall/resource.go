@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -32,9 +31,6 @@ func New() *Resource {
 	// The guest's uid may not be known until it is read.
 	return &Resource{tfbase.ResourceBase{Name: "firewall", MutableIdentity: true}}
 }
-
-// rollbackTimeout is the timeout for removing a security group that could not be populated.
-const rollbackTimeout = 30 * time.Second
 
 // Keys of private state.
 const (
@@ -112,6 +108,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		if !errors.Is(err, errLockout) {
 			explain.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
 		}
+		j.rollBack(ctx)
 		return
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
@@ -202,18 +199,6 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	privateKept.Set(ctx, to, j.kept, j.diags)
 	privateInherited.Set(ctx, to, j.inherited, j.diags)
 	privateAdded.SetOrDrop(ctx, to, j.added, j.diags)
-}
-
-// rollBack removes a security group that was created but could not be populated, since no state
-// would record it. It has its own timeout, so that it also runs after a timeout or an interrupt.
-func (j *job) rollBack(ctx context.Context) {
-	if !j.createdGroup {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
-	defer cancel()
-	j.was, j.want = j.want, ruleset{managed: j.want.managed}
-	explain.AddWarningAs(j.diags, "Cannot remove a new security group", "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 }
 
 // clear removes everything that the resource manages. It also deletes the security group if the

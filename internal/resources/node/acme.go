@@ -133,8 +133,8 @@ var acmePlugin = objects.Kind{
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}}, Doc: "The plugin's name."},
-			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the plugin is enabled."},
-			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, pluginNode)}, Doc: "The nodes that use the plugin. Defaults to all nodes."},
+			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the plugin is marked as enabled. Orders and renewals use a disabled plugin too."},
+			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: settings.TextSet{Spelling: addressList.As(settings.OneLine, pluginNode)}, Doc: "The nodes that the plugin is meant for. Orders and renewals do not check this. Defaults to all nodes."},
 		},
 		Groups: []*settings.Group{
 			{

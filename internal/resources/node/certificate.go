@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -24,6 +23,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -37,13 +37,18 @@ var certificate = objects.Kind{
 		"certificates. The plan warns if these settings would reject the next certificate.",
 	List: certificatesPath, Item: certificatesPath, Scopes: map[string]string{"node": "node"}, Types: []string{"uploaded", "acme"},
 	Calls: &objects.Calls{Read: readCertificates, Write: writeCertificate, Delete: deleteCertificate}, Check: checkCertificate,
-	Reconcile: reconcileCertificate, Deletion: objects.Deletion{Warn: warnOfFallback},
+	Reconcile: reconcileCertificate, Adjust: warnOfFailingRenewal, Inspect: warnOfOverdueRenewal, Deletion: objects.Deletion{Warn: warnOfFallback},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			rows.NodeSetting,
 			{
 				Name: "fingerprint", Key: "fingerprint", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{},
 				Doc: "The certificate's SHA-256 fingerprint, in the format of the provider's `tls_fingerprint`.",
+			},
+			{
+				Name: lastOrderKey, Key: lastOrderKey, Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{},
+				Doc: "The ACME account and domains that the certificate was ordered with, if the node now has others, as after a manual change " +
+					"or a killed apply. Otherwise it is null.",
 			},
 		},
 		Groups: []*settings.Group{
@@ -98,18 +103,20 @@ const (
 	nodeConfigPath   = "/nodes/{node}/config"
 	customFile       = "pveproxy-ssl.pem"
 	maxDomains       = 6
+	lastOrderKey     = "last_order"
 )
 
-// planFingerprint plans the fingerprint: that of the configured certificate, or unknown for a
-// new order.
+// planFingerprint plans the fingerprint: that of the configured certificate, or unknown for a new order.
+// Authorities rate-limit orders, so settings that only return to those of the last order need none.
 func planFingerprint(config, planned, prior map[string]attr.Value) {
-	uploaded := settings.Fields(planned["uploaded"])["certificate"]
+	uploaded, acme := settings.Fields(planned["uploaded"])["certificate"], planned["acme"]
 	switch {
 	case settings.IsKnown(uploaded):
 		planned["fingerprint"] = types.StringValue(fingerprintOf(settings.TextOf(uploaded)))
-	case !settings.IsNull(config["uploaded"]), !settings.IsSame(planned["acme"], prior["acme"]):
+	case !settings.IsNull(config["uploaded"]), !settings.IsFullyKnown(acme), orderOf(acme).String() != lastOrder(prior):
 		planned["fingerprint"] = types.StringUnknown()
 	}
+	planned[lastOrderKey] = types.StringNull()
 }
 
 // canonicalChain normalizes a PEM chain, however its file was saved. It returns "" for content that
@@ -165,25 +172,20 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 
 func readCertificates(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
 	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
-		at := map[string]string{"node": node}
-		files, err := client.Objects.Read(ctx, certificatesPath, at, nil)
-		i := slices.IndexFunc(files, func(file proxmox.Object) bool { return file["filename"] == customFile })
-		if err != nil || i < 0 {
+		file, err := readCustomFile(ctx, client, node)
+		if file == nil {
 			return nil, err
 		}
-		config, err := client.Objects.Read(ctx, nodeConfigPath, at, nil)
+		config, err := client.Objects.Read(ctx, nodeConfigPath, map[string]string{"node": node}, nil)
 		if err != nil && !apierrors.IsPermission(err) {
 			return nil, err // Without the privilege, the certificate is treated as uploaded.
 		}
-		found := proxmox.Object{"type": "uploaded", "fingerprint": files[i]["fingerprint"]}
+		found := proxmox.Object{"type": "uploaded", "fingerprint": file["fingerprint"], "notbefore": file["notbefore"], "notafter": file["notafter"]}
 		if len(config) == 1 {
-			names := strings.Fields(strings.ToLower(files[i]["san"]))
-			found["account"], found["domains"] = acmeSettings(config[0], names)
-			found[certifiedNames] = strings.Join(names, " ")
-			if len(orderedDomains(config[0])) > 0 {
-				found[hasDomains] = "1"
-			}
-			if len(names) > 0 && len(strings.Fields(found["domains"])) >= len(names) {
+			names, has := strings.Fields(strings.ToLower(file["san"])), orderOfNode(config[0])
+			certified := has.only(names)
+			found["account"], found["domains"], found[certifiedKey] = has.account, strings.Join(has.domains, "\n"), certified.String()
+			if len(names) > 0 && len(certified.domains) >= len(names) {
 				found["type"] = "acme"
 			}
 		}
@@ -191,110 +193,53 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 	})
 }
 
-const (
-	// hasDomains is the key that marks a node with ACME domains.
-	hasDomains = "has-domains"
-	// certifiedNames is the key of the names in the node's certificate.
-	certifiedNames = "certified-names"
-)
+// readCustomFile returns PVE's description of a node's custom certificate, or nil if it has none.
+func readCustomFile(ctx context.Context, client *proxmox.Client, node string) (proxmox.Object, error) {
+	files, err := client.Objects.Read(ctx, certificatesPath, map[string]string{"node": node}, nil)
+	i := slices.IndexFunc(files, func(file proxmox.Object) bool { return file["filename"] == customFile })
+	if err != nil || i < 0 {
+		return nil, err
+	}
+	return files[i], nil
+}
 
-// reconcileCertificate keeps the type of a known certificate. PVE does not record a certificate's
-// origin, so an import treats it as ordered if all its names are ACME domains of the node. That is
-// only a guess: domains may be left over next to an uploaded certificate, and an order for new
-// domains may have failed.
+// certifiedKey is the key of the node's ACME settings without the domains that its certificate lacks. It is
+// missing if the token may not read them.
+const certifiedKey = "certified"
+
+// reconcileCertificate keeps the type of a known certificate, and what it was ordered with. PVE does not record a
+// certificate's origin, so an import treats it as ordered if all its names are ACME domains of the node. That is
+// only a guess: domains may be left over next to an uploaded certificate.
 func reconcileCertificate(known settings.Document, found proxmox.Object) {
+	isSame, wasOrdered := known.Text("fingerprint") == found["fingerprint"], !settings.IsNull(known.Values["acme"])
 	switch {
-	case !settings.IsNull(known.Values["uploaded"]) && known.Text("fingerprint") == found["fingerprint"]:
+	case !settings.IsNull(known.Values["uploaded"]) && isSame:
 		found["type"] = "uploaded"
-	case !settings.IsNull(known.Values["acme"]) && found[hasDomains] != "":
+	case wasOrdered && found[certifiedKey] != "" && (isSame || found["domains"] != ""):
 		found["type"] = "acme"
-		if awaitsOrder(known, found) {
-			found["domains"] = ""
-		}
+	}
+	last := found[certifiedKey]
+	if wasOrdered && isSame {
+		last = lastOrder(known.Values)
+	}
+	delete(found, lastOrderKey)
+	if has := (order{found["account"], strings.Fields(found["domains"])}); found["type"] == "acme" && last != has.String() {
+		found[lastOrderKey] = last
 	}
 }
 
-// awaitsOrder reports whether the node still has the known certificate although its ACME settings have
-// another account, fewer domains or another challenge, as after a failed order. None of the domains then
-// counts as ordered until there is a new certificate.
-func awaitsOrder(known settings.Document, found proxmox.Object) bool {
-	if known.Text("fingerprint") != found["fingerprint"] {
-		return false
-	}
-	acme := settings.Fields(known.Values["acme"])
-	ordered, _ := acme["domains"].(types.Set)
-	if ordered.IsNull() || !isSameAccount(acme, found) {
-		return true
-	}
-	form := settings.Items{Of: &certificateDomain}
-	actual, _ := form.Parse(found["domains"]) // The refresh reports what cannot be parsed.
-	configured := strings.Split(strings.ToLower(form.Print(actual)), "\n")
-	return slices.ContainsFunc(strings.Split(strings.ToLower(form.Print(ordered)), "\n"), func(line string) bool {
-		return slices.Contains(strings.Fields(found[certifiedNames]), domainOf(line)) && !slices.Contains(configured, line)
-	})
-}
-
-func isSameAccount(acme map[string]attr.Value, found proxmox.Object) bool {
-	return cmp.Or(found["account"], "default") == cmp.Or(settings.TextOf(acme["account"]), "default")
-}
-
-// domainOf returns the domain of a property string, in lower case.
-func domainOf(line string) string {
-	domain, _ := settings.Prop{Name: "domain", Bare: true}.Get(line)
-	return strings.ToLower(domain)
-}
-
-// domainKeys returns the ACME keys of a node's configuration.
-func domainKeys(config proxmox.Object) []string {
-	var keys []string
-	for key, value := range config {
-		if strings.HasPrefix(key, "acme") && value != "" {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
-}
-
-// orderedDomains returns the ACME domains of a node's configuration, each as a property string.
-func orderedDomains(config proxmox.Object) []string {
-	var lines []string
-	for _, key := range domainKeys(config) {
-		if key != "acme" {
-			lines = append(lines, config[key])
-		}
-	}
-	plain, _ := settings.Prop{Name: "domains"}.Get(config["acme"])
-	return append(lines, strings.FieldsFunc(plain, func(r rune) bool { return r == ';' })...)
-}
-
-// acmeSettings returns a node's ACME account, and those of its domains that the certificate has. The
-// others have yet to be ordered.
-func acmeSettings(config proxmox.Object, has []string) (account, domains string) {
-	account, _ = settings.Prop{Name: "account"}.Get(config["acme"])
-	lines := slices.DeleteFunc(orderedDomains(config), func(line string) bool { return !slices.Contains(has, domainOf(line)) })
-	return account, strings.Join(lines, "\n")
+// lastOrder returns what the certificate of a state was ordered with.
+func lastOrder(state map[string]attr.Value) string {
+	return cmp.Or(settings.TextOf(state[lastOrderKey]), orderOf(state["acme"]).String())
 }
 
 func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
+	if !settings.IsNull(plan.Values["acme"]) {
+		return writeOrder(ctx, client, plan, found)
+	}
 	names := map[string]string{"node": plan.Text("node")}
-	force := "0"
-	if found != nil {
-		force = "1"
-	}
-	if acme := settings.Fields(plan.Values["acme"]); acme != nil {
-		if err := writeDomains(ctx, client, names, acme); err != nil {
-			return err
-		}
-		if found != nil && !params.Has("domains") && isSameAccount(acme, found) {
-			return nil // The certificate is up to date, and authorities rate-limit orders.
-		}
-		return client.Objects.RunTask(ctx, proxmox.NodeTask{
-			Method: http.MethodPost, Path: orderPath, Node: names["node"], Params: url.Values{"force": {force}}, Type: "acmenewcert",
-		})
-	}
 	chain := canonicalChain(settings.TextOf(settings.Fields(plan.Values["uploaded"])["certificate"]))
-	upload := url.Values{"certificates": {chain}, "force": {force}, "restart": {"1"}}
+	upload := url.Values{"certificates": {chain}, "force": {codec.FormatBool(found != nil)}, "restart": {"1"}}
 	if params.Has("key") {
 		key, err := textfile.PrivateKey(params.Get("key"))
 		if err != nil {
@@ -313,56 +258,23 @@ func writeCertificate(ctx context.Context, client *proxmox.Client, plan settings
 	return errors.Join(err, readErr)
 }
 
-// writeDomains writes the ACME account and domains to the node's configuration.
-func writeDomains(ctx context.Context, client *proxmox.Client, names map[string]string, acme map[string]attr.Value) error {
-	wanted := map[string]string{"acme": "account=" + cmp.Or(settings.TextOf(acme["account"]), "default")}
-	for i, line := range strings.Split(settings.Items{Of: &certificateDomain}.Print(acme["domains"]), "\n") {
-		wanted["acmedomain"+strconv.Itoa(i)] = line
+// deleteCertificate deletes the domains before the certificate, without which a refresh would forget them.
+func deleteCertificate(ctx context.Context, client *proxmox.Client, state settings.Document) error {
+	node := state.Text("node")
+	if !settings.IsNull(state.Values["acme"]) {
+		if err := changeDomains(ctx, client, node, func(acmeKeys) acmeKeys { return nil }); err != nil {
+			return err
+		}
 	}
-	return changeDomains(ctx, client, names, wanted)
-}
-
-// changeDomains replaces the ACME keys of a node's configuration. After a lost response or a
-// concurrent change it reads them again.
-func changeDomains(ctx context.Context, client *proxmox.Client, names, wanted map[string]string) error {
 	return client.Retry(ctx, func() (again bool, err error) {
-		found, err := client.Objects.Read(ctx, nodeConfigPath, names, nil)
-		if err != nil || len(found) != 1 {
+		err = client.Objects.Delete(ctx, customPath, map[string]string{"node": node}, url.Values{"restart": {"1"}})
+		if !apierrors.IsLostResponse(err) {
 			return false, err
 		}
-		params := url.Values{}
-		for key, value := range wanted {
-			if found[0][key] != value {
-				params.Set(key, value)
-			}
-		}
-		gone := slices.DeleteFunc(domainKeys(found[0]), func(key string) bool { return wanted[key] != "" })
-		if len(params)+len(gone) == 0 {
+		left, readErr := readCustomFile(ctx, client, node)
+		if readErr == nil && left == nil {
 			return false, nil
 		}
-		if len(gone) > 0 {
-			params.Set("delete", strings.Join(gone, ","))
-		}
-		if digest := found[0]["digest"]; digest != "" {
-			params.Set("digest", digest)
-		}
-		_, err = client.Objects.Change(ctx, http.MethodPut, nodeConfigPath, names, params)
-		return apierrors.IsLostResponse(err) || apierrors.IsDigestMismatch(err), err
+		return readErr == nil, err
 	})
-}
-
-// deleteCertificate deletes the certificate before the domains: without them it would be treated as
-// uploaded.
-func deleteCertificate(ctx context.Context, client *proxmox.Client, state settings.Document) error {
-	names := map[string]string{"node": state.Text("node")}
-	err := client.Objects.Delete(ctx, customPath, names, url.Values{"restart": {"1"}})
-	if apierrors.IsLostResponse(err) {
-		if left, readErr := readCertificates(ctx, client, names, false); readErr == nil && len(left) == 0 {
-			err = nil
-		}
-	}
-	if err != nil || settings.IsNull(state.Values["acme"]) {
-		return err
-	}
-	return changeDomains(ctx, client, names, nil)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // warnOfUnshownDomains names the node's ACME domains that the apply removes although the state lacks
-// them: it has only those of the certificate. The apply repeats the plan, and so also names later ones.
+// them, as that of a new resource does. The apply repeats the plan, and so also names later ones.
 func warnOfUnshownDomains(ctx context.Context, c *objects.Change) {
 	node := c.Plan.Text("node")
 	planned := domainsIn(c.Plan)
@@ -26,7 +26,7 @@ func warnOfUnshownDomains(ctx context.Context, c *objects.Change) {
 	}
 	prior := domainsIn(c.State)
 	var unshown []string
-	for _, line := range orderedDomains(config[0]) {
+	for _, line := range orderOfNode(config[0]).domains {
 		if domain := domainOf(line); !slices.Contains(planned, domain) && !slices.Contains(prior, domain) {
 			unshown = append(unshown, domain)
 		}

@@ -50,7 +50,7 @@ func warnOfUntrusted(ctx context.Context, c *objects.Change, node, which, chain 
 // issue.
 func warnOfOrder(ctx context.Context, c *objects.Change) {
 	acme := settings.Fields(c.Plan.Values["acme"])
-	if acme == nil || !c.Deletes && settings.IsSame(c.Plan.Values["acme"], c.State.Values["acme"]) {
+	if acme == nil || !c.Deletes && !ordersCertificate(c.Plan) {
 		return
 	}
 	domains, _ := acme["domains"].(types.Set)

@@ -23,7 +23,8 @@ import (
 var nodeSettings = objects.Kind{
 	Name: "node_settings", Noun: "settings of node", ID: "{node}",
 	Doc: "Manages the DNS settings, time zone, `/etc/hosts` entries and options of a node.\n\nOnly the configured settings are read and changed. " +
-		"Removing a setting from the configuration resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are.",
+		"Removing a setting from the configuration resets it to the default of Proxmox VE; DNS settings and the time zone have no default, and stay as they are. " +
+		"An apply that fails restores the settings that it has changed.",
 	DataSourceDoc: "Reads the DNS settings, time zone and options of a node, and the `/etc/hosts` entries that the resource of the same name wrote.",
 	Sections: []objects.Section{
 		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}},

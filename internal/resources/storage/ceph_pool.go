@@ -48,7 +48,7 @@ var cephPool = objects.Kind{
 	HideInQuery: func(pool proxmox.Object) bool { return strings.HasPrefix(pool["name"], ".") },
 	IsSame:      isSamePool,
 	Gradual:     &objects.Gradual{Attribute: "pg_num", IsSent: sendsGroups},
-	Reconcile:   reconcileCephPool, Validate: validateCephPool, Check: checkCephPool,
+	Reconcile:   reconcileCephPool, Validate: validateCephPool, Check: checkCephPool, Inspect: warnOfHalfPair,
 	Deletion: objects.Deletion{Warn: checkPoolDeletion, UsedBy: storagesOfPool, Breaks: "They are inactive while the pool is missing."},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
@@ -102,6 +102,14 @@ var cephPool = objects.Kind{
 			},
 		}},
 	},
+}
+
+// warnOfHalfPair warns of a data pool without its metadata pool, as after a destroy that failed between the two.
+func warnOfHalfPair(_ context.Context, c *objects.Change) {
+	if found := c.Found(); found["type"] == pairType && found["size"] == "" {
+		c.Diags.AddWarning("An erasure-coded Ceph pool has lost its metadata pool", "No storage can use it without "+c.State.Text("name")+metadataSuffix+
+			", which no update can create. Destroy the resource, or create both pools anew with `terraform apply -replace=…`. Either needs the data pool to be empty.")
+	}
 }
 
 // codingProperties returns an erasure_coding object as PVE's property string, or "" if it is null.

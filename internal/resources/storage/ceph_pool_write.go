@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -125,7 +126,7 @@ func (p *cephPools) create(ctx context.Context, client *proxmox.Client, plan set
 	}
 	// Setting the size has reset min_size.
 	if setErr := p.set(ctx, client, replicated, url.Values{"min_size": {minSize}}); setErr != nil {
-		return fmt.Errorf("the pool was created, but its min_size was not set; import it and apply again: %w", setErr)
+		return objects.UnfinishedError{Err: fmt.Errorf("the pool was created, but its min_size was not set: %w", setErr)}
 	}
 	return err
 }

@@ -31,7 +31,7 @@ var replicationJob = objects.Kind{
 		"`proxmox_container`, use that resource's `replication` attribute. Only volumes on ZFS are replicated. " +
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
-	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Guests: guestOfReplication,
+	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Inspect: warnOfRemoval, Guests: guestOfReplication,
 	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -131,6 +131,14 @@ func warnOfLeftReplicas(ctx context.Context, c *objects.Change) {
 	}
 	config := cmp.Or(replicatedGuest(ctx, c), &guestconfig.Config{VMID: guests[0]})
 	c.Diags.AddWarning("Replicas stay on a node that cannot be reached", lifecycle.DescribeLeftReplicas(ctx, c.Client, config, target, absence))
+}
+
+// warnOfRemoval warns of a job that is only listed until its next run, as after a destroy that timed out.
+func warnOfRemoval(_ context.Context, c *objects.Change) {
+	if c.Found()["remove_job"] != "" {
+		c.Diags.AddWarning("A replication job is being removed", "Proxmox VE removes job "+c.State.Text("id")+" at its next run, and no longer replicates with it. "+
+			"To keep the job, apply again in a few minutes, which creates it anew.")
+	}
 }
 
 // awaitRemoval waits until a deleted job is gone. PVE only marks it, and removes it with its

@@ -99,11 +99,14 @@ func overProtocol(t *testing.T, lab *protocol.Lab, kind string) driver {
 // labSpeed lets most tasks end before the provider first polls. A faster lab spends more time in its own loops.
 const labSpeed = 400
 
+// worldBlock is the provider's configuration.
+var worldBlock = o{
+	"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 9100, "last": 9199},
+	"defaults": o{"node": "pve1", "bridge": "vmbr0"}, "fence_scope": o{"vmids": []any{110, 111}, "nodes": []any{"pve2", "pve3"}},
+}
+
 func (s stand) newWorld(t *testing.T, in *subject, prepare ...setup) *world {
-	lab := s.server.StartLab(t, pvelab.Options{Speed: labSpeed, Version: in.version}, "full", o{
-		"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 9100, "last": 9199},
-		"defaults": o{"node": "pve1", "bridge": "vmbr0"}, "fence_scope": o{"vmids": []any{110, 111}, "nodes": []any{"pve2", "pve3"}},
-	})
+	lab := s.server.StartLab(t, pvelab.Options{Speed: labSpeed, Version: in.version}, "full", worldBlock)
 	if in.root {
 		lab.LoginAsRoot(t)
 	}

@@ -1,0 +1,105 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// This file handles changes of several steps that fail after the first. What a refresh reads needs nothing:
+// the next plan shows it. Anything else is taken back, or recorded in the state.
+
+// UnfinishedError is an error of [Calls.Write] after which a new object exists. The object is saved, so that
+// the CLI taints it.
+type UnfinishedError struct{ Err error }
+
+func (e UnfinishedError) Error() string { return e.Err.Error() }
+
+func (e UnfinishedError) Unwrap() error { return e.Err }
+
+// undoTimeout limits taking a change back.
+const undoTimeout = 30 * time.Second
+
+// Undoing returns a context for taking a change back, which also works after a timeout or an interrupt.
+func Undoing(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+}
+
+// NotRestored adds to the cause of a failed change that restoring something failed too, unless failure is nil.
+func NotRestored(cause error, what, remedy string, failure error) error {
+	if failure == nil {
+		return cause
+	}
+	return fmt.Errorf("%w\n\nThe previous %s could not be restored. %s Restoring failed with: %s", cause, what, remedy, failure.Error())
+}
+
+// sendsSecrets reports whether an update has a write-only value to send.
+func (k *Kind) sendsSecrets(e edit) bool {
+	params := url.Values{}
+	addSecrets(params, &k.Settings, e.managed.Values, e.plan.Values, e.state.Values, proxmox.Object{})
+	return len(params) > 0
+}
+
+// withSentSecrets returns the state after a failed update, with the versions of the secrets in [Request.Sent].
+// No refresh can read those, and a reverted version has to send the previous secret again.
+func (k *Kind) withSentSecrets(e edit) settings.Document {
+	state := e.state.Clone()
+	for i := range k.Settings.Settings {
+		if s := &k.Settings.Settings[i]; e.sent[s.Key] {
+			state.Values[s.Name+"_version"] = e.plan.Values[s.Name+"_version"]
+		}
+	}
+	return state
+}
+
+// overwrites has the keys of [Kind.Sections] that an apply has written, or may have.
+type overwrites map[string]struct{ before, after string }
+
+// add records a section's part of an update. A key keeps its value from before the first attempt.
+func (o overwrites) add(section *Section, w *settings.Writer) {
+	update := w.Update()
+	for _, key := range slices.AppendSeq(update.Delete, maps.Keys(update.Set)) {
+		if !section.has(key) {
+			continue
+		}
+		values, isRecorded := o[key]
+		if !isRecorded {
+			values.before = w.Actual[key]
+		}
+		values.after = update.Set[key]
+		o[key] = values
+	}
+}
+
+// restoreSections takes back what a failed change has written, and returns its cause. A refresh reads only the
+// settings in the state, so no plan would show the others. A key that somebody has changed since is left alone.
+func (k *Kind) restoreSections(ctx context.Context, client *proxmox.Client, names map[string]string, written overwrites, cause error) error {
+	if cause == nil || len(written) == 0 || len(k.Sections) == 1 {
+		return cause
+	}
+	ctx, cancel := Undoing(ctx)
+	defer cancel()
+
+	found, _, err := k.readSections(ctx, client, names, slices.Collect(maps.Keys(written)), false)
+	if err == nil {
+		w := &settings.Writer{Actual: found, Desired: map[string]string{}}
+		maps.Copy(w.Desired, found)
+		for key, values := range written {
+			if strings.TrimSpace(found[key]) == strings.TrimSpace(values.after) {
+				w.Desired[key] = values.before
+			}
+		}
+		for i := range k.Sections {
+			err = errors.Join(err, k.writeSection(ctx, client, &k.Sections[i], names, w))
+		}
+	}
+	return NotRestored(cause, k.shortNoun(), "Apply the same configuration again before you revert it.", err)
+}

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// warnOfFailingRenewal warns of an account or a plugin that the certificate's renewal needs, and that was deleted.
+// PVE allows that while nodes use them. It does not check whether a plugin is disabled or meant for other nodes.
+func warnOfFailingRenewal(ctx context.Context, c *objects.Change) {
+	if settings.IsNull(c.Plan.Values["acme"]) || ordersCertificate(c.Plan) {
+		return
+	}
+	planned := orderOf(c.Plan.Values["acme"])
+	warn := func(k *objects.Kind, key, name, remedy string) {
+		all, err := c.Client.View.List(ctx, k.List, nil, nil)
+		if err != nil || c.IsCreated(k, name) || slices.ContainsFunc(all, func(each proxmox.Object) bool { return each[key] == name }) {
+			return
+		}
+		c.Diags.AddWarning("A certificate cannot be renewed: its "+k.Noun+" does not exist",
+			fmt.Sprintf("The certificate of node %s will expire, because the %s %s is gone. %s", c.Plan.Text("node"), k.Noun, name, remedy))
+	}
+	warn(&acmeAccount, "name", planned.accountName(),
+		"Register it again with proxmox_acme_account or `pvenode acme account register`, or set acme.account to another account.")
+	for _, line := range planned.domains {
+		if plugin := pluginOf(line); plugin != standalone {
+			warn(&acmePlugin, "plugin", plugin, "Create it again with proxmox_acme_plugin, or choose another plugin in acme.domains.")
+		}
+	}
+}
+
+const (
+	// renewalWindow is how long before its expiry PVE begins to renew a certificate.
+	renewalWindow = 30 * 24 * time.Hour
+	// renewalGrace is the time in which a node's daily job has certainly run.
+	renewalGrace = 48 * time.Hour
+)
+
+// warnOfOverdueRenewal warns of a certificate that the node should have renewed. Nothing else shows the causes outside
+// PVE, such as a revoked DNS token, a closed port or an account that the authority has deactivated.
+func warnOfOverdueRenewal(_ context.Context, c *objects.Change) {
+	issued, _ := strconv.ParseInt(c.Found()["notbefore"], 10, 64)
+	expires, err := strconv.ParseInt(c.Found()["notafter"], 10, 64)
+	if err != nil || settings.IsNull(c.State.Values["acme"]) {
+		return
+	}
+	due := max(issued, expires-int64(renewalWindow.Seconds()))
+	if c.Client.Clock.Now().Unix() < min(due+int64(renewalGrace.Seconds()), expires) {
+		return
+	}
+	c.Diags.AddWarning("A certificate was not renewed in time", fmt.Sprintf(
+		"The certificate of node %s is valid only until %s. Run `pvenode acme cert renew` on the node, and correct the cause that it reports, such as "+
+			"the plugin's credentials, a closed port 80 or a deactivated account. Proxmox VE tries to renew a certificate daily in its last 30 days.",
+		c.State.Text("node"), time.Unix(expires, 0).UTC().Format(time.DateOnly)))
+}
