@@ -140,7 +140,7 @@ func (n *pathNode) child(seg string) *pathNode {
 func (r *router) find(method, path string) (*route, map[string]string) {
 	values := map[string]string{}
 	n := r.root
-	segs := splitPath(path)
+	segs := splitPath(asBytes(path)) // PVE decodes parameters as UTF-8, but not the path.
 	for i, seg := range segs {
 		if next := n.fixed[seg]; next != nil {
 			n = next
@@ -153,9 +153,6 @@ func (r *router) find(method, path string) (*route, map[string]string) {
 		if greedy[n.name] {
 			values[n.name] = strings.Join(segs[i:], "/")
 			break
-		}
-		if n.name == "userid" {
-			seg = asBytes(seg) // PVE decodes parameters as UTF-8, but not the path.
 		}
 		values[n.name] = seg
 	}

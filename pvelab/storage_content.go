@@ -36,6 +36,9 @@ func contentList(c *call) (any, error) {
 		if c.checkVolumeAccess(0, v.volid) != nil {
 			continue
 		}
+		if content == "backup" && c.params.has("vmid") {
+			entry["vmid"] = c.params.integer("vmid")
+		}
 		out = append(out, entry)
 	}
 	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
@@ -52,6 +55,9 @@ func (v *volume) belongs(c *call) bool {
 		return false
 	case "snippets", "import":
 		return true
+	}
+	if v.content == "backup" && v.renamed { // PVE only looks for the VMID in the file's name.
+		return strings.Contains(v.name, "-"+strconv.Itoa(c.params.integer("vmid"))+"-")
 	}
 	return v.vmid == c.params.integer("vmid")
 }

@@ -77,14 +77,18 @@ func (c *call) checkProtectedLimit(s *storage, vmid int, kind string) error {
 
 // RenameBackup gives a backup's file another name, as an operator does to keep it from being pruned. The
 // backup is then listed with the time of the renaming.
-func (l *Lab) RenameBackup(node, volid, file string) (err error) {
+func (l *Lab) RenameBackup(node, volid, file string) error { return l.RenameFile(node, volid, file) }
+
+// RenameFile renames a backup, ISO image or other file in its directory, as in a node's shell. Unlike
+// an upload, that can give it any name. Each byte of the name is listed as one character.
+func (l *Lab) RenameFile(node, volid, file string) (err error) {
 	l.locked(func() {
 		var v *volume
 		if v, err = l.volume(node, volid); err != nil {
 			return
 		}
 		var name volumeName
-		if name, err = v.storage.parse("backup/" + file); err != nil {
+		if name, err = v.storage.parse(v.content + "/" + asBytes(file)); err != nil {
 			return
 		}
 		delete(v.storage.at(node), volid)
