@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -25,7 +26,9 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 		// The server lists a backup as soon as it starts, without a size. PVE reports that size as
 		// 1.
 		unfinished := strings.HasPrefix(v.Format, "pbs-") && v.Size <= 1
-		return unfinished || vmid != 0 && int(v.VMID) != vmid
+		// PVE lists a renamed file under each VMID that occurs in its name.
+		owner := cmp.Or(BackupVMID(v.VolID), strconv.Itoa(int(v.VMID)))
+		return unfinished || vmid != 0 && owner != strconv.Itoa(vmid)
 	}), err
 }
 
@@ -61,7 +64,7 @@ func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Co
 	for _, volid := range slices.Sorted(maps.Keys(byVolume)) {
 		storage, _, _ := codec.SplitVolID(volid)
 		blocking := slices.DeleteFunc(slices.Clone(newer), func(each string) bool { return !slices.Contains(byVolume[volid], each) })
-		isDisk := codec.VolumeOwner(volid) != 0 && !strings.Contains(volid, "-cloudinit")
+		isDisk := codec.VolumeOwner(volid) != 0 && !codec.Disk{Volume: volid}.IsCloudInit()
 		if linear[storage] && isDisk && slices.Contains(byVolume[volid], name) && len(blocking) > 0 {
 			return RollbackBlock{Volume: volid, Newer: blocking}, nil
 		}

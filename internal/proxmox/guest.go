@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -324,7 +325,7 @@ func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid 
 	names := map[string][]string{}
 	for _, snapshot := range snapshots {
 		volumes, err := s.SnapshotVolumes(ctx, node, vmid, snapshot.Name)
-		if err != nil {
+		if err != nil && !s.lostSnapshot(ctx, node, vmid, snapshot.Name, err) {
 			return nil, err
 		}
 		for _, volid := range volumes {
@@ -332,6 +333,16 @@ func (s *GuestService) SnapshotsByVolume(ctx context.Context, node string, vmid 
 		}
 	}
 	return names, nil
+}
+
+// lostSnapshot reports whether a snapshot could not be read because it was deleted after it was
+// listed, as at the end of a container's backup.
+func (s *GuestService) lostSnapshot(ctx context.Context, node string, vmid int, name string, cause error) bool {
+	if apierrors.IsUnavailable(cause) {
+		return false
+	}
+	snapshots, err := s.Snapshots(ctx, node, vmid)
+	return err == nil && !slices.Contains(SnapshotNames(snapshots), name)
 }
 
 // SnapshotVolumes returns the sorted IDs of the volumes and images in a snapshot.

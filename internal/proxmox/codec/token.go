@@ -16,7 +16,7 @@ func (t TokenID) String() string { return t.User + "@" + t.Realm + "!" + t.Name 
 var (
 	uuidPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
 	// PVE requires token names to have at least two characters.
-	tokenIDPattern = regexp.MustCompile(`^([^\s:/@!]+(?:@[^\s:/@!]+)?)@([A-Za-z][A-Za-z0-9._-]+)!([A-Za-z][A-Za-z0-9._-]+)$`)
+	tokenIDPattern = regexp.MustCompile(`^([^\s:/]+)@([A-Za-z][A-Za-z0-9._-]+)!([A-Za-z][A-Za-z0-9._-]+)$`)
 )
 
 // ParseTokenID parses "user@realm!tokenid". It has specific errors for the three common mistakes: a
@@ -26,23 +26,26 @@ func ParseTokenID(s string) (TokenID, error) {
 	const form = `a token id has the form user@realm!tokenid, for instance terraform@pve!ci`
 	s = strings.TrimSpace(s)
 	user, _, hasName := strings.Cut(s, "!")
+	parts := tokenIDPattern.FindStringSubmatch(s)
+	suspect := s
+	if parts != nil && parts[2] != "pam" && parts[2] != "pve" {
+		suspect = parts[3] // An OpenID provider may name its users by UUID.
+	}
 	switch {
 	case s == "":
 		return TokenID{}, errors.New("is empty; " + form)
 	case strings.Contains(s, "="):
 		return TokenID{}, errors.New(`contains "=": the secret was pasted along with the id; ` + form)
-	case uuidPattern.MatchString(s):
+	case uuidPattern.MatchString(suspect):
 		return TokenID{}, errors.New("contains a UUID, which looks like the token's secret; " + form)
+	case parts != nil:
+		return TokenID{User: parts[1], Realm: parts[2], Name: parts[3]}, nil
 	case !hasName:
 		return TokenID{}, errors.New(`has no "!": this is a user, not one of its tokens; ` + form)
 	case !strings.Contains(user, "@"):
 		return TokenID{}, errors.New(`has no "@realm" after the user; ` + form)
 	}
-	parts := tokenIDPattern.FindStringSubmatch(s)
-	if parts == nil {
-		return TokenID{}, errors.New("is not well-formed; " + form)
-	}
-	return TokenID{User: parts[1], Realm: parts[2], Name: parts[3]}, nil
+	return TokenID{}, errors.New("is not well-formed; " + form)
 }
 
 // SplitToken splits "user@realm!tokenid=secret", the format of PVE's Authorization header. Errors

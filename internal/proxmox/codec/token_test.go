@@ -15,6 +15,11 @@ func TestTokenID(t *testing.T) {
 	if id, err := ParseTokenID("me@example.com@ldap!tok-1"); err != nil || id.User != "me@example.com" || id.Realm != "ldap" {
 		t.Errorf("read %+v (%v)", id, err)
 	}
+	for _, user := range []string{"a@b@example.com", "a!b", `DOM\a`, secret} {
+		if id, err := ParseTokenID(user + "@SSO.1!Ci"); err != nil || id != (TokenID{User: user, Realm: "SSO.1", Name: "Ci"}) {
+			t.Errorf("read %+v (%v), want the user %s", id, err, user)
+		}
+	}
 	for given, want := range map[string]string{
 		secret:                     "secret",
 		"root@pam!lab=" + secret:   "secret was pasted",
@@ -24,6 +29,7 @@ func TestTokenID(t *testing.T) {
 		"root@pam!":                "not well-formed",
 		"root@pam!x":               "not well-formed",
 		"PVEAPIToken root@pam!a b": "not well-formed",
+		"a@sso!" + secret:          "secret",
 		secret + "@pam!lab":        "secret",
 	} {
 		_, err := ParseTokenID(given)

@@ -25,10 +25,7 @@ type UPID struct {
 	raw string
 }
 
-// UPIDPattern is an unanchored regular expression for a task ID.
-const UPIDPattern = `UPID:([A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?):([0-9A-Fa-f]{8}):([0-9A-Fa-f]{8,9}):([0-9A-Fa-f]{8}):([^:\s/]+):([^:\s/]*):([^:\s/]+):`
-
-var upidPattern = regexp.MustCompile(`^` + UPIDPattern + `$`)
+var upidPattern = regexp.MustCompile(`^UPID:([A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?):([0-9A-Fa-f]{8}):([0-9A-Fa-f]{8,9}):([0-9A-Fa-f]{8}):([^:\s/]+):([^:\s/]*):([^:\s/]+):$`)
 
 // ParseUPID parses a task ID.
 func ParseUPID(s string) (UPID, error) {

@@ -19,8 +19,8 @@ type Route struct {
 
 func (r Route) String() string { return r.path }
 
-// SegmentError reports that a call was not sent because a name in its path is invalid in that
-// position, and might have addressed something else.
+// SegmentError reports that a call was not sent because a name in its path is invalid, or might have
+// addressed something else.
 type SegmentError struct {
 	// What describes the expected kind of name, and Text is the given value.
 	What, Text string
@@ -30,92 +30,22 @@ func (e *SegmentError) Error() string {
 	return fmt.Sprintf("%.200q is not %s; no request was sent to Proxmox VE", e.Text, e.What)
 }
 
-// form is the syntax of one kind of name in PVE.
-type form struct {
-	what    string
-	pattern *regexp.Regexp
-}
+// takesRest matches the paths below which PVE reads all that follows as one name, slashes included:
+// a storage's volumes, and an IP set's members.
+var takesRest = regexp.MustCompile(`^(/nodes/[^/]+/storage/[^/]+/content|(/cluster|/nodes/[^/]+/(qemu|lxc)/[^/]+)/firewall/ipset/[^/]+)$`)
 
-func formOf(what, pattern string) form {
-	return form{what, regexp.MustCompile(`^(` + pattern + `)$`)}
-}
-
-const (
-	storagePattern = `[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]`
-	// filePattern matches a directory or file name in a volume ID. It cannot start with a dot.
-	filePattern     = `[A-Za-z0-9_][^/%?#\\[:cntrl:]]*`
-	firewallPattern = `[A-Za-z][A-Za-z0-9_-]+`
-)
-
-var (
-	word         = formOf("a valid API path segment", `[a-z][a-z0-9_-]*`)
-	guestID      = formOf("a valid VMID", `[1-9][0-9]{2,8}`)
-	firewallName = formOf("a valid name for a security group, IP set or alias", firewallPattern)
-	rulePosition = formOf("a valid rule position", `[0-9]{1,9}`)
-)
-
-// namesAfter maps a fixed path segment to the names that may follow it. All other segments must be
-// fixed words.
-var namesAfter = map[string][]form{
-	"nodes": {formOf("a valid node name", `[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`)},
-	"qemu":  {guestID},
-	// In capabilities/qemu, "qemu" is not followed by a VMID.
-	"capabilities": {word, word},
-	"lxc":          {guestID},
-	"storage":      {formOf("a valid storage name", storagePattern)},
-	"content":      {formOf("a valid volume ID", storagePattern+`:`+filePattern+`(/`+filePattern+`)*`)},
-	"tasks":        {formOf("a valid task ID", codec.UPIDPattern)},
-	"resources":    {formOf("a valid HA resource ID", `(vm|ct):[1-9][0-9]{2,8}`)},
-	"replication":  {formOf("a valid replication job ID", `[1-9][0-9]{2,8}-[0-9]{1,9}`)},
-	"rules":        {rulePosition},
-	"groups":       {firewallName, rulePosition},
-	"aliases":      {firewallName},
-	"ipset": {firewallName, formOf("a valid address, network or alias",
-		`[0-9A-Fa-f:]+(\.[0-9]+)*(/[0-9]{1,3})?|((dc|guest)/)?`+firewallPattern)},
-}
-
-// At joins the segments of a path, each of which must be valid in its position. Escaping them is
-// not enough, because PVE unescapes a path before splitting it and drops empty segments.
+// At joins the segments of a path, and rejects what would not arrive as one segment. That is enough
+// to keep a call at its endpoint, because no level of the API has both names and fixed words.
+// Escaping alone is not: PVE unescapes a path, once, before it splits it.
 func At(segments ...string) Route {
 	var path strings.Builder
-	var expected []form
-	for _, segment := range segments {
-		wanted := word
-		if len(expected) > 0 {
-			wanted, expected = expected[0], expected[1:]
-		} else {
-			expected = namesAfter[segment]
+	for i, segment := range segments {
+		if what := misspelled(segments[:i], segment); what != "" {
+			return Route{err: &SegmentError{What: what, Text: segment}}
 		}
-		if !wanted.pattern.MatchString(segment) {
-			return Route{err: &SegmentError{What: wanted.what, Text: segment}}
-		}
-		path.WriteString("/" + url.PathEscape(segment))
-	}
-	return Route{path: path.String()}
-}
-
-// objectName is the syntax of an object's name in a path, such as a user, rule or storage. It
-// excludes slashes and "..", which could address something else.
-var objectName = formOf("a valid object name", `[A-Za-z0-9_]([A-Za-z0-9_@!:+-]|\.[A-Za-z0-9_@!:+-])*`)
-
-// userID accepts every user ID that PVE does. It excludes slashes and requires a realm, so it is
-// never empty or only dots. Percent signs are safe, because PVE unescapes a path only once.
-var userID = formOf("a valid user ID", `[^\s:/[:cntrl:]]+@[A-Za-z][A-Za-z0-9._-]+`)
-
-// Fill builds a path from a template in PVE's schema, such as "/access/users/{userid}". Each
-// placeholder is replaced by a single name.
-func Fill(template string, names map[string]string) Route {
-	var path strings.Builder
-	for segment := range strings.SplitSeq(strings.TrimPrefix(template, "/"), "/") {
-		wanted := word
-		if key, open := strings.CutPrefix(segment, "{"); open {
-			segment, wanted = names[strings.TrimSuffix(key, "}")], objectName
-			if key == "userid}" {
-				wanted = userID
-			}
-		}
-		if !wanted.pattern.MatchString(segment) {
-			return Route{err: &SegmentError{What: wanted.what, Text: segment}}
+		isLast := i == len(segments)-1
+		if !isSegment(segment) && (!isLast || !takesRest.MatchString(path.String()) || !isRest(segment)) {
+			return Route{err: &SegmentError{What: "a valid name in the API path " + path.String() + "/", Text: segment}}
 		}
 		if bytes, ok := codec.Latin1Bytes(segment); ok {
 			segment = bytes // PVE does not decode a path as UTF-8.
@@ -125,6 +55,54 @@ func Fill(template string, names map[string]string) Route {
 	return Route{path: path.String()}
 }
 
+var (
+	nodeName    = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$`)
+	storageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]$`)
+)
+
+// misspelled describes the expected name if that of a node or its storage is invalid, which PVE would
+// report as a missing privilege. All other formats are left to PVE.
+func misspelled(parent []string, name string) string {
+	switch {
+	case len(parent) == 0 || parent[0] != "nodes":
+	case len(parent) == 1 && !nodeName.MatchString(name):
+		return "a valid node name"
+	case len(parent) == 3 && parent[2] == "storage" && !storageName.MatchString(name):
+		return "a valid storage name"
+	}
+	return ""
+}
+
+// isSegment reports whether text arrives as one segment. PVE drops an empty segment and a final
+// line break, and finds no name with other whitespace. A reverse proxy resolves "." and "..".
+func isSegment(text string) bool {
+	return text != "" && text != "." && text != ".." && !strings.ContainsAny(text, "/ \t\n\v\f\r\x00")
+}
+
+// isRest reports whether text arrives unchanged as the rest of a path. The name of a file may have
+// spaces.
+func isRest(text string) bool {
+	for part := range strings.SplitSeq(text, "/") {
+		if !isSegment(strings.ReplaceAll(part, " ", "")) {
+			return false
+		}
+	}
+	return true
+}
+
+// Fill is [At] for a template in PVE's schema, such as "/access/users/{userid}".
+func Fill(template string, names map[string]string) Route {
+	segments := strings.Split(strings.TrimPrefix(template, "/"), "/")
+	for i, segment := range segments {
+		if key, open := strings.CutPrefix(segment, "{"); open {
+			segments[i] = names[strings.TrimSuffix(key, "}")]
+		}
+	}
+	return At(segments...)
+}
+
+var word = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
+
 // IsWord reports whether text has the syntax of the API's own identifiers, such as configuration
 // keys.
-func IsWord(text string) bool { return word.pattern.MatchString(text) }
+func IsWord(text string) bool { return word.MatchString(text) }

@@ -22,7 +22,7 @@ const ticketTTL = 110 * time.Minute
 // ticketPath is the login endpoint.
 var ticketPath = At("access", "ticket")
 
-var userPattern = regexp.MustCompile(`^[^\s:/!]+@[A-Za-z][A-Za-z0-9._-]+$`)
+var userPattern = regexp.MustCompile(`^[^\s:/]+@[A-Za-z][A-Za-z0-9._-]+$`)
 
 // passwordAuth authenticates a user by password. It keeps the ticket, and the CSRF token that PVE
 // requires for writes, in memory only.
@@ -59,7 +59,7 @@ func newPasswordAuth(c *Client, p *Problems) *passwordAuth {
 	switch {
 	case !strings.Contains(o.Username, "@"):
 		p.Add("Username", "has no realm: use the form user@realm, for example terraform@pve or root@pam")
-	case strings.Contains(o.Username, "!"):
+	case strings.LastIndex(o.Username, "!") > strings.LastIndex(o.Username, "@"):
 		p.Add("Username", "is an API token ID, not a username: set it as the token ID, together with the token secret")
 	case !userPattern.MatchString(o.Username):
 		p.Add("Username", "must have the form user@realm")

@@ -64,8 +64,11 @@ func (c *tokenAuth) authorize(req *http.Request, _ http.RoundTripper) (string, e
 func (c *tokenAuth) header() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return fmt.Sprintf("PVEAPIToken=%s=%s", c.id, c.secret)
+	return fmt.Sprintf("PVEAPIToken=%s=%s", headerEscaper.Replace(c.id.String()), c.secret)
 }
+
+// headerEscaper escapes a token ID, because PVE ends the header at a semicolon and unescapes it.
+var headerEscaper = strings.NewReplacer("%", "%25", ";", "%3B")
 
 // renew rereads the secret file, if there is one, and reports whether the header now differs from
 // the one that PVE rejected. A parallel call may already have reread the file. If the file has no
