@@ -24,7 +24,7 @@ var group = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "groupid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{validators.GroupName()}}, Doc: "The group's name.",
+			Form: settings.Text{Formats: []settings.Format{notOnlyDots}, Validators: []validator.String{validators.GroupName()}}, Doc: "The group's name.",
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the group is for."},
 	}},

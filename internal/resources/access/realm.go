@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -19,6 +20,7 @@ var realm = objects.Kind{
 		"Destroying it keeps its users, who can then no longer log in.",
 	List: "/access/domains", Item: "/access/domains/{realm}", Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"},
+	HideInQuery: func(realm proxmox.Object) bool { return realm["type"] == "pam" || realm["type"] == "pve" },
 	Deletion: objects.Deletion{
 		Warn:    checkRealmDeletion,
 		Options: objects.Keys("acr-values audiences capath cert certkey group_classes group_dn group_name_attr prompt secure sslversion sync-defaults-options tfa user_classes"),

@@ -26,7 +26,7 @@ var role = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "roleid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{validators.RoleName()}}, Doc: "The role's name.",
+			Form: settings.Text{Formats: []settings.Format{notOnlyDots}, Validators: []validator.String{validators.RoleName()}}, Doc: "The role's name.",
 		},
 		{
 			Name: "privileges", Key: "privs", Place: settings.Whole{}, Source: settings.Required, Absent: settings.TextSetOf(),
@@ -37,6 +37,10 @@ var role = objects.Kind{
 
 // rolesPath lists all roles. Reading it needs no privilege.
 const rolesPath = "/access/roles"
+
+// notOnlyDots rejects the two names of a role or group that could be created, but not be changed or
+// deleted, because the client never sends them in a path.
+var notOnlyDots = settings.Accepting(func(name string) bool { return name != "." && name != ".." }, `a name other than "." and ".."`)
 
 // decodeRole converts a single role to the form of the list. For a single role PVE returns each
 // privilege as a key.

@@ -147,7 +147,7 @@ var (
 	interfaceForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{1,20}([:.][0-9]+)?$`)
 	lowerName     = regexp.MustCompile(`^[a-z][a-z0-9_-]+$`)
 	nameForm      = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
-	setReference  = regexp.MustCompile(`^\+(guest/|dc/|sdn/)?[a-z][a-z0-9_-]{1,63}$`)
+	setReference  = regexp.MustCompile(`^\+((guest/|dc/)?[a-z][a-z0-9_-]{1,63}|sdn/[A-Za-z][A-Za-z0-9_-]{1,63})$`)
 	aliasForm     = regexp.MustCompile(`^(guest/|dc/)?[A-Za-z][A-Za-z0-9_-]{1,63}$`)
 	withPorts     = []string{"udp", "17", "udplite", "136", "tcp", "6", "dccp", "33", "sctp", "132"}
 	icmpProtocols = []string{"icmp", "1", "icmpv6", "ipv6-icmp", "58"}

@@ -120,6 +120,7 @@ func TestValidConfigIsAccepted(t *testing.T) {
 				object{"direction": "in", "action": "ACCEPT", "protocol": "tcp", "source_port": "1:1024", "destination_port": "ssh,8000:8080,443"},
 				object{"direction": "in", "action": "ACCEPT", "protocol": "icmpv6", "icmp_type": "echo-request", "source": "+guest/admins"},
 				object{"direction": "in", "action": "ACCEPT", "protocol": "icmp", "destination_port": "echo-request"},
+				object{"direction": "in", "action": "ACCEPT", "source": "+sdn/Web1-all"},
 				object{"direction": "out", "action": "REJECT", "macro": "SMTP", "destination": "10.0.0.1-10.0.0.9", "interface": "net0"},
 				object{"direction": "in", "action": "DROP", "source": "10.0.0.1,10.1.0.0/16", "destination": "monitor"},
 				object{"direction": "group", "action": "web", "interface": "net0", "enabled": false, "comment": "all of it"},

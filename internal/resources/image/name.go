@@ -130,6 +130,10 @@ func (d *draft) checkCompression() bool {
 	return problem == ""
 }
 
+// nameForm matches the names that PVE stores unchanged. It replaces other characters with
+// underscores.
+var nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+
 // checkName rejects a name that PVE would reject or change.
 func (d *draft) checkName() {
 	name, content := d.plan.FileName, d.plan.Content
@@ -138,9 +142,10 @@ func (d *draft) checkName() {
 	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)):
 		d.diags.AddAttributeError(path.Root("appliance"), "Invalid content or file_name for an appliance",
 			"An appliance is a container template with a fixed name: set content to vztmpl, and omit file_name.")
+	case !d.creates && name.Equal(d.state.FileName): // A file that was copied to the node can have any name.
 	case !nameForm.MatchString(name.ValueString()):
 		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%q is not a valid file name", name.ValueString()),
-			"The name was derived from the source. Set file_name to a name of letters, digits, underscores, dots and hyphens.")
+			"Set file_name, which defaults to the name of the source, to a name of letters, digits, underscores, dots and hyphens.")
 	case !extensions[content.ValueString()].form.MatchString(name.ValueString()):
 		d.diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s is not a valid file name for the content %s", name.ValueString(), content.ValueString()),
 			"Files of content type "+content.ValueString()+" end in "+extensions[content.ValueString()].are+". "+d.plan.nameAdvice())

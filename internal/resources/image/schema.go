@@ -2,7 +2,6 @@ package image
 
 import (
 	"context"
-	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework-validators/boolvalidator"
@@ -18,12 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-var (
-	sources = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance"), path.MatchRoot("oci_reference")}
-	// nameForm matches the names that PVE stores unchanged. It replaces other characters with
-	// underscores.
-	nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
-)
+var sources = path.Expressions{path.MatchRoot("url"), path.MatchRoot("source_file"), path.MatchRoot("appliance"), path.MatchRoot("oci_reference")}
 
 // Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
@@ -49,7 +43,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"file_name": schema.StringAttribute{
 				Optional: true, Computed: true,
-				Validators: []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.RegexMatches(nameForm, "must be letters, digits, underscores, dots and hyphens")},
+				Validators: []validator.String{stringvalidator.LengthAtMost(255)},
 				MarkdownDescription: "The file's name on the storage. Defaults to the source's file name, without the extensions of its `compression`. The plan rejects a source whose format is not the one that the name says. " +
 					"If the provider uploads a disk image that ends in `.img` or comes from an archive, the name gets the extension of the image's format. If the node downloads an `.img`, set a name that ends in `.qcow2` or `.raw`.",
 			},

@@ -33,7 +33,9 @@ var backupJob = objects.Kind{
 		Settings: []settings.Setting{
 			{
 				Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-				Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The job's id, such as `nightly`.",
+				// A job that was created without an id has a UUID, which PVE accepts only for that job.
+				Form: rows.Formatted(settings.OneLine, settings.Matching(`[A-Za-z][\w-]+`, "a letter, then one or more letters, digits, hyphens or underscores")),
+				Doc:  "The job's id, such as `nightly`.",
 			},
 			{
 				Name: "schedule", Key: "schedule", Place: settings.Whole{}, Source: settings.Required, Form: rows.CalendarEvent,
