@@ -12,6 +12,8 @@ type clusterState struct {
 	nodes map[string]*node
 	// clusterName is "" on a standalone node.
 	clusterName string
+	// regeneratedCA is the certificate that has replaced the CA of the nodes' certificates, or "".
+	regeneratedCA string
 	// options is the content of datacenter.cfg.
 	options map[string]string
 	// status is the last broadcast, which is not updated while statdHangs is set. statdAt is the

@@ -150,7 +150,8 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read}
-	cluster.status, cluster.err = client.StatusAtLogin(ctx)
+	cluster.status, cluster.statusErr = client.StatusAtLogin(ctx)
+	cluster.fingerprint, cluster.caErr = client.CAFingerprintAtLogin(ctx)
 	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {
 		data.Defaults.Node = nodes[0].Name
 	}

@@ -104,8 +104,9 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"previous_cluster": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "The name that the cluster had before it was renamed or rebuilt, or `standalone:<node>`. The state records each resource's cluster, and the " +
-					"provider rejects a resource of another one. Set this for one apply, which records the new name. Environment: `PROXMOX_PREVIOUS_CLUSTER`.",
+				MarkdownDescription: "The cluster whose resources the connected one takes over, after a new CA, a rebuild or a join: the fingerprint of its CA as the error shows it, " +
+					"its name, or `standalone:<node>`. The state records each resource's cluster, and the provider rejects a resource of another one. " +
+					"Set this for one apply, which records the connected cluster. Environment: `PROXMOX_PREVIOUS_CLUSTER`.",
 			},
 			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. The provider creates, changes and destroys VMs and containers only inside this range. " +
 				"Required by every resource that creates guests. Templates must be outside the range, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),

@@ -36,7 +36,7 @@ type ProviderData struct {
 	Command handover.Command
 	// Endpoint is the configured endpoint, which separates the notes of clusters.
 	Endpoint string
-	// PreviousCluster is the name of a cluster whose resources this one takes over, or "".
+	// PreviousCluster is the name or CA of a cluster whose resources this one takes over, or "".
 	PreviousCluster string
 	// Defaults apply to attributes that a resource omits.
 	Defaults Defaults

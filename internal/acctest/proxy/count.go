@@ -111,7 +111,10 @@ func renewals(calls []Call) (again []Call) {
 // task's duration, and the calls that a run makes once for all resources: the login check and the
 // cluster-wide lists.
 func (c Count) ExcludingPolls() int {
-	calls := c.Total - min(c.Requests["GET /version"], c.Requests["GET /cluster/status"]) // Each login reads the cluster's name.
+	calls, logins := c.Total, c.Requests["GET /version"]
+	for _, call := range []string{"GET /cluster/status", "GET /nodes/{node}/certificates/info"} {
+		calls -= min(logins, c.Requests[call]) // Each login reads the cluster's name and CA.
+	}
 	for _, call := range []string{
 		"GET /nodes/{node}/tasks/{upid}/status", "GET /nodes/{node}/tasks/{upid}/log",
 		"GET /version", "GET /nodes", "GET /cluster/resources",

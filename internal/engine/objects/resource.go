@@ -117,6 +117,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
+	if r.Kind.AlwaysExists() && r.Data.IsRebuilt(ctx) {
+		resp.State.RemoveResource(ctx)
+		return
+	}
 
 	imported := privateImported.Get(ctx, req.Private, &resp.Diagnostics)
 	var found proxmox.Object

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 const (
@@ -103,7 +104,7 @@ func (a *assessment) identify(ctx context.Context, known string) bool {
 			fmt.Sprintf("The configuration expects %q, but the endpoint belongs to %s. Nothing was changed. Correct the provider's "+
 				"endpoint or the cluster attribute.", a.cluster, clusterOf(status)))
 		return false
-	case known != "" && !status.Is(known):
+	case known != "" && !status.Is(known) && handover.ClusterOf(ctx) != handover.ClusterConfirmed:
 		a.diags.AddError("The endpoint belongs to an unexpected cluster",
 			fmt.Sprintf("This connection was created for %q, but the endpoint belongs to %s. Nothing was changed. Correct the "+
 				"provider's endpoint. If the cluster was renamed or rebuilt, set previous_cluster = %[1]q in the provider block for one apply.", known, clusterOf(status)))

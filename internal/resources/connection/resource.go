@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var (
@@ -138,6 +139,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
+		return
+	}
+	if handover.ClusterOf(ctx) == handover.ClusterRebuilt { // Its creation changes no object, so any token will do.
+		resp.State.RemoveResource(ctx)
 		return
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)

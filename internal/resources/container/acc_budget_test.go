@@ -13,7 +13,7 @@ import (
 const fast = 1000
 
 // TestAccContainer_refreshBudget refreshes a hundred containers on three nodes. It allows one call
-// per container, one cluster list, one list per node, one login, and one read of the cluster's name.
+// per container, one cluster list, one list per node, one login, and the reads of the cluster's name and CA.
 func TestAccContainer_refreshBudget(t *testing.T) {
 	acctest.Long(t, "creates a hundred containers")
 	target := newTarget(t, pvelab.Options{Speed: fast})
@@ -34,8 +34,8 @@ resource "proxmox_container" "many" {
 
 	count := target.Proxy.During(func() { acctest.MustRun(t, workspace, "plan", "-detailed-exitcode") })
 	t.Logf("%d calls: %v", count.Total, count.Requests)
-	if count.Total > number+6 {
-		t.Errorf("the refresh took %d calls, more than %d", count.Total, number+6)
+	if count.Total > number+7 {
+		t.Errorf("the refresh took %d calls, more than %d", count.Total, number+7)
 	}
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-parallelism=20")
 	if left := containers(t, target); len(left) > 0 {

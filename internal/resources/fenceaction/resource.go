@@ -217,6 +217,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	fence := state.Fence(ctx, &resp.Diagnostics)
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
+	if r.Data.IsRebuilt(ctx) {
+		resp.State.RemoveResource(ctx)
+		return
+	}
 	if state.is(fencing.Attested) && fencing.CheckReachable(ctx, client, fence) != nil {
 		r.Data.Fences().Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
 		return

@@ -45,15 +45,15 @@ func TestAccFirewall_budget(t *testing.T) {
 `+manyRules(number, -1, "")+"}\n"))
 	acctest.MustRun(t, group, "plan", "-out", "group.plan")
 	count = counted(t, target, group, "apply", "group.plan")
-	if n := mutations(count.Requests); n != number+1 || count.Total > number+8 {
+	if n := mutations(count.Requests); n != number+1 || count.Total > number+9 {
 		t.Errorf("creating a group of %d rules took %d calls, %d of them mutating: %v", number, count.Total, n, count.Requests)
 	}
 
 	acctest.MustRun(t, group, "destroy", "-auto-approve")
 
 	count = counted(t, target, workspace, "plan", "-detailed-exitcode")
-	if count.Total > 4 { // Two are the login and the cluster's name.
-		t.Errorf("the refresh took %d calls, want at most 4: %v", count.Total, count.Requests)
+	if count.Total > 5 { // Three are the login, and the cluster's name and CA.
+		t.Errorf("the refresh took %d calls, want at most 5: %v", count.Total, count.Requests)
 	}
 
 	for what, extra := range map[string]string{

@@ -46,7 +46,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.AddWarning("A firewall is gone: another guest has its VMID",
 			"The firewall of "+j.scope.String()+" is gone: another guest has its VMID.\n\n"+err.Error())
 		fallthrough
-	case gone, j.isGoneWithNode(ctx, err):
+	case gone, j.isGoneWithNode(ctx, err), err == nil && j.isBlank(has) && r.Data.IsRebuilt(ctx):
 		resp.State.RemoveResource(ctx)
 		return
 	case err != nil:
@@ -93,6 +93,11 @@ func classifyGone(err error) (gone, unmanaged bool) {
 // isGoneWithNode reports whether a node's firewall could not be reached because the node is removed.
 func (j *job) isGoneWithNode(ctx context.Context, err error) bool {
 	return err != nil && !j.scope.IsGuest() && j.client.View.IsRemoved(ctx, j.scope.Node)
+}
+
+// isBlank reports whether the firewall is that of the cluster or a node, which always exists, and has no entries.
+func (j *job) isBlank(has ruleset) bool {
+	return (j.scope.Kind == proxmox.FirewallCluster || j.scope.Kind == proxmox.FirewallNode) && len(has.rules)+len(has.sets)+len(has.aliases) == 0
 }
 
 func isGone(err error) bool {

@@ -122,6 +122,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
+	if r.Data.IsRebuilt(ctx) {
+		resp.State.RemoveResource(ctx)
+		return
+	}
 	waiting, err := needsApply(ctx, client)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)

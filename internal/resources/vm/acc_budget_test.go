@@ -89,7 +89,7 @@ resource "proxmox_vm" "many" {
 func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `"]` }
 
 // TestAccVM_refreshBudget refreshes 100 VMs on three nodes. It allows one call per VM, one cluster
-// list, one list per node, one login, and one read of the cluster's name.
+// list, one list per node, one login, and the reads of the cluster's name and CA.
 func TestAccVM_refreshBudget(t *testing.T) {
 	acctest.Long(t, "creates a hundred VMs")
 	target := acctest.New(t, pvelab.Options{Speed: fast, MaxTLSVersion: tls.VersionTLS13}).WithConnections() // Its handshakes count.
@@ -103,7 +103,7 @@ func TestAccVM_refreshBudget(t *testing.T) {
 	// On a busy machine the refresh outlasts the idle timeout of connections, and each expiry opens
 	// three more.
 	late := int(time.Since(begun) / (4 * time.Second))
-	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+6, count)
+	within(t, fmt.Sprintf("refresh of %d VMs", number), count.Total, number+7, count)
 	t.Logf("%d connections, %d bytes", count.Connections, count.Bytes)
 	if most := 16 + 3*late; count.Connections == 0 || count.Connections > most {
 		t.Errorf("the refresh opened %d connections, want 1 to %d", count.Connections, most)

@@ -6,7 +6,6 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -21,7 +20,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 // newPool returns a new lab, and the resource of a pool in it.
 func newPool(t *testing.T, standalone bool) (*protocol.Lab, *protocol.Resource) {
 	t.Helper()
-	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 100, Standalone: standalone}, provider.New("test")(), "full", nil)
+	lab := newLab(t, pvelab.Options{Standalone: standalone})
 	r := lab.Manage(t, "proxmox_pool")
 	if diagnostics := r.Run(t, pool).Diagnostics(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -31,14 +30,15 @@ func newPool(t *testing.T, standalone bool) (*protocol.Lab, *protocol.Resource) 
 
 func TestStateLearnsItsCluster(t *testing.T) {
 	t.Parallel()
-	alone, joining := newPool(t, true)
-	cluster, older := newPool(t, false)
-	older.LosePrivate()
-	for _, r := range []*protocol.Resource{joining, older} {
+	alone, released := newPool(t, true)
+	asReleased(t, released, "standalone:pve1 10.99.0.1")
+	cluster, killed := newPool(t, false)
+	killed.LosePrivate()
+	for _, r := range []*protocol.Resource{released, killed} {
 		r.HandTo(cluster.Server)
 		r.WantEmpty(t, pool.Config)
 		r.HandTo(alone.Server)
-		r.Refresh(t).Single(t, refusal, `previous_cluster = "lab"`)
+		r.Refresh(t).Single(t, refusal, `in the cluster "lab" with the CA`)
 	}
 }
 
@@ -60,6 +60,7 @@ func TestNameIsReadAgainBeforeAChange(t *testing.T) {
 	t.Parallel()
 	alone, namesake := newPool(t, true)
 	_, r := newPool(t, false)
+	asReleased(t, r, "lab")
 	r.HandTo(alone.Server)
 	heal := alone.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/cluster/status", Status: http.StatusInternalServerError, Text: "no status", Times: -1})
 	r.Run(t, protocol.Step{}).Applying.Single(t, `connected to the cluster "lab"`, "no status")
@@ -109,6 +110,25 @@ resource "proxmox_backup_job" "nightly" {
 	acctest.EmptyPlan(t, workspace)
 }
 
+func TestAccRestartedLab(t *testing.T) {
+	t.Parallel()
+	const resources = `
+resource "proxmox_cluster_options" "all" { keyboard = "de" }
+resource "proxmox_vm" "db" {
+  name     = "db"
+  template = 9000
+  power    = "stopped"
+}
+`
+	before, after := acctest.OnlyLab(t, "needs two clusters"), acctest.OnlyLab(t, "needs two clusters")
+	workspace := before.Workspace(t)
+	for _, target := range []*acctest.Target{before, after} {
+		acctest.Must(t, workspace.Write(target.Provider()+resources))
+		acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "2 added, 0 changed, 0 destroyed")
+	}
+	acctest.EmptyPlan(t, workspace)
+}
+
 // TestAccRenamedCluster checks that an apply without changes records the new name.
 func TestAccRenamedCluster(t *testing.T) {
 	t.Parallel()
@@ -125,11 +145,13 @@ func TestAccRenamedCluster(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 }
 
+// TestNodeOfTheSameNameAtAnotherAddress has a state without a CA.
 func TestNodeOfTheSameNameAtAnotherAddress(t *testing.T) {
 	t.Parallel()
 	const warning = "The state may belong to another node"
 	alone, r := newPool(t, true)
-	other := protocol.NewLabOf(t, pvelab.Options{Speed: 100, Nodes: []string{"pve2", "pve1"}}, provider.New("test")(), "full", nil)
+	asReleased(t, r, "standalone:pve1 10.99.0.1")
+	other := newLab(t, pvelab.Options{Nodes: []string{"pve2", "pve1"}})
 	_, err := other.Do(http.MethodPost, "/pools", map[string]string{"poolid": "web"})
 	protocol.Must(t, err)
 	wantQuiet := func() {
@@ -140,11 +162,13 @@ func TestNodeOfTheSameNameAtAnotherAddress(t *testing.T) {
 	}
 	r.HandTo(other.Server)
 	r.Run(t, pool).Planning.Warnings().Single(t, warning, "10.99.0.1", "10.99.0.2", `previous_cluster = "standalone:pve1"`)
-	other.Restart(t) // The CLI shows no warning of the refresh before a destroy.
-	r.Save(t, protocol.Step{NoRefresh: true}).Planning.Warnings().Single(t, warning)
+	for _, step := range []protocol.Step{{}, {NoRefresh: true}, commented} {
+		r.Run(t, step).Planning.Errors().Single(t, warning)
+	}
 	r.HandTo(alone.Server)
 	wantQuiet()
 
+	asReleased(t, r, "standalone:pve1 10.99.0.1")
 	r.HandTo(other.Server)
 	for _, previous := range []any{"standalone:pve1", nil} {
 		other.Configure(t, other.Block().With(t, "previous_cluster", previous))

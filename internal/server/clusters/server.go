@@ -12,49 +12,50 @@
 package clusters
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
-	"strings"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// privateCluster contains the [Identity] of a resource's cluster: its name, then a space and the address
-// of a standalone node. The wrapper writes it for every resource, and compares it with the connected
-// cluster.
-const privateCluster tfbase.PrivateKey[string] = "cluster"
-
-// Identity is what a resource knows of its cluster.
-type Identity struct {
-	// Name is the cluster's name, "standalone:<node>", or "" if it is not known.
-	Name string
-	// Address is the IP address of a standalone node.
-	Address string
-}
-
-// Effort is what a check does if the cluster's name could not be read so far.
+// Effort is what a check does if the cluster's identity is in doubt, or could not be read so far.
 type Effort int
 
 const (
-	// IfKnown accepts the cluster.
-	IfKnown Effort = iota
-	// Retry reads the name again, and accepts the cluster if that fails.
+	// Lenient accepts the cluster in both cases. All other efforts reject one that is in doubt.
+	Lenient Effort = iota
+	// IfKnown accepts a cluster whose identity could not be read.
+	IfKnown
+	// Retry reads the identity again, and accepts the cluster if that fails.
 	Retry
-	// Insist reads the name again, and returns an error if that fails.
+	// Insist reads the identity again, and rejects the cluster if that fails.
 	Insist
 )
 
+// Verdict is what a check says of the cluster for one resource.
+type Verdict struct {
+	// Refusal has an error if the resource must not be used here.
+	Refusal diag.Diagnostics
+	// Relation is [handover.ClusterRebuilt] if, despite the refusal, a resource that is gone may leave the state.
+	Relation handover.Cluster
+	// Current is what the resource records in place of its recorded identity.
+	Current Identity
+}
+
+func (v Verdict) refusal() []*tfprotov6.Diagnostic {
+	return convert(v.Refusal, tfprotov6.DiagnosticSeverityError)
+}
+
 // Cluster is the cluster that the provider is connected to.
 type Cluster interface {
-	// Identity returns what a resource records in place of its recorded identity.
-	Identity(recorded Identity) Identity
-	// Check returns an error if it is known not to be the cluster with the recorded name.
-	Check(ctx context.Context, recorded string, effort Effort) diag.Diagnostics
+	// Check compares it with the cluster that a resource has recorded.
+	Check(ctx context.Context, recorded Identity, effort Effort) Verdict
 	// Doubt returns a warning if it may be another one despite its name.
 	Doubt(recorded Identity) diag.Diagnostics
 	// MayBeDownFor reports whether a type of resource is applied even if the cluster does not respond.
@@ -89,43 +90,47 @@ func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	recorded := recordedIn(req.Private)
 	kept := &tfprotov6.ReadResourceResponse{NewState: req.CurrentState, Private: req.Private, NewIdentity: req.CurrentIdentity}
-	if kept.Diagnostics = s.check(ctx, recorded, IfKnown); kept.Diagnostics != nil {
+	verdict := s.check(ctx, recorded, Lenient)
+	if kept.Diagnostics = verdict.refusal(); kept.Diagnostics != nil && verdict.Relation != handover.ClusterRebuilt {
 		return kept, nil
 	}
-	resp, err := s.Server.ReadResource(ctx, req)
+	resp, err := s.Server.ReadResource(handover.WithCluster(ctx, verdict.Relation), req)
 	if err != nil {
 		return nil, err
 	}
 	isGone := resp.NewState != nil && rawvalue.Of(resp.NewState).IsNull()
-	effort := IfKnown
+	effort := Lenient // Another resource may have read the identity meanwhile, so it is checked again.
 	if isGone {
 		effort = Insist
 	}
-	current := s.identity(recorded) // Another resource may have read it meanwhile, so it is checked again.
-	if kept.Diagnostics = s.check(ctx, recorded, effort); kept.Diagnostics != nil {
+	verdict = s.check(ctx, recorded, effort)
+	if kept.Diagnostics = verdict.refusal(); kept.Diagnostics != nil && (!isGone || verdict.Relation != handover.ClusterRebuilt) {
 		return kept, nil
 	}
 	resp.Diagnostics = append(resp.Diagnostics, s.doubt(recorded)...)
-	if current == recorded {
+	if verdict.Current == recorded {
 		return resp, nil
 	}
-	if isGone && recorded.Name != "" && recorded.Name != current.Name {
+	if isGone && verdict.Current.succeeds(recorded) {
 		resp.Diagnostics = append(resp.Diagnostics, &tfprotov6.Diagnostic{
 			Severity: tfprotov6.DiagnosticSeverityWarning, Summary: "A resource of the previous cluster is removed from the state",
-			Detail: "The resource was last seen in " + recorded.Name + ", and does not exist in " + current.Name + ". If " + recorded.Name +
-				" still exists, the resource stays there, unmanaged. To keep it, do not apply, and correct the provider's endpoint.",
+			Detail: fmt.Sprintf("The resource was last seen in %s, and does not exist in %s. If the former still exists, the resource stays "+
+				"there, unmanaged. To keep it, do not apply, and correct the provider's endpoint.", recorded, verdict.Current),
 		})
 	}
-	resp.Private, err = record(resp.Private, current)
+	resp.Private, err = record(resp.Private, verdict.Current)
 	return resp, err
 }
 
 // PlanResourceChange checks a resource that may not have been refreshed, and tells the apply which
 // cluster the plan is for.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	recorded := recordedIn(req.PriorPrivate)
-	current := s.identity(recorded)
-	if refusal := s.check(ctx, recorded, IfKnown); refusal != nil {
+	recorded, effort := recordedIn(req.PriorPrivate), IfKnown
+	if bytes.Equal(rawvalue.Of(req.PriorState), rawvalue.Of(req.ProposedNewState)) {
+		effort = Lenient
+	}
+	verdict := s.check(ctx, recorded, effort)
+	if refusal := verdict.refusal(); refusal != nil {
 		return &tfprotov6.PlanResourceChangeResponse{Diagnostics: refusal}, nil
 	}
 	resp, err := s.Server.PlanResourceChange(ctx, req)
@@ -133,8 +138,8 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		return nil, err
 	}
 	resp.Diagnostics = append(resp.Diagnostics, s.doubt(recorded)...)
-	if current != recorded {
-		resp.PlannedPrivate, err = record(resp.PlannedPrivate, current)
+	if verdict.Current != recorded {
+		resp.PlannedPrivate, err = record(resp.PlannedPrivate, verdict.Current)
 	}
 	return resp, err
 }
@@ -145,29 +150,23 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	if cluster := s.cluster.Load(); cluster != nil && (*cluster).MayBeDownFor(req.TypeName) {
 		effort = Retry
 	}
-	if refusal := s.check(ctx, recorded, effort); refusal != nil {
+	verdict := s.check(ctx, recorded, effort)
+	if refusal := verdict.refusal(); refusal != nil {
 		return &tfprotov6.ApplyResourceChangeResponse{Diagnostics: refusal}, nil // The CLI keeps the state that it has.
 	}
-	resp, err := s.Server.ApplyResourceChange(ctx, req)
+	resp, err := s.Server.ApplyResourceChange(handover.WithCluster(ctx, verdict.Relation), req)
 	if err == nil && !rawvalue.Of(resp.NewState).IsNull() {
-		resp.Private, err = record(resp.Private, s.identity(recorded))
+		resp.Private, err = record(resp.Private, verdict.Current)
 	}
 	return resp, err
 }
 
-func (s *server) identity(recorded Identity) Identity {
-	if cluster := s.cluster.Load(); cluster != nil {
-		return (*cluster).Identity(recorded)
-	}
-	return recorded
-}
-
-func (s *server) check(ctx context.Context, recorded Identity, effort Effort) []*tfprotov6.Diagnostic {
+func (s *server) check(ctx context.Context, recorded Identity, effort Effort) Verdict {
 	cluster := s.cluster.Load()
-	if cluster == nil || recorded.Name == "" {
-		return nil
+	if cluster == nil {
+		return Verdict{Current: recorded}
 	}
-	return convert((*cluster).Check(ctx, recorded.Name, effort), tfprotov6.DiagnosticSeverityError)
+	return (*cluster).Check(ctx, recorded, effort)
 }
 
 func (s *server) doubt(recorded Identity) []*tfprotov6.Diagnostic {
@@ -182,29 +181,4 @@ func convert(diags diag.Diagnostics, severity tfprotov6.DiagnosticSeverity) (con
 		converted = append(converted, &tfprotov6.Diagnostic{Severity: severity, Summary: each.Summary(), Detail: each.Detail()})
 	}
 	return converted
-}
-
-// recordedIn returns the cluster in a private state, if any. The framework reports one that is damaged.
-func recordedIn(private []byte) (recorded Identity) {
-	var keys map[string][]byte
-	var text string
-	if json.Unmarshal(private, &keys) == nil && json.Unmarshal(keys[string(privateCluster)], &text) == nil {
-		recorded.Name, recorded.Address, _ = strings.Cut(text, " ")
-	}
-	return recorded
-}
-
-// record returns a private state with a cluster's identity, unless that is not known.
-func record(private []byte, cluster Identity) (_ []byte, err error) {
-	if cluster.Name == "" {
-		return private, nil
-	}
-	keys := map[string][]byte{}
-	if len(private) > 0 && (json.Unmarshal(private, &keys) != nil || keys == nil) {
-		return private, nil //nolint:nilerr // It is another provider's, until the refresh after its move.
-	}
-	if keys[string(privateCluster)], err = json.Marshal(strings.TrimSpace(cluster.Name + " " + cluster.Address)); err != nil {
-		return nil, err
-	}
-	return json.Marshal(keys)
 }

@@ -48,6 +48,7 @@ func TestAddresses(t *testing.T) {
 				})
 			}
 			run("another cluster", w.useAnotherCluster)
+			run("rebuilt cluster", w.useRebuiltCluster)
 			run("renamed, destroy first", func(t *testing.T) { w.rename(t, true) })
 			run("renamed, create first", func(t *testing.T) { w.rename(t, false) })
 			run("create_before_destroy", w.replaceCreatingFirst)
@@ -151,6 +152,19 @@ func (w *world) importAndForget(t *testing.T) {
 	w.lab.Elsewhere(t)
 	wantNoError(t, saved.Apply(t))
 	w.harness().Resource = imported
+}
+
+// useRebuiltCluster checks that the resource leaves the state in an empty cluster of the same name.
+func (w *world) useRebuiltCluster(t *testing.T) {
+	r, block := *w.harness().Resource, w.lab.Block()
+	for _, name := range []string{"endpoint", "ca_pem", "token_id", "token_secret", "username", "password"} {
+		delete(block, name)
+	}
+	r.HandTo(protocol.NewLabOf(t, pvelab.Options{Speed: labSpeed}, provider.New("test")(), "full", block).Server)
+	wantNoError(t, r.Refresh(t))
+	if r.State != nil {
+		t.Error("the resource stays in the state")
+	}
 }
 
 // useAnotherCluster checks that no command gets past the cluster's name, and that the state stays.

@@ -33,6 +33,9 @@ var mutants = []mutant{
 	{name: "cluster-of-a-state-is-ignored", edits: []edit{
 		{"server/clusters/server.go", "if cluster == nil", "OLD || PLANTED"},
 	}, only: test{"server/clusters", "TestStateLearnsItsCluster"}},
+	{name: "ca-of-a-state-is-ignored", edits: []edit{
+		{"provider/cluster.go", `case recorded.CA == "" || c.ca() == ""`, "OLD || PLANTED"},
+	}, only: test{"server/clusters", "TestNamesakesInAnotherCluster"}},
 
 	// The comparison with the plan.
 	{name: "slots-are-not-compared", edits: []edit{
