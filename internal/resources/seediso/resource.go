@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -71,6 +72,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
 	stored, there := state.current()
+	isRebuilt := handover.ClusterOf(ctx) == handover.ClusterRebuilt
+	if !there && isRebuilt {
+		resp.State.RemoveResource(ctx)
+	}
 	if !there || r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
@@ -88,6 +93,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the seed "+stored.VolID, err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the seed "+stored.VolID, err)
+	case size == 0 && isRebuilt:
+		resp.State.RemoveResource(ctx)
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:

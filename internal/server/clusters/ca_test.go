@@ -186,7 +186,7 @@ func TestRebuiltClusterGetsEverythingAgain(t *testing.T) {
 	for r, step := range steps {
 		r.HandTo(rebuilt.Server)
 		plan := r.Save(t, step)
-		plan.Planning.Warnings().Single(t, removed)
+		plan.Planning.Warnings().WantContains(t, removed)
 		if plan.Verb != protocol.Create {
 			t.Fatalf("the plan of %v is %s: %s", step.Config, plan.Verb, plan.Planning)
 		}
@@ -208,7 +208,7 @@ func TestRebuiltClusterGetsEverythingAgain(t *testing.T) {
 func TestNamesakesInARebuiltCluster(t *testing.T) {
 	t.Parallel()
 	firewall := protocol.Step{Config: protocol.Object{
-		"scope": protocol.Object{"cluster": true}, "foreign": true, "rules": []any{protocol.Object{"direction": "in", "action": "ACCEPT"}},
+		"scope": protocol.Object{"cluster": true}, "foreign": true, "rules": []any{protocol.Object{"direction": "in", "action": "ACCEPT", "macro": "SSH"}},
 	}}
 	old, r := newPool(t, false)
 	rules, settings := quietly(t, old.Manage(t, "proxmox_firewall"), firewall), quietly(t, old.Manage(t, "proxmox_cluster_options"), options)

@@ -1,6 +1,8 @@
 // Package clusters records in each resource's private state which cluster it is in, and rejects its
 // refresh, plan and apply against another one.
 //
+// The cluster's CA identifies it. In a rebuilt cluster a refresh may drop a resource, but not keep one.
+//
 // The CLI sends no private state with a create, nor with the plan of a tainted resource. So only a
 // refresh checks a tainted resource, and nothing checks the creates of a saved plan.
 //
@@ -154,7 +156,7 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	if refusal := verdict.refusal(); refusal != nil {
 		return &tfprotov6.ApplyResourceChangeResponse{Diagnostics: refusal}, nil // The CLI keeps the state that it has.
 	}
-	resp, err := s.Server.ApplyResourceChange(handover.WithCluster(ctx, verdict.Relation), req)
+	resp, err := s.Server.ApplyResourceChange(ctx, req)
 	if err == nil && !rawvalue.Of(resp.NewState).IsNull() {
 		resp.Private, err = record(resp.Private, verdict.Current)
 	}

@@ -160,7 +160,11 @@ func (w *world) useRebuiltCluster(t *testing.T) {
 	for _, name := range []string{"endpoint", "ca_pem", "token_id", "token_secret", "username", "password"} {
 		delete(block, name)
 	}
-	r.HandTo(protocol.NewLabOf(t, pvelab.Options{Speed: labSpeed}, provider.New("test")(), "full", block).Server)
+	rebuilt := protocol.NewLabOf(t, pvelab.Options{Speed: labSpeed}, provider.New("test")(), "full", block)
+	if w.subject.root {
+		rebuilt.LoginAsRoot(t)
+	}
+	r.HandTo(rebuilt.Server)
 	wantNoError(t, r.Refresh(t))
 	if r.State != nil {
 		t.Error("the resource stays in the state")

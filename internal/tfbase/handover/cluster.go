@@ -11,13 +11,13 @@ const (
 	// ClusterConfirmed means that its CA or the setting previous_cluster confirms it, whatever its name.
 	ClusterConfirmed
 	// ClusterRebuilt means that it has the recorded name, another CA, and no guest that the token can see.
-	// Only a refresh gets this, and it is rejected unless it finds the resource gone.
+	// The refresh is rejected unless it finds the resource gone.
 	ClusterRebuilt
 )
 
 type clusterKey struct{}
 
-// WithCluster returns the context for a resource's refresh or apply.
+// WithCluster returns the context for a resource's refresh.
 func WithCluster(ctx context.Context, c Cluster) context.Context {
 	return context.WithValue(ctx, clusterKey{}, c)
 }
