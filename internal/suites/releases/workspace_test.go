@@ -2,8 +2,15 @@ package releases
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -48,6 +55,49 @@ func (e example) open(t *testing.T) (*acctest.Target, *cli.Workspace) {
 	// OpenTofu uses a different registry than the Terraform that recorded the state.
 	registry, _, _ := strings.Cut(provider.Address, "/")
 	renamed = append(renamed, registry, cmp.Or(os.Getenv("TF_ACC_PROVIDER_HOST"), registry))
-	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(strings.NewReplacer(renamed...).Replace(readdressed(string(e.State)))))
+	state := withCAOf(t, target, strings.NewReplacer(renamed...).Replace(readdressed(string(e.State))))
+	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(state))
 	return target, workspace
+}
+
+var privateState = regexp.MustCompile(`("private": ?)("[^"]+")`)
+
+// withCAOf replaces the CA that a state has recorded, if any, because each lab has its own.
+func withCAOf(t *testing.T, target *acctest.Target, state string) string {
+	t.Helper()
+
+	block, _ := pem.Decode(target.Lab.CAPEM())
+	sum := sha256.Sum256(block.Bytes)
+	ca := strconv.Quote(strings.ReplaceAll(fmt.Sprintf("% X", sum[:8]), " ", ":"))
+	return privateState.ReplaceAllStringFunc(state, func(field string) string {
+		parts := privateState.FindStringSubmatch(field)
+		var private []byte
+		var keys map[string][]byte
+		if json.Unmarshal([]byte(parts[2]), &private) != nil || json.Unmarshal(private, &keys) != nil || keys["cluster_ca"] == nil {
+			return field
+		}
+		keys["cluster_ca"] = []byte(ca)
+		private, err := json.Marshal(keys)
+		acctest.Must(t, err)
+		return parts[1] + strconv.Quote(base64.StdEncoding.EncodeToString(private))
+	})
+}
+
+// TestAccStateMovesToAnotherLab checks that the state of the next release can be replayed.
+func TestAccStateMovesToAnotherLab(t *testing.T) {
+	t.Parallel()
+
+	const pool = `resource "proxmox_pool" "web" { name = "web" }`
+	var workspace *cli.Workspace
+	var target *acctest.Target
+	var states [][]byte
+	for range 2 {
+		target = acctest.OnlyLab(t, "needs two clusters")
+		workspace = target.Workspace(t)
+		acctest.Must(t, workspace.Write(target.Provider()+pool))
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		states = append(states, readFile(t, filepath.Join(workspace.Dir(), "terraform.tfstate")))
+	}
+	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(withCAOf(t, target, string(states[0]))))
+	acctest.EmptyPlan(t, workspace)
 }
