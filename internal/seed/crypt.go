@@ -12,6 +12,12 @@ import (
 // hashed matches a password that cloud-init treats as already hashed.
 var hashed = regexp.MustCompile(`^\$(1|2a|2y|5|6)(\$[^:\s]+){2}$`)
 
+// newerHash matches a hash of yescrypt, scrypt or bcrypt that cloud-init and Proxmox VE take for a password in plain text.
+var newerHash = regexp.MustCompile(`^\$(y|gy|7|2b)(\$[./A-Za-z0-9]+){2,3}$`)
+
+// IsNewerHash reports whether a password is a hash that Proxmox VE does not recognize.
+func IsNewerHash(password string) bool { return newerHash.MatchString(password) }
+
 // cryptAlphabet is the base64 alphabet of crypt(3).
 const cryptAlphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 

@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ func (d Defaults) VendorData(f Files) (string, error) {
 		DisableRoot *bool  `yaml:"disable_root,omitempty"`
 	}
 	own := ownDataOf(f)
-	if !own.sets("updates") && !own.editsNetworkFile() {
+	if f.NetworkConfig != "" && !own.sets("updates") && !own.editsNetworkFile() {
 		config.Updates.Network.When = []string{"boot"}
 	}
 	if !own.sets("manage_etc_hosts") && !own.replaces("/etc/hosts") {
@@ -57,7 +58,7 @@ func (d Defaults) VendorData(f Files) (string, error) {
 const networkFile = "50-cloud-init"
 
 // WhyNetworkStays explains why a guest would not take a changed network at its next boot, as long as
-// its instance ID stays. It returns "" if the guest takes it. windows is as in [Network.Unsupported].
+// its instance ID stays. It returns "" if the guest takes it from a seed that has a network. windows is as in [Network.Unsupported].
 func WhyNetworkStays(f Files, windows bool) string {
 	switch system := SystemOf(f.UserData); {
 	case system == Talos:
@@ -76,6 +77,39 @@ func WhyNetworkStays(f Files, windows bool) string {
 		return "the user data disables the vendor data, and does not set updates: {network: {when: [boot]}} itself"
 	case own.editsNetworkFile():
 		return "the seed's data refers to the network file " + networkFile + ", so cloud-init is not told to rewrite that file at each boot"
+	}
+	return ""
+}
+
+// SetsUpdates reports whether the data itself decides when cloud-init applies the network.
+func SetsUpdates(f Files) bool { return ownDataOf(f).sets("updates") }
+
+// networkEdits match, by a name for messages, what changes or deletes the configuration that cloud-init has written. A file or
+// a profile beside it is not rewritten.
+var networkEdits = []struct {
+	name    string
+	pattern *regexp.Regexp
+}{
+	{"nmcli", regexp.MustCompile(`\bnmcli\W+(\w+\W+)?c\w*\W+(mod|del|edit)\w*\W+(id\W+)?(cloud-init|System\b|(eth|ens)\d)|\bnmcli\W+c\w*\W+(mod|del)\w*\s+"?\$`)},
+	{"netplan set", regexp.MustCompile(`\bnetplan\W+set\b`)},
+	{"the files in /etc/netplan", regexp.MustCompile(`\b(rm|mv|sed)\b.*/etc/netplan/\*`)},
+	{"the files in /etc/network/interfaces.d", regexp.MustCompile(`\b(rm|mv|sed)\b.*/etc/network/interfaces\.d/\*`)},
+	{"the profiles of NetworkManager", regexp.MustCompile(`system-connections/cloud-init-|\b(rm|mv|sed)\b.*(system-connections/\*|network-scripts/ifcfg-)`)},
+}
+
+// UndoneNetworkEdit names the way in which the data changes a network that cloud-init rewrites at each boot, or returns "".
+func UndoneNetworkEdit(f Files) string {
+	if SystemOf(f.UserData) != CloudInit || WhyNetworkStays(f, false) != "" || DisablesNetwork(f) || SetsUpdates(f) {
+		return ""
+	}
+	if root, err := mapping(f.NetworkConfig); err == nil && isDisabled(cmp.Or(valueOf(root, "network"), root)) {
+		return ""
+	}
+	texts := ownDataOf(f).texts
+	for _, edit := range networkEdits {
+		if slices.ContainsFunc(texts, edit.pattern.MatchString) {
+			return edit.name
+		}
 	}
 	return ""
 }

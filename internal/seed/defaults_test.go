@@ -1,6 +1,7 @@
 package seed_test
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -24,7 +25,7 @@ func TestOwnDataWinsOverDefaults(t *testing.T) {
 		"#include\nhttps://example.test/data\n":                     name,
 		"#cloud-config\ndisable_root: true\n":                       " disable_root",
 	} {
-		for _, files := range []seed.Files{{UserData: data}, {VendorData: data}} {
+		for _, files := range []seed.Files{{UserData: data, NetworkConfig: "version: 2"}, {VendorData: data, NetworkConfig: "version: 2"}} {
 			text, err := seed.Defaults{HostName: "web", Domain: "example.test", User: "root"}.VendorData(files)
 			must(t, err)
 			if got, want := strings.Join(regexp.MustCompile(`(?m)^\w+`).FindAllString(text, -1), " "), strings.Replace(all, omitted, "", 1); got != want {
@@ -34,6 +35,39 @@ func TestOwnDataWinsOverDefaults(t *testing.T) {
 				t.Errorf("%q: the network stays because %q", data, why)
 			}
 		}
+	}
+}
+
+func TestUndoneNetworkEdits(t *testing.T) {
+	t.Parallel()
+	for commands, want := range map[string]bool{
+		`nmcli connection modify "cloud-init eth0" ipv4.method manual`: true,
+		`[nmcli, con, mod, System eth0, ipv4.dns, 10.0.0.1]`:           true,
+		`nmcli c del "$name"`:                                           true,
+		`rm -f /etc/netplan/*.yaml`:                                     true,
+		`netplan set ethernets.eth0.mtu=1400`:                           true,
+		`nmcli connection add type vlan; nmcli connection modify vlan5`: false,
+		`nmcli device status`:                                           false,
+		`cp /root/vlan.yaml /etc/netplan/60-vlan.yaml`:                  false,
+		`chmod 600 /etc/netplan/*.yaml`:                                 false,
+		`rm /etc/netplan/50-cloud-init.yaml; rm /etc/netplan/*`:         false,
+	} {
+		files := seed.Files{UserData: "#!/bin/sh\n" + commands}
+		if got := seed.UndoneNetworkEdit(files); (got != "") != want {
+			t.Errorf("%s: got %q", commands, got)
+		}
+		files.NetworkConfig = "network: {config: disabled}"
+		if got := seed.UndoneNetworkEdit(files); got != "" {
+			t.Errorf("%s: got %q, although the network is disabled", commands, got)
+		}
+	}
+}
+
+func TestLowerMACs(t *testing.T) {
+	t.Parallel()
+	const config = `{LAN: {match: {"macaddress": "%s"}}, mac_address: %[1]s, addresses: ["2001:DB:8:AA:BB:CC:DD:EE/64"]}`
+	if got := seed.LowerMACs(fmt.Sprintf(config, "BC:24:11:AA:00:0F")); got != fmt.Sprintf(config, "bc:24:11:aa:00:0f") {
+		t.Error(got)
 	}
 }
 

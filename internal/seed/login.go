@@ -31,14 +31,17 @@ func (l Login) VendorData(given ...string) (string, error) {
 	}
 	// A user given as a string instead of an object is deprecated.
 	var config struct {
-		User     map[string]string `yaml:"user,omitempty"`
-		Password string            `yaml:"password,omitempty"`
-		Chpasswd map[string]bool   `yaml:"chpasswd,omitempty"`
+		User     map[string]any  `yaml:"user,omitempty"`
+		Password string          `yaml:"password,omitempty"`
+		Chpasswd map[string]bool `yaml:"chpasswd,omitempty"`
 	}
+	config.User = map[string]any{}
 	if l.User != "" {
-		config.User = map[string]string{"name": l.User}
+		config.User["name"] = l.User
 	}
-	if l.Password != "" {
+	if IsNewerHash(l.Password) {
+		config.User["hashed_passwd"], config.User["lock_passwd"] = l.Password, false
+	} else if l.Password != "" {
 		config.Password = l.Password
 		if !hashed.MatchString(l.Password) {
 			config.Password = crypt(l.Password, saltOf(l.Owner))
@@ -124,6 +127,15 @@ func VendorDataDropsLogin(f Files) bool {
 	own := ownDataOf(f)
 	usesVendorList := !ownDataOf(Files{UserData: f.UserData}).sets("users") && !isOff(own.value("vendor_data"))
 	return usesVendorList && !own.sets("user") && lacksDefault(own.value("users"))
+}
+
+// UserDataDropsHash reports whether the user data replaces the object user, which carries a password for which [IsNewerHash] holds.
+func UserDataDropsHash(f Files, l Login) bool {
+	if !IsNewerHash(l.Password) {
+		return false
+	}
+	user := ownDataOf(Files{UserData: f.UserData}).value("user")
+	return user != nil && user.Kind == yaml.ScalarNode
 }
 
 func (l Login) conflict(config *yaml.Node, named bool) *InputError {

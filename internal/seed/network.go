@@ -2,6 +2,7 @@ package seed
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,6 +11,14 @@ import (
 type Network struct {
 	Interfaces []Interface
 	Resolver
+}
+
+// Names returns the names of the interfaces.
+func (n Network) Names() (names []string) {
+	for _, each := range n.Interfaces {
+		names = append(names, each.Name)
+	}
+	return names
 }
 
 // Resolver has the addresses of name servers, and search domains.
@@ -84,11 +93,17 @@ type entryV1 struct {
 }
 
 type subnet struct {
-	Type    string   `yaml:"type"`
-	Address string   `yaml:"address,omitempty"`
-	Gateway string   `yaml:"gateway,omitempty"`
-	Servers []string `yaml:"dns_nameservers,omitempty"`
-	Search  []string `yaml:"dns_search,omitempty"`
+	Type    string    `yaml:"type"`
+	Address string    `yaml:"address,omitempty"`
+	Gateway string    `yaml:"gateway,omitempty"`
+	Servers []string  `yaml:"dns_nameservers,omitempty"`
+	Search  []string  `yaml:"dns_search,omitempty"`
+	Routes  []routeV1 `yaml:"routes,omitempty"`
+}
+
+type routeV1 struct {
+	Network string `yaml:"network"`
+	Gateway string `yaml:"gateway"`
 }
 
 func (n Network) version1(system System) networkV1 {
@@ -100,13 +115,13 @@ func (n Network) version1(system System) networkV1 {
 		}
 		switch {
 		case each.IPv4.Address != "":
-			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4))
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4, system, each.IPv6.Auto))
 		case each.IPv4.DHCP:
 			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp"}) // cloudbase-init fails on "dhcp4".
 		}
 		switch {
 		case each.IPv6.Address != "":
-			entry.Subnets = append(entry.Subnets, n.staticSubnet("static6", each.IPv6))
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static6", each.IPv6, system, false))
 		case each.IPv6.DHCP && (system != Ignition || !each.IPv4.DHCP): // Afterburn would drop DHCP for IPv4.
 			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp6"})
 		case each.IPv6.Auto && system != Cloudbase: // It fails on this type, and SLAAC is the default of Windows.
@@ -120,16 +135,34 @@ func (n Network) version1(system System) networkV1 {
 	return config
 }
 
-// staticSubnet repeats the resolver in the subnet, for renderers that configure DNS by interface. It
-// does not if a server has the other IP version, since cloudbase-init would not sort it out there.
-func (n Network) staticSubnet(kind string, ip IP) subnet {
-	s := subnet{Type: kind, Address: ip.Address, Gateway: ip.Gateway}
-	isOtherVersion := func(server string) bool { return strings.Contains(server, ":") != strings.Contains(ip.Address, ":") }
-	if len(n.Servers) > 0 && !slices.ContainsFunc(n.Servers, isOtherVersion) {
-		s.Servers, s.Search = n.Servers, n.Search
+// staticSubnet repeats the resolver in the subnet, for renderers that configure DNS by interface. It leaves out the servers
+// of the other IP version: cloudbase-init would not sort them out, and NetworkManager's renderer may turn that version off
+// for them. It does neither to an interface with SLAAC.
+//
+// cloud-init 22.4 does not mark a gateway outside the subnet as on the link, so that gets a route of its own.
+func (n Network) staticSubnet(kind string, ip IP, system System, hasSLAAC bool) subnet {
+	s := subnet{Type: kind, Address: ip.Address, Gateway: ip.Gateway, Servers: n.Servers}
+	isSix := strings.Contains(ip.Address, ":")
+	if !hasSLAAC || system != CloudInit {
+		s.Servers = slices.DeleteFunc(slices.Clone(n.Servers), func(server string) bool { return strings.Contains(server, ":") != isSix })
+	}
+	if len(s.Servers) > 0 {
+		s.Search = n.Search
+	}
+	switch {
+	case system != CloudInit || !ip.hasOutsideGateway():
+	case isSix:
+		s.Routes = []routeV1{{ip.Gateway + "/128", "::"}}
+	default:
+		s.Routes = []routeV1{{ip.Gateway + "/32", "0.0.0.0"}}
 	}
 	return s
 }
+
+var namedMAC = regexp.MustCompile(`\bmac_?address["']?\s*:\s*["']?([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}\b`)
+
+// LowerMACs returns a network configuration with its MAC addresses in small letters. cloud-init finds no device by one in capitals.
+func LowerMACs(config string) string { return namedMAC.ReplaceAllStringFunc(config, strings.ToLower) }
 
 type netplan struct {
 	Version   int                 `yaml:"version"`

@@ -54,6 +54,7 @@ func (n Network) Unsupported(f Files, windows bool) []string {
 	}
 	has := func(test func(Interface) bool) bool { return slices.ContainsFunc(n.Interfaces, test) }
 	usesSLAAC := has(func(i Interface) bool { return i.IPv6.Auto })
+	hasOutsideGateway := has(func(i Interface) bool { return i.IPv4.hasOutsideGateway() || i.IPv6.hasOutsideGateway() })
 	name := string(system)
 	switch {
 	case system == Talos:
@@ -66,11 +67,12 @@ func (n Network) Unsupported(f Files, windows bool) []string {
 		add(len(n.Search) > 0, name+" ignores dns.domain."+remedy)
 		add(usesSLAAC, name+` ignores the method "auto".`+remedy)
 		add(has(func(i Interface) bool { return i.IPv4.DHCP && i.IPv6.DHCP }), name+" cannot use DHCP for both IP versions, so the guest gets no DHCPv6."+remedy)
-		add(has(func(i Interface) bool { return i.IPv4.hasOutsideGateway() || i.IPv6.hasOutsideGateway() }), name+" adds no route to a gateway outside the subnet."+remedy)
+		add(hasOutsideGateway, name+" adds no route to a gateway outside the subnet."+remedy)
 	case system == Cloudbase || windows:
 		const remedy = " Set that with a script in the user data."
 		add(len(n.Search) > 0, "cloudbase-init ignores dns.domain."+remedy)
 		add(len(n.Servers) > 0 && !has(Interface.IsStatic), "cloudbase-init ignores dns.servers without a static address."+remedy)
+		add(hasOutsideGateway, "cloudbase-init may add no route to a gateway outside the subnet."+remedy)
 		add(usesSLAAC && system != Cloudbase, `cloudbase-init fails on the method "auto". Remove ipv6 from the interface: Windows uses SLAAC by default.`)
 	}
 	competing := n.competingGateways()

@@ -3,6 +3,7 @@ package seedconfig
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/seed"
 )
@@ -49,8 +49,20 @@ func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnosti
 	if isSet(m.HostName) && seed.SystemOf(files.UserData) == seed.Ignition {
 		problems = append(problems, string(seed.Ignition)+" ignores host_name. Remove it, and write /etc/hostname in the Ignition data.")
 	}
+	if m.namesDevices() && seed.SystemOf(files.UserData) == seed.Ignition {
+		problems = append(problems, string(seed.Ignition)+" renames no interface. Remove name, and write a link file in the Ignition data.")
+	}
 	if len(problems) > 0 {
 		warn(diags, "Part of the seed's network would not work in the guest", at, "%s", strings.Join(problems, "\n"))
+	}
+	if edit := seed.UndoneNetworkEdit(files); edit != "" && m.hasNetwork() && !windows {
+		warn(diags, "Each boot undoes what the seed's data changes in the network", at,
+			"The data changes the network with %s, but cloud-init writes the seed's network again at each boot. Move that change into interfaces or network_config. "+
+				"Or add updates: {network: {when: [boot-new-instance]}} to the data; a changed network of the seed then needs a new instance id.", edit)
+	}
+	if seed.UserDataDropsHash(files, m.login(Context{})) {
+		warn(diags, "The login does not reach the guest", at,
+			"The user data sets user to a name, so cloud-init ignores a hash of this kind in password_wo. Move the name to %s.", at.AtName("user"))
 	}
 	if hasLogin := isSet(m.SSHKeys) || isSet(m.PasswordWOVersion); hasLogin && m.User.IsNull() && seed.VendorDataDropsLogin(files) {
 		warn(diags, "The login does not reach the guest", at,
@@ -80,11 +92,10 @@ type Change struct {
 	Guest string
 	At    path.Path
 
-	Config, State, Plan Model
+	Config, Plan Model
+	State        Former
 	// Prior is the context with which the state's image was built.
 	Prior Context
-	// CurrentFormat is set if that image is known not to have the legacy format.
-	CurrentFormat bool
 	// OtherContents is set if the guest gets another seed, rather than the same one again.
 	OtherContents bool
 	// OtherMAC is set if a network device that the guest configures gets another MAC address.
@@ -114,7 +125,7 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	switch {
 	case !readsOnce:
 		boot.Warn(diags)
-	case c.OtherContents && !c.State.isImported() && !slices.EqualFunc(c.Config.userDataInputs(), c.State.userDataInputs(), settings.IsSame):
+	case c.OtherContents && !c.State.IsImported() && !sameValues(c.Config.userDataInputs(), c.State.userDataInputs()):
 		warn(diags, "The changed user data does not reach the guest", c.At,
 			"Talos and Ignition read the user data only until the system is set up, so %s keeps its configuration. Change it with the system's own tools, or replace the VM.", c.Guest)
 	}
@@ -130,11 +141,33 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 			"Delete that file in the guest before its next boot, or change the network there.", c.Guest)
 	case stays != "" && c.changesNetwork() && !isNew:
 		c.warnNetworkStays(diags, "The network changes for %s, but %s. %s", c.Guest, stays, remedy)
-	case stays == "" && !readsOnce && c.wasLegacy():
+	case stays != "" || readsOnce:
+	case !c.Config.hasNetwork() && !seed.SetsUpdates(files):
+		if (c.OtherMAC || c.State.hasNetwork()) && c.changesNetwork() && !isNew && (c.wasLegacy() || !c.updatedNetwork(prior)) {
+			c.warnNetworkStays(diags, "The seed has no network configuration, so %s keeps the one that it has, which may name a former MAC address. "+
+				`To give it a new one, set %s, for example with the method "dhcp", and boot the guest twice. Or %s; the user data then runs again.`,
+				c.Guest, c.At.AtName("interfaces"), boot.Renew)
+		}
+	case c.wasLegacy():
 		c.warnLegacy(isNew, diags)
-	case c.changesNetwork() && !isNew && !readsOnce && seed.WhyNetworkStays(prior, c.Windows) != "":
-		c.warnTwoBoots(diags, "With the seed's former data, %s applies a network only as a new instance. ")
+	case c.changesNetwork() && !isNew && !c.updatedNetwork(prior):
+		if seed.WhyNetworkStays(prior, c.Windows) != "" {
+			c.warnTwoBoots(diags, "With the seed's former data, %s applies a network only as a new instance. "+twoBoots+postponed)
+		} else {
+			c.warnTwoBoots(diags, "The former seed had no network configuration, so %s keeps its present one at the next boot. "+twoBoots)
+		}
 	}
+}
+
+// updatedNetwork reports whether the former seed, unless it has the legacy format, has told the guest to apply the network
+// at each boot. Release 3128b596 did so even without a network. prior has the former seed's files.
+func (c Change) updatedNetwork(prior seed.Files) bool {
+	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || c.State.IsNamedByBytes() || c.State.IsImported()
+	return hasCause && seed.WhyNetworkStays(prior, c.Windows) == ""
+}
+
+func (m Model) namesDevices() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(m.Interfaces.Elements())), func(device attr.Value) bool { return text(attributes(device)["name"]) != "" })
 }
 
 func (c Change) warnNetworkStays(diags *diag.Diagnostics, format string, values ...any) {
@@ -143,11 +176,12 @@ func (c Change) warnNetworkStays(diags *diag.Diagnostics, format string, values 
 
 const postponed = "Changes of the network that were applied earlier, and never reached the guest, arrive too: check that the configured addresses are the ones that it should have."
 
-// warnTwoBoots warns that the guest does not update its network yet. cause is a format for the guest's name.
-func (c Change) warnTwoBoots(diags *diag.Diagnostics, cause string) {
-	warn(diags, "The guest needs two boots to apply the seed's network", c.At, cause+
-		"The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required "+
-		`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `+postponed, c.Guest)
+const twoBoots = "The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required " +
+	`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `
+
+// warnTwoBoots warns that the guest does not update its network yet. format is for the guest's name.
+func (c Change) warnTwoBoots(diags *diag.Diagnostics, format string) {
+	warn(diags, "The guest needs two boots to apply the seed's network", c.At, format, c.Guest)
 }
 
 // WarnFormerMACs warns if the seed's network names one of the MAC addresses that the guest loses.
@@ -173,7 +207,7 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 			"To get a seed that follows the MAC address, change the seed too, for example by setting %s, and boot the guest twice.", c.Guest, c.At.AtName("host_name"))
 	case !c.OtherContents:
 	case !isNew:
-		c.warnTwoBoots(diags, cause)
+		c.warnTwoBoots(diags, cause+twoBoots+postponed)
 	case slices.ContainsFunc(c.Config.networkInputs(), isSet):
 		warn(diags, "The next boot also applies postponed changes of the network", c.At, cause+"It becomes one now. "+postponed, c.Guest)
 	}
@@ -182,11 +216,11 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 // wasLegacy reports whether the state's image has the legacy format. Without a record, it has unless
 // the state's values give its digest in the current format. An import does not read those values.
 func (c Change) wasLegacy() bool {
-	if c.CurrentFormat || c.State.isImported() {
+	if !c.State.IsNamedByBytes() || c.State.NotLegacy || c.State.IsImported() {
 		return false
 	}
-	image, err := c.State.Image(c.Prior)
-	return err != nil || image.Digest != c.State.SHA256.ValueString()
+	image, err := c.State.namedByBytes(c.Prior, current)
+	return err != nil || image.Digest != c.State.Digest
 }
 
 func (m Model) userDataInputs() []attr.Value {
@@ -203,11 +237,11 @@ func (m Model) instanceInputs() []attr.Value {
 }
 
 func (m Model) networkInputs() []attr.Value {
-	return []attr.Value{m.Interfaces, m.DNS, m.NetworkConfig, m.NetworkConfigWOVersion}
+	return append(m.networkConfigInputs(), m.Interfaces, m.DNS)
 }
 
 func (c Change) changesNetwork() bool {
-	return c.OtherMAC || c.OtherContents && !slices.EqualFunc(c.Config.networkInputs(), c.State.networkInputs(), settings.IsSame)
+	return c.OtherMAC || c.OtherContents && !sameValues(c.Config.networkInputs(), c.State.networkInputs())
 }
 
 func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
@@ -217,11 +251,11 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	if !c.Plan.VolumeID.IsUnknown() {
 		return boot
 	}
-	if !c.State.isImported() {
+	if !c.State.IsImported() {
 		boot.Before, boot.After = c.State.Login(), c.Config.Login()
 		boot.NewPassword = isSet(c.Config.PasswordWOVersion) && !c.Config.PasswordWOVersion.Equal(c.State.PasswordWOVersion)
 		boot.removesPassword = isSet(c.State.PasswordWOVersion) && c.Config.PasswordWOVersion.IsNull()
-		boot.otherData = !slices.EqualFunc(c.Config.dataInputs(), c.State.dataInputs(), settings.IsSame)
+		boot.otherData = !sameValues(c.Config.dataInputs(), c.State.dataInputs())
 	}
 	before, after := c.State.InstanceID.ValueString(), c.plannedID(ctx, files)
 	if isSet(c.State.MetaData) {

@@ -31,7 +31,7 @@ const defaultCustomizeTimeout = 20 * time.Minute
 
 // CustomizeAttributes returns the attributes of the seed that customizes a template.
 func CustomizeAttributes() map[string]schema.Attribute {
-	ofSeed := Form{OfGuest: true}.Attributes()
+	ofSeed := Form{OfGuest: true, withoutNames: true}.Attributes() // A further attribute would change each [Customize.Recipe].
 	interfaces, _ := ofSeed["interfaces"].(schema.MapNestedAttribute)
 	interfaces.MarkdownDescription = "The IP configuration for this one boot, keyed by the template's network device, such as `net0`. Defaults to DHCP on the first device."
 	return map[string]schema.Attribute{

@@ -12,7 +12,8 @@ import (
 
 // Draft holds the inputs for planning a seed.
 type Draft struct {
-	Config, State Model
+	Config Model
+	State  Former
 	// Exists is set if the image in the state exists.
 	Exists bool
 	// Moved is set if the image must be uploaded to a new location, regardless of its contents.
@@ -25,7 +26,7 @@ type Draft struct {
 	// SameContext is set if the image in the state was built with the same Context.
 	SameContext bool
 
-	// Digest is set by Plan to that of a changed image, if its inputs are known.
+	// Digest is set by Plan to the [Identity] of a changed image, if its inputs are known.
 	Digest string
 }
 
@@ -49,8 +50,8 @@ func (d *Draft) Plan(ctx context.Context) (Model, error) {
 	if err != nil {
 		return planned, err
 	}
-	d.Digest = image.Digest
-	stays := d.Exists && !d.Moved && image.Digest != "" && image.Digest == d.State.SHA256.ValueString()
+	d.Digest = Identity(image.Digest)
+	stays := d.Exists && !d.Moved && d.Digest != "" && d.Digest == Identity(d.State.Digest)
 	if !stays {
 		planned.markImageUnknown()
 	}
@@ -71,13 +72,13 @@ func (d *Draft) same() bool {
 	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.HadInstanceID {
 		return false
 	}
-	return (d.SameContext || d.importedWithoutContent()) && d.Config.SameInputs(d.State)
+	return (d.SameContext || d.importedWithoutContent()) && d.Config.SameInputs(d.State.Model)
 }
 
 // importedWithoutContent reports whether the image was imported and no contents are configured. An import cannot
 // read the contents, so a generated configuration has none. Such an image is kept.
 func (d *Draft) importedWithoutContent() bool {
-	return !slices.ContainsFunc(d.Config.content(), isSet) && d.State.isImported()
+	return !slices.ContainsFunc(d.Config.content(), isSet) && d.State.IsImported()
 }
 
 // image builds the configured image. It has no digest while any input is unknown.
@@ -86,7 +87,7 @@ func (d *Draft) image(ctx context.Context) (Image, error) {
 		return Image{}, nil
 	}
 	c := *d.Context
-	c.LegacyDigest = d.Config.DigestToKeep(d.State, d.State.SHA256.ValueString())
+	c.Former = d.State
 	return d.Config.Image(c)
 }
 

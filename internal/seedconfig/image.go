@@ -11,74 +11,47 @@ import (
 type Image struct {
 	*seed.Image
 	InstanceID string
-	// Digest distinguishes the image from the owner's other images. It appears in the state and in
-	// the image's name, where the real digest could be used to test password guesses. It is
-	// therefore the digest of the image with the password's version in place of its hash. It also
-	// leaves out the node's resolver, so that a plan gets it from the configuration alone.
+	// Digest distinguishes the image from the owner's other images: see [Model.inputsDigest].
 	Digest string
-	// Legacy is set if the image has the legacy format.
-	Legacy bool
+	format format
 }
 
-// DigestToKeep returns the [Context.LegacyDigest] for a configuration. digest is that of the prior
-// state's image, which may have been lost.
-func (m Model) DigestToKeep(prior Model, digest string) string {
-	if m.SameInputs(prior) || prior.isImported() {
-		return digest
-	}
-	return ""
-}
+// format is the way in which an image is written.
+type format int
 
-// RepeatsSecrets reports whether a plan has write-only values, and the inputs and the instance ID of the
-// prior state. It is then the same seed, even if such a value has changed without its version, and the
-// digest with it.
-func (m Model) RepeatsSecrets(prior Model) bool {
-	return m.UsesSecrets() && m.SameInputs(prior) && m.InstanceID.Equal(prior.InstanceID)
-}
+const (
+	current     format = iota
+	withCleanup        // The current format with [seed.ProfileCleanup].
+	legacy             // See [seed.NewLegacyImage].
+)
 
 // Image builds the image.
 func (m Model) Image(c Context) (Image, error) {
-	image, err := m.imageIn(c, false)
-	if err != nil || c.LegacyDigest == "" || c.LegacyDigest == image.Digest || m.Extra.isSet() {
-		return image, err
+	if c.Former.IsNamedByBytes() {
+		if image, found, err := m.sameAsFormer(c); found {
+			return image, err
+		}
 	}
-	if legacy, err := m.imageIn(c, true); err != nil || c.StaysLegacy || legacy.Digest == c.LegacyDigest {
-		return legacy, err
+	f, mark := current, plainMark
+	if m.needsCleanup(c) {
+		f, mark = withCleanup, cleanupMark
 	}
-	return image, nil
-}
-
-// imageIn builds the image in one format, with its digest.
-func (m Model) imageIn(c Context, legacy bool) (Image, error) {
-	login := m.login(c)
-	image, err := m.build(c, login, legacy)
+	image, err := m.build(c, m.login(c), f)
 	if err != nil {
 		return Image{}, err
 	}
-	named := image
-	if login.Password != "" || len(c.NodeResolver.Servers) > 0 {
-		if login.Password != "" {
-			login.Password = m.passwordStandIn()
-		}
-		c.NodeResolver = seed.Resolver{}
-		if named, err = m.build(c, login, legacy); err != nil {
-			return Image{}, err
-		}
-	}
-	image.Digest, err = named.SHA256()
+	files, _ := m.files() // The build has reported an error.
+	image.Digest, err = m.inputsDigest(c, files, mark)
 	return image, err
 }
 
-// passwordStandIn takes the password's place in the digest. It looks like a hash, so it is not hashed again.
-func (m Model) passwordStandIn() string { return "$6$version$" + m.PasswordWOVersion.String() }
-
-func (m Model) build(c Context, login seed.Login, legacy bool) (Image, error) {
-	image := Image{Legacy: legacy}
+func (m Model) build(c Context, login seed.Login, f format) (Image, error) {
+	image := Image{format: f}
 	files, err := m.files()
 	if err = cmp.Or(err, files.CheckSize()); err != nil {
 		return image, err
 	}
-	if files.OnlyMore = m.HasOtherLabel() && !slices.ContainsFunc(m.cloudInitContent(), isSet); files.OnlyMore {
+	if files.OnlyMore = m.hasOnlyFiles(); files.OnlyMore {
 		image.Image, err = seed.NewImage(files)
 		return image, err
 	}
@@ -87,32 +60,46 @@ func (m Model) build(c Context, login seed.Login, legacy bool) (Image, error) {
 		defaults.Domain = search[0]
 	}
 	if files.MetaData == "" {
-		image.InstanceID, defaults.HostName = m.instanceID(c.Scope, files), cmp.Or(m.HostName.ValueString(), c.HostName)
+		image.InstanceID, defaults.HostName = m.instanceID(c.Scope, files), m.hostName(c)
 		if files.MetaData, err = seed.MetaData(image.InstanceID, defaults.HostName, login.Keys...); err != nil {
 			return image, err
 		}
 	}
-	if !m.Interfaces.IsNull() {
-		if files.NetworkConfig, err = m.networkConfig(c, seed.SystemOf(files.UserData), legacy); err != nil {
+	system := seed.SystemOf(files.UserData)
+	switch {
+	case !m.Interfaces.IsNull():
+		if files.NetworkConfig, err = m.networkConfig(c, system, f); err != nil {
 			return image, err
 		}
+	case system == seed.CloudInit && f != legacy:
+		files.NetworkConfig = seed.LowerMACs(files.NetworkConfig)
 	}
-	var below string
-	if !legacy && !c.ForTemplate {
+	var below, cleanup string
+	if f != legacy && !c.ForTemplate {
 		if below, err = defaults.VendorData(files); err != nil {
 			return image, err
 		}
 	}
-	if files.VendorData, err = login.VendorData(below, files.VendorData); err != nil {
+	if f == withCleanup && system == seed.CloudInit {
+		cleanup = seed.ProfileCleanup
+	}
+	if files.VendorData, err = login.VendorData(below, cleanup, files.VendorData); err != nil {
 		return image, err
 	}
-	if legacy {
+	if f == legacy {
 		image.Image = seed.NewLegacyImage(files)
 		return image, nil
 	}
 	image.Image, err = seed.NewImage(files)
 	return image, err
 }
+
+// hasOnlyFiles reports whether the image has none of cloud-init's files.
+func (m Model) hasOnlyFiles() bool {
+	return m.HasOtherLabel() && !slices.ContainsFunc(m.cloudInitContent(), isSet)
+}
+
+func (m Model) hostName(c Context) string { return cmp.Or(m.HostName.ValueString(), c.HostName) }
 
 // instanceID returns the ID that the guest reads, given the configured files.
 func (m Model) instanceID(scope string, files seed.Files) string {

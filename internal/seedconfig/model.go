@@ -61,11 +61,11 @@ type Context struct {
 	// NodeResolver is what static addresses get without dns.servers. A plan leaves it empty, since the
 	// digest does not depend on it.
 	NodeResolver seed.Resolver
-	// LegacyDigest is the digest of an earlier image with the same inputs, or "". If the legacy format
-	// gives that digest, the image keeps that format: see [Model.DigestToKeep].
-	LegacyDigest string
-	// StaysLegacy keeps the legacy format even if it gives another digest: see [Model.RepeatsSecrets].
-	StaysLegacy bool
+	// Former is the seed that the image follows.
+	Former Former
+	// RepeatsSecrets is set if a seed with write-only values [Model.Repeats] the former one. It then keeps the
+	// legacy format, even if that gives another digest.
+	RepeatsSecrets bool
 	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
 	ForTemplate bool
 }
@@ -76,9 +76,6 @@ func (m Model) content() []attr.Value {
 }
 
 func isSet(value attr.Value) bool { return !value.IsNull() }
-
-// isImported reports whether a state has an image whose contents it does not know.
-func (m Model) isImported() bool { return !slices.ContainsFunc(m.content(), isSet) && !m.UsesSecrets() }
 
 func (m Model) cloudInitContent() []attr.Value {
 	return []attr.Value{
@@ -138,6 +135,8 @@ func (m Model) SameInputs(other Model) bool {
 	}
 	return !slices.ContainsFunc(pairs, func(pair [2]attr.Value) bool { return !settings.IsSame(pair[0], pair[1]) })
 }
+
+func sameValues(a, b []attr.Value) bool { return slices.EqualFunc(a, b, settings.IsSame) }
 
 // files returns the configured files. Unknown ones are empty.
 func (m Model) files() (seed.Files, error) {

@@ -1,6 +1,7 @@
 package seedconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,21 +38,40 @@ func (m Model) resolver() seed.Resolver {
 	return seed.Resolver{Servers: settings.ItemsOf(dns["servers"]), Search: strings.Fields(text(dns["domain"]))}
 }
 
-// networkConfig renders the interfaces as a network configuration.
-func (m Model) networkConfig(c Context, system seed.System, legacy bool) (string, error) {
+// networkIn is [Model.network] with the names and the MAC addresses that the interfaces have in the guest.
+func (m Model) networkIn(c Context) seed.Network {
 	network := m.network()
 	for i := range network.Interfaces {
 		each := &network.Interfaces[i]
-		key := each.Name
-		if c.MACs != nil {
-			each.Name, each.MAC = "eth"+strings.TrimPrefix(key, "net"), c.MACs[key]
-		}
-		if each.MAC == "" {
-			return "", fmt.Errorf("the guest has no network device %s", key)
+		if key := each.Name; c.MACs != nil {
+			each.Name, each.MAC = nameInGuest(key, m.Interfaces.Elements()[key]), c.MACs[key]
 		}
 		each.MAC = strings.ToLower(each.MAC)
 	}
-	if legacy {
+	return network
+}
+
+// nameInGuest returns the name of a VM's interface, given its slot.
+func nameInGuest(slot string, device attr.Value) string {
+	return cmp.Or(text(attributes(device)["name"]), "eth"+strings.TrimPrefix(slot, "net"))
+}
+
+func (m Model) networkConfigInputs() []attr.Value {
+	return []attr.Value{m.NetworkConfig, m.NetworkConfigWOVersion}
+}
+
+// hasNetwork reports whether a configuration or a state has a network configuration.
+func (m Model) hasNetwork() bool {
+	return isSet(m.Interfaces) || slices.ContainsFunc(m.networkConfigInputs(), isSet)
+}
+
+// networkConfig renders the interfaces as a network configuration.
+func (m Model) networkConfig(c Context, system seed.System, f format) (string, error) {
+	network := m.networkIn(c)
+	if i := slices.IndexFunc(network.Interfaces, func(each seed.Interface) bool { return each.MAC == "" }); i >= 0 {
+		return "", fmt.Errorf("the guest has no network device %s", m.network().Interfaces[i].Name)
+	}
+	if f == legacy {
 		return network.LegacyConfig()
 	}
 	if len(network.Servers) == 0 {

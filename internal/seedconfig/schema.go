@@ -30,6 +30,8 @@ type Form struct {
 	OfGuest bool
 	// HostName documents the default host name.
 	HostName string
+	// withoutNames omits the names of a guest's interfaces.
+	withoutNames bool
 }
 
 // Attributes returns the schema attributes of a seed.
@@ -67,8 +69,8 @@ func (f Form) Attributes() map[string]schema.Attribute {
 			},
 		},
 		"volume_id": computed.String("The image's volume id, for a VM's CD-ROM drive."),
-		"sha256": computed.String("The hex SHA-256 digest in the image's name. It is computed from the image, but with " +
-			"`password_wo_version` in place of `password_wo`, so that the digest cannot be used to guess the password, and without the node's DNS settings."),
+		"sha256": computed.String("The hex digest in the image's name. It identifies the seed's inputs, and is no checksum of the file. It has " +
+			"`password_wo_version` in place of `password_wo`, so that it cannot be used to guess the password, and omits the node's DNS settings."),
 		"size": computed.Int64("The image's size in bytes, as the storage lists it."),
 	}
 	addText(attributes, "user_data", userData, "The cloud-init user data, such as a `#cloud-config` document or a script. The plan "+
@@ -102,7 +104,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password(), alsoRequires(version(secret)), login{seed.Login{Password: given}}},
 		MarkdownDescription: "The user's password. It is write-only: it is not stored in the state or plan, and the image contains its " +
-			"hash. A value that begins with `$6$` is treated as already hashed. A new password reaches the guest only with a new instance id." + settings.WriteOnlyNote(version(secret)),
+			"hash. A hash, such as one that begins with `$6$` or `$y$`, is passed on as it is. A new password reaches the guest only with a new instance id." + settings.WriteOnlyNote(version(secret)),
 	}
 	addVersion(attributes, secret)
 }
@@ -132,7 +134,7 @@ func addNetworkConfig(attributes map[string]schema.Attribute) {
 	attributes[name] = schema.DynamicAttribute{
 		Optional: true, Validators: append(slices.Clone(checks), dynamicvalidator.ConflictsWith(sibling(secret))),
 		MarkdownDescription: "The network configuration, in cloud-init's version 2 (netplan) or version 1 format: an object such as `{ version = 2, ethernets = { … } }`, or its YAML. The `interfaces` attribute is shorter for " +
-			"simple cases. If neither attribute is set, cloud-init uses DHCP on the first interface.",
+			"simple cases. If neither attribute is set, cloud-init sets up DHCP on the first interface at the first boot, and then leaves the network alone.",
 	}
 	attributes[secret] = schema.DynamicAttribute{
 		Optional: true, WriteOnly: true, Validators: append(checks, dynamicvalidator.AlsoRequires(sibling(version(secret)))),
@@ -164,7 +166,17 @@ func (f Form) interfaces() schema.Attribute {
 		"ipv6": address("IPv6", validators.IPv6CIDR(), validators.IPv6(), "2001:db8::11/64", methodStatic, methodDHCP, methodAuto),
 	}
 	keys := validators.Slot(guestconfig.NetworkSlots)
-	doc := "The guest's IP configuration, keyed by the VM's network device, such as `net0`. In the guest, `net0` is matched by its MAC address and named `eth0`."
+	doc := "The guest's IP configuration, keyed by the VM's network device, such as `net0`. In the guest, `net0` is matched by its MAC address and named `eth0`, unless you set `name`."
+	checks := []validator.Map{mapvalidator.SizeAtLeast(1)}
+	if f.OfGuest && !f.withoutNames {
+		checks = append(checks, distinctNames{})
+		attributes["name"] = schema.StringAttribute{
+			Optional: true, Validators: []validator.String{
+				stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][\w.-]{0,14}$`), "must be an interface name of at most 15 characters, such as ens18"), stringvalidator.NoneOf("lo"),
+			},
+			MarkdownDescription: "The interface's name in the guest, such as `ens18`. Defaults to `eth0` for `net0`, `eth1` for `net1`, and so on.",
+		}
+	}
 	if !f.OfGuest {
 		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "must be an interface name in the guest, such as eth0")
 		doc = "The guest's IP configuration, keyed by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
@@ -175,7 +187,7 @@ func (f Form) interfaces() schema.Attribute {
 	}
 	return schema.MapNestedAttribute{
 		Optional: true, MarkdownDescription: doc,
-		Validators:   []validator.Map{mapvalidator.SizeAtLeast(1), mapvalidator.KeysAre(keys)},
+		Validators:   append(checks, mapvalidator.KeysAre(keys)),
 		NestedObject: schema.NestedAttributeObject{Attributes: attributes},
 	}
 }

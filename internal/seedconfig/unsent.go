@@ -21,12 +21,16 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	if len(versions) == 0 || !d.same() {
 		return
 	}
+	otherID := d.derivesOtherID()
 	d.Config.InstanceID = d.State.InstanceID // An image that was moved has kept its ID.
 	if !d.Config.PasswordWOVersion.IsNull() {
 		d.Config.PasswordWO = types.StringValue(d.Config.passwordStandIn())
 	}
 	image, err := d.image(ctx)
-	if err == nil && (image.Digest == "" || image.Digest == d.State.SHA256.ValueString()) {
+	if err == nil && (image.Digest == "" || Identity(image.Digest) == Identity(d.State.Digest)) {
+		return
+	}
+	if err == nil && !otherID && !d.canCompare() {
 		return
 	}
 	detail := fmt.Sprintf("The configuration gives another image than %s, which stays as it is. To write the new image, change %s. "+
@@ -36,6 +40,22 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	}
 	// The CLI would print the line of the configuration for a warning about the attribute.
 	diags.AddWarning("A write-only value of a seed has changed without its version", detail)
+}
+
+// canCompare reports whether another digest proves other inputs. It does not if the state's is of bytes that may no
+// longer be written for them. The legacy format has fewer sectors, and is known by its size.
+func (d *Draft) canCompare() bool {
+	if !d.State.IsNamedByBytes() || d.Config.hasOnlyFiles() {
+		return true
+	}
+	image, err := d.Config.build(*d.Context, d.Config.login(*d.Context), legacy)
+	return err == nil && !d.State.NotLegacy && image.Size() == d.State.Size.ValueInt64()
+}
+
+// derivesOtherID reports whether the configured data gives another instance ID than the state's.
+func (d *Draft) derivesOtherID() bool {
+	files, err := d.Config.files()
+	return err == nil && d.Context != nil && isSet(d.State.InstanceID) && d.Config.instanceID(d.Context.Scope, files) != d.State.InstanceID.ValueString()
 }
 
 // fileVersions returns the names of the versions of the write-only files, or none if ignore_changes hides a file.

@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -173,6 +175,28 @@ func (method) ValidateString(ctx context.Context, req validator.StringRequest, r
 		resp.Diagnostics.AddAttributeError(req.Path, "No address is configured", "The method is static: set address, with its prefix length.")
 	case !static && !address.IsNull():
 		resp.Diagnostics.AddAttributeError(req.Path, "The address conflicts with the method", "An address requires method = \"static\". Remove either the address or the method attribute.")
+	}
+}
+
+// distinctNames validates that no two of a VM's interfaces have the same name in the guest.
+type distinctNames struct{}
+
+func (distinctNames) Description(context.Context) string { return "must have distinct names" }
+
+func (d distinctNames) MarkdownDescription(ctx context.Context) string { return d.Description(ctx) }
+
+func (distinctNames) ValidateMap(_ context.Context, req validator.MapRequest, resp *validator.MapResponse) {
+	devices, slots := req.ConfigValue.Elements(), map[string]string{}
+	for _, slot := range slices.Sorted(maps.Keys(devices)) {
+		if given := attributes(devices[slot])["name"]; given == nil || given.IsUnknown() {
+			continue
+		}
+		name := nameInGuest(slot, devices[slot])
+		if other := slots[name]; other != "" {
+			resp.Diagnostics.AddAttributeError(req.Path.AtMapKey(slot), "Two interfaces have the same name",
+				fmt.Sprintf("%s and %s would both be named %s in the guest. Set another name for one of them.", other, slot, name))
+		}
+		slots[name] = slot
 	}
 }
 

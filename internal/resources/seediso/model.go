@@ -1,6 +1,7 @@
 package seediso
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
@@ -28,6 +29,14 @@ func (m model) seed() seedconfig.Model {
 	return m.Model
 }
 
+// former returns what a state and its private state tell of the seed.
+func (m model) former(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) seedconfig.Former {
+	return seedconfig.Former{
+		Model: m.seed(), Digest: cmp.Or(m.SHA256.ValueString(), privateLostDigest.Get(ctx, private, diags)),
+		HasGuest: true, NotLegacy: privateNotLegacy.Get(ctx, private, diags),
+	}
+}
+
 // Keys of private state.
 const (
 	// privateOutdated contains the replaced images that may still be in use. The refresh and the update add to
@@ -43,11 +52,10 @@ const (
 	// privateCTime contains the image's creation time, in Unix seconds. The apply writes it, and the refresh
 	// compares and updates it.
 	privateCTime tfbase.PrivateKey[int64] = "ctime"
-	// privateCurrentFormat is set by the apply, for later plans and updates, if the image does not have the
-	// legacy format.
-	privateCurrentFormat tfbase.PrivateKey[bool] = "current_format"
-	// privateLostDigest passes the digest of an image that is gone from the refresh to the update, so that its
-	// successor has the same format.
+	// privateNotLegacy is the [seedconfig.Former.NotLegacy], which plans and updates read.
+	privateNotLegacy tfbase.PrivateKey[bool] = "current_format"
+	// privateLostDigest passes the digest of an image that is gone from the refresh to the plan and the update:
+	// see [seedconfig.Former].
 	privateLostDigest tfbase.PrivateKey[string] = "lost_digest"
 )
 

@@ -23,6 +23,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if !d.creates {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
+		d.former = d.state.former(ctx, req.Private, d.diags)
 		d.wasGiven = privateInstanceIDConfigured.Get(ctx, req.Private, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
@@ -30,7 +31,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d.planNode(r.Data)
 	d.planImage(ctx)
-	d.announce(ctx, req.Private, r.Data)
+	d.announce(ctx, r.Data)
 	if !d.creates && !d.uploads() && privateDue.Get(ctx, req.Private, d.diags) {
 		d.plan.Size = types.Int64Unknown() // Without a diff, the CLI would not call the update.
 		seedconfig.WarnDue(d.diags, "the unused predecessors of "+d.state.VolumeID.ValueString())
@@ -68,6 +69,7 @@ func contents(plan model, writeOnly tfbase.WriteOnly) seedconfig.Model {
 // draft is a plan under construction.
 type draft struct {
 	config, state, plan model
+	former              seedconfig.Former
 	creates             bool
 	// wasGiven is set if the instance ID in the state was configured.
 	wasGiven bool
@@ -92,7 +94,7 @@ func (d *draft) planNode(data *tfbase.ProviderData) {
 func (d *draft) planImage(ctx context.Context) {
 	_, there := d.state.current()
 	image := seedconfig.Draft{
-		Config: d.config.seed(), State: d.state.seed(), Exists: there, HadInstanceID: d.wasGiven,
+		Config: d.config.seed(), State: d.former, Exists: there, HadInstanceID: d.wasGiven,
 		Moved:   !d.plan.Node.Equal(d.state.Node) || !d.plan.Storage.Equal(d.state.Storage),
 		Context: &seedconfig.Context{Owner: d.state.UID.ValueString()}, SameContext: true,
 	}
@@ -108,7 +110,7 @@ func (d *draft) planImage(ctx context.Context) {
 }
 
 // announce warns of what a new image does in its guests, and tells the plans of those guests.
-func (d *draft) announce(ctx context.Context, private tfbase.PrivateReader, data *tfbase.ProviderData) {
+func (d *draft) announce(ctx context.Context, data *tfbase.ProviderData) {
 	config, state := d.config.seed(), d.state.seed()
 	isShared := data != nil && !config.HasOtherLabel()
 	if d.uploads() {
@@ -120,11 +122,10 @@ func (d *draft) announce(ctx context.Context, private tfbase.PrivateReader, data
 	if d.creates {
 		return
 	}
-	isCurrent := privateCurrentFormat.Get(ctx, private, d.diags)
 	otherID := !d.plan.InstanceID.IsUnknown() && !d.plan.InstanceID.Equal(state.InstanceID)
 	change := seedconfig.Change{
-		Guest: "a VM that has booted with this seed", Config: config, State: state, Plan: d.plan.Model,
-		CurrentFormat: isCurrent, OtherContents: otherID || !config.SameInputs(state),
+		Guest: "a VM that has booted with this seed", Config: config, State: d.former, Plan: d.plan.Model,
+		OtherContents: otherID || !config.SameInputs(state),
 	}
 	if d.uploads() {
 		change.Warn(ctx, d.diags)

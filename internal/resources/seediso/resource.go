@@ -2,7 +2,6 @@
 package seediso
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -59,7 +58,6 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	privateCTime.Set(ctx, resp.Private, int64(stored.CTime), &resp.Diagnostics)
-	privateCurrentFormat.Set(ctx, resp.Private, true, &resp.Diagnostics)
 }
 
 // Read checks that the image still exists. If it is missing or was overwritten, the next apply
@@ -124,10 +122,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	k := imageStore{client: client, diags: &resp.Diagnostics}
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
-		lost := privateLostDigest.Get(ctx, req.Private, &resp.Diagnostics)
-		k.legacyDigest = plan.seed().DigestToKeep(state.seed(), cmp.Or(state.SHA256.ValueString(), lost))
-		wasCurrent := privateCurrentFormat.Get(ctx, req.Private, &resp.Diagnostics)
-		k.staysLegacy = !wasCurrent && plan.seed().RepeatsSecrets(state.seed())
+		k.former = state.former(ctx, req.Private, &resp.Diagnostics)
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		privateCTime.Set(ctx, resp.Private, k.ctime, &resp.Diagnostics)
 	} else {
@@ -141,9 +136,6 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
-	}
-	if k.isCurrent {
-		privateCurrentFormat.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
 	privateLostDigest.Drop(ctx, resp.Private, &resp.Diagnostics)
 	privateInstanceIDConfigured.Set(ctx, resp.Private, decided.InstanceIDConfigured, &resp.Diagnostics)

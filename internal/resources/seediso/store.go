@@ -26,7 +26,9 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
-	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString(), NodeResolver: resolver, LegacyDigest: k.legacyDigest, StaysLegacy: k.staysLegacy})
+	made, err := from.Image(seedconfig.Context{
+		Owner: plan.UID.ValueString(), NodeResolver: resolver, Former: k.former, RepeatsSecrets: from.UsesSecrets() && plan.seed().Repeats(k.former.Model),
+	})
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
@@ -41,12 +43,8 @@ type imageStore struct {
 	diags  *diag.Diagnostics
 	// ctime is the creation time of the uploaded image, or 0 if none was uploaded.
 	ctime int64
-	// legacyDigest is the [seedconfig.Context.LegacyDigest]. isCurrent is set if the uploaded image has
-	// the current format.
-	legacyDigest string
-	isCurrent    bool
-	// staysLegacy is the [seedconfig.Context.StaysLegacy].
-	staysLegacy bool
+	// former is the seed that an update replaces.
+	former seedconfig.Former
 	// awaited is an offline node that keeps an outdated image from being deleted, or "".
 	awaited string
 }
@@ -67,7 +65,7 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 		}
 		return outdated
 	}
-	k.ctime, k.isCurrent = int64(stored.CTime), !made.Legacy
+	k.ctime = int64(stored.CTime)
 	if former, there := state.current(); there {
 		outdated = append(outdated, former)
 		if former.Node != fresh.Node && k.isOutOfReach(ctx, former) {

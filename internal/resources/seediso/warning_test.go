@@ -1,7 +1,10 @@
 package seediso_test
 
 import (
+	"bytes"
 	"encoding/base64"
+	"fmt"
+	"io"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -30,10 +33,12 @@ func TestIgnoredDataKeepTheirBytes(t *testing.T) {
 	protocol.Must(t, err)
 	image, err := seed.NewImage(files)
 	protocol.Must(t, err)
-	digest, err := image.SHA256()
+	want, err := io.ReadAll(image.Open())
 	protocol.Must(t, err)
-	if applied := plan.Apply(t); len(applied) != 0 || resource.State["sha256"] != digest {
-		t.Errorf("the image is %v, want %s: %s", resource.State["sha256"], digest, applied)
+	applied := plan.Apply(t)
+	got, err := lab.ReadVolume("pve1", fmt.Sprint(resource.State["volume_id"]))
+	if len(applied) != 0 || err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the image has other bytes (error: %v): %s", err, applied)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // cloudInitUpdate returns what an update changes in the settings of PVE's cloud-init drive.
@@ -60,7 +61,7 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 // seedUpdate returns what the update changes in the seed.
 func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 	planned, prior := a.Plan.Seed(), a.State.Seed()
-	image := guests.CloudInitChange{Before: settings.TextOf(prior["sha256"]), After: a.seed.wanted.SHA256.ValueString()}
+	image := guests.CloudInitChange{Before: seedconfig.Identity(settings.TextOf(prior["sha256"])), After: seedconfig.Identity(a.seed.wanted.SHA256.ValueString())}
 	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(a.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})

@@ -1,7 +1,6 @@
 package vm
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -29,9 +28,7 @@ type seedWork struct {
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *vmmodel.SeedModel
 	saved  vmmodel.SeedPrivate
-	// isCurrent is set if the apply has uploaded an image in the current format.
-	isCurrent bool
-	// isRepeated is set if it has uploaded the same seed again: see [seedconfig.Model.RepeatsSecrets].
+	// isRepeated is set if the apply has uploaded the same seed again, whose digest may yet differ: see [seedconfig.Model.Repeats].
 	isRepeated bool
 	// isRecorded is set once the change of the seed is noted as one that waits for a boot.
 	isRecorded bool
@@ -88,7 +85,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	if err != nil {
 		return fmt.Errorf("cannot upload the seed: %w", err)
 	}
-	a.seed.saved.CTime, a.seed.isCurrent = int64(stored.CTime), !made.Legacy
+	a.seed.saved.CTime = int64(stored.CTime)
 	return nil
 }
 
@@ -99,15 +96,13 @@ func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, giv
 		return seedconfig.Image{}, err
 	}
 	macs := a.seedMACs(config, given)
-	a.seed.isRepeated = a.seed.wanted.RepeatsSecrets(prior.Model) && a.Plan.Name() == a.State.Name()
-	for slot := range given.Interfaces.Elements() {
-		a.seed.isRepeated = a.seed.isRepeated && strings.EqualFold(macs[slot], guestnet.MACs(a.State)[slot])
+	c := seedconfig.Context{
+		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver, Former: a.seed.saved.Former(a.State, prior),
 	}
-	return given.Image(seedconfig.Context{
-		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver,
-		LegacyDigest: given.DigestToKeep(prior.Model, cmp.Or(prior.SHA256.ValueString(), a.seed.saved.LostDigest)),
-		StaysLegacy:  a.seed.isRepeated && !a.seed.saved.CurrentFormat,
-	})
+	repeats, builtFor := a.seed.wanted.Repeats(prior.Model), given.BuiltFor(c)
+	c.RepeatsSecrets = repeats && a.seed.wanted.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: a.State.Name(), MACs: guestnet.MACs(a.State)})
+	a.seed.isRepeated = c.RepeatsSecrets || repeats && builtFor == a.seed.saved.WasBuiltFor(a.State, prior)
+	return given.Image(c)
 }
 
 // retireSeed records that a new image replaces the one in the state. The new image is listed for
@@ -253,7 +248,10 @@ func (a *vmApply) saveSeedPrivate(ctx context.Context) {
 // saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
 func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 	a.keepSeed()
-	a.seed.saved.CurrentFormat, a.seed.saved.LostDigest = a.seed.saved.CurrentFormat || a.seed.isCurrent, ""
+	a.seed.saved.LostDigest = ""
+	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
+		a.seed.saved.BuiltFor = ""
+	}
 	a.saveSeedPrivate(ctx)
 	if a.seed.wanted != nil {
 		state.Values["seed"] = vmmodel.SeedValue(ctx, state, *a.seed.wanted, a.Diags)

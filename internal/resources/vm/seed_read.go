@@ -40,6 +40,10 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
 	saved, problem := vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags), ""
+	if builtFor := saved.WasBuiltFor(f.State, prior); builtFor != saved.BuiltFor {
+		saved.BuiltFor = builtFor
+		vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
+	}
 	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0
 	switch {
 	case err != nil:
@@ -91,7 +95,9 @@ func restoredInstanceID(prior vmmodel.SeedModel, state settings.Document, values
 	prior.InstanceID = types.StringNull()
 	for _, slot := range vmmodel.SeedDrives(values, state.UID(), state) {
 		name, _ := records.ParseSeed(vmmodel.MediumIn(values[slot]))
-		image, err := prior.Image(seedconfig.Context{Owner: name.UID, Scope: name.UID, HostName: state.Name(), MACs: guestnet.MACs(state), LegacyDigest: name.Digest})
+		image, err := prior.Image(seedconfig.Context{
+			Owner: name.UID, Scope: name.UID, HostName: state.Name(), MACs: guestnet.MACs(state), Former: seedconfig.Former{Model: prior.Model, Digest: name.Digest},
+		})
 		if err == nil && image.Digest == name.Digest {
 			return tfbase.TextOrNull(image.InstanceID)
 		}

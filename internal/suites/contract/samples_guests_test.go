@@ -222,6 +222,7 @@ func cloudConfig(name string) string { return "#cloud-config\nhostname: " + name
 var seedSamples = map[string]sample{
 	"seed":                             {vary: "user"},
 	"seed.storage seed_iso.storage":    of("seeds", "local"),
+	"seed.interfaces.name":             of("ens18", "lan"),
 	"seed.dns":                         needs(o{"interfaces": o{"net0": o{"ipv4": o{"address": "10.9.0.5/24"}}}}),
 	"customize.storage":                of("seeds", "local"),
 	"customize.timeout":                of("20m", "25m"),

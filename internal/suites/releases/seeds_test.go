@@ -12,12 +12,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kdomanski/iso9660"
+
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
 // TestAccReleasedSeeds deletes each release's seeds, and applies its state again. Their inputs are the
-// same, so the guests must get the same bytes.
+// same, so the guests must get the same meta data with its instance id, and from the legacy format the same bytes.
 func TestAccReleasedSeeds(t *testing.T) {
 	t.Parallel()
 
@@ -32,27 +34,55 @@ func TestAccReleasedSeeds(t *testing.T) {
 			}
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
 
-			released, current := uploads(t, e.Requests), slices.Sorted(maps.Values(storedSeeds(t, target)))
+			released, current := essentials(t, uploads(t, e.Requests)), essentials(t, slices.Collect(maps.Values(storedSeeds(t, target))))
 			if len(released) == 0 || !slices.Equal(released, current) {
-				t.Errorf("%s: the seeds' SHA-256 sums are\n%q\nthe release's were\n%q", e.Name, current, released)
+				t.Errorf("%s: the seeds are\n%q\nthe release's were\n%q", e.Name, current, released)
 			}
 		}
 	})
 }
 
-// storedSeeds returns the checksums of the lab's seeds by volume ID.
-func storedSeeds(t *testing.T, target *acctest.Target) map[string]string {
+// essentials returns, sorted, the checksum of each image in the legacy format, and of any other the files that the provider
+// must not improve.
+func essentials(t *testing.T, images [][]byte) (all []string) {
 	t.Helper()
 
-	sums := map[string]string{}
+	for _, content := range images {
+		if bytes.Contains(content, []byte("kdomanski")) { // Only the legacy format names that application.
+			all = append(all, fmt.Sprintf("%x", sha256.Sum256(content)))
+			continue
+		}
+		image, err := iso9660.OpenImage(bytes.NewReader(content))
+		acctest.Must(t, err)
+		root, err := image.RootDir()
+		acctest.Must(t, err)
+		files, err := root.GetChildren()
+		acctest.Must(t, err)
+		for _, file := range files {
+			text, err := io.ReadAll(file.Reader())
+			acctest.Must(t, err)
+			if file.Name() != "vendor-data" && file.Name() != "network-config" {
+				all = append(all, file.Name()+": "+string(text))
+			}
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// storedSeeds returns the lab's seeds by volume ID.
+func storedSeeds(t *testing.T, target *acctest.Target) map[string][]byte {
+	t.Helper()
+
+	images := map[string][]byte{}
 	for _, volume := range target.Lab.Volumes() {
 		if strings.HasPrefix(volume.ID, "seeds:") {
 			content, err := target.Lab.ReadVolume("pve1", volume.ID)
 			acctest.Must(t, err)
-			sums[volume.ID] = fmt.Sprintf("%x", sha256.Sum256(content))
+			images[volume.ID] = content
 		}
 	}
-	return sums
+	return images
 }
 
 func exampleOf(t *testing.T, release, name string) example {
@@ -67,11 +97,11 @@ func exampleOf(t *testing.T, release, name string) example {
 	return example{}
 }
 
-// uploads returns the sorted checksums of the uploaded files.
-func uploads(t *testing.T, requests []samples.Request) []string {
+// uploads returns the uploaded files.
+func uploads(t *testing.T, requests []samples.Request) [][]byte {
 	t.Helper()
 
-	var sums []string
+	var files [][]byte
 	for _, each := range requests {
 		if each.Upload == nil {
 			continue
@@ -84,8 +114,7 @@ func uploads(t *testing.T, requests []samples.Request) []string {
 		acctest.Must(t, err)
 		content, err := io.ReadAll(file)
 		acctest.Must(t, err)
-		sums = append(sums, fmt.Sprintf("%x", sha256.Sum256(content)))
+		files = append(files, content)
 	}
-	slices.Sort(sums)
-	return sums
+	return files
 }

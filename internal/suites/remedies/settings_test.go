@@ -9,6 +9,9 @@ import (
 
 func TestEditsWithoutEffect(t *testing.T) {
 	t.Parallel()
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+	const yescrypt, deletesNetplan = "$y$j9T$salt$hash", "#cloud-config\nruncmd: ['rm /etc/netplan/*']\n"
+	addressed := set("seed.storage", "seeds", "seed.interfaces.net0.ipv4.method", "dhcp")
 	follow(t, vm, []remedy{
 		{
 			"To move a disk, set its own storage",
@@ -36,13 +39,36 @@ func TestEditsWithoutEffect(t *testing.T) {
 			either(do(applied("network.net0.bridge", "vmbr0"), has("devices.net0", "vmbr0"))),
 		},
 		{
+			"Set another name for one of them",
+			do(addressed, set("network.net1.bridge", "vmbr0", "seed.interfaces.net1", object{"name": "eth0", "ipv4": object{"method": "dhcp"}})),
+			either(set("seed.interfaces.net1.name", "ens19"), set("seed.interfaces.net0.name", "ens18")),
+		},
+		{
+			"Move that change into interfaces",
+			do(addressed, set("seed.user_data", deletesNetplan)),
+			either(do(omit("seed.user_data"), isNotTold("Each boot undoes")),
+				do(set("seed.user_data", deletesNetplan+"updates: {network: {when: [boot-new-instance]}}\n"), isNotTold("Each boot undoes"))),
+		},
+		{
+			"Remove that colon from its comment",
+			set("cloud_init.ssh_keys", list{key + " work: laptop"}),
+			either(do(set("cloud_init.ssh_keys", list{key + " work:laptop"}), isNotTold("colon")),
+				do(omit("cloud_init"), addressed, set("seed.ssh_keys", list{key + " work: laptop"}), isNotTold("colon"))),
+		},
+		{
+			"openssl passwd -6",
+			set("cloud_init.password_wo", yescrypt, "cloud_init.password_wo_version", 1),
+			either(do(set("cloud_init.password_wo", "$6$salt$hash"), isNotTold("openssl")),
+				do(omit("cloud_init"), addressed, set("seed.password_wo", yescrypt, "seed.password_wo_version", 1), isNotTold("openssl"))),
+		},
+		{
 			"set seed.instance_id to the current one",
 			do(apply, set("seed", object{"storage": "seeds", "user_data": "#cloud-config\n{}\n"})),
 			either(do(set("seed.instance_id", "current"), isNotTold("to the current one"))),
 		},
 	})
-	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 	follow(t, container, []remedy{
+		{"openssl passwd -6", set("password_wo", yescrypt), either(do(set("password_wo", "$6$salt$hash"), isNotTold("openssl")))},
 		{
 			"authorized_keys inside the container",
 			do(applied("reinstall.trigger", "1"), set("ssh_keys", list{key})),

@@ -34,29 +34,43 @@ func TestBoot(t *testing.T) {
 			}
 		}
 	})
-	both, one := []string{"netplan", "ifupdown"}, []string{"netplan"}
+	every := []string{netplan12, netplan13, ifupdown12, ifupdown13, manager12, manager13}
+	debian13, latest := []string{netplan13, ifupdown13, manager13}, []string{netplan13}
 	for _, scenario := range []struct {
-		name      string
-		renderers []string
-		run       func(*testing.T, *guest)
+		name  string
+		run   func(*testing.T, *guest)
+		roots []string
+		// sample is the one root that boots without allVariable, or "".
+		sample string
 	}{
-		{"static", both, staticNetwork},
-		{"routed", both, routedNetwork},
-		{"leased", both, leasedNetwork},
-		{"released", both, releasedSeed},
-		{"own", both, ownFiles},
-		{"ipv6", one, automaticIPv6},
-		{"logins", one, changedLogins},
-		{"vendor", one, vendorUsers},
-		{"pinned", one, pinnedInstance},
-		{"secret", one, writeOnlyFiles},
-		{"iso", one, sharedImage},
+		{"static", staticNetwork, every, ifupdown13},
+		{"routed", routedNetwork, every, netplan12},
+		{"mixed", mixedServers, every, manager12},
+		{"theirs", networkOfTheUserData, every, netplan13},
+		{"added", addedInterfaces, every, manager13},
+		{"removed", removedInterfaces, every, manager12},
+		{"capitals", capitalsInMAC, every, ifupdown12},
+		{"upgraded", upgradedSeed, every, netplan13},
+		{"repaired", repairedSeed, []string{netplan12, manager13}, ""},
+		{"leased", leasedNetwork, debian13, netplan13},
+		{"released", releasedSeed, []string{netplan13, ifupdown13}, ""},
+		{"own", ownFiles, debian13, ifupdown13},
+		{"ipv6", automaticIPv6, latest, ""},
+		{"logins", changedLogins, latest, netplan13},
+		{"yescrypt", hashedPassword, []string{netplan12, netplan13}, netplan12},
+		{"vendor", vendorUsers, latest, ""},
+		{"pinned", pinnedInstance, latest, netplan13},
+		{"secret", writeOnlyFiles, latest, netplan13},
+		{"iso", sharedImage, latest, ""},
 	} {
-		for _, renderer := range scenario.renderers {
+		for _, root := range scenario.roots {
+			if root != scenario.sample && os.Getenv(allVariable) == "" {
+				continue
+			}
 			left.Add(1)
-			t.Run(scenario.name+"/"+renderer, func(t *testing.T) {
+			t.Run(scenario.name+"/"+root, func(t *testing.T) {
 				t.Parallel()
-				scenario.run(t, newGuest(t, renderer, &used))
+				scenario.run(t, newGuest(t, root, &used))
 				left.Add(-1)
 			})
 		}
@@ -101,18 +115,18 @@ func routedNetwork(t *testing.T, g *guest) {
 	g.boot(t, facts{"addresses": "10.0.0.100/24", "gateways": "10.0.0.1", "servers": "10.0.0.1", "logins": "root:one"})
 }
 
-// leasedNetwork changes the MAC address of a guest without interfaces, and then adds a name server to its lease.
+// leasedNetwork changes the MAC address of a guest without interfaces, and follows the warning.
 func leasedNetwork(t *testing.T, g *guest) {
 	g.apply(t, o{"seed.user_data": countsRuns})
 	g.boot(t, facts{"addresses": "10.0.0.100/24", "fqdn": "web"})
-	g.apply(t, o{"network": o{"net0": device(secondMAC)}})
-	g.boot(t, facts{"addresses": "10.0.0.100/24", "gateways": "10.0.0.1"})
-	g.apply(t, o{"seed.interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}}, "seed.dns": o{"servers": []any{"10.0.0.53"}}})
+	g.apply(t, o{"network": o{"net0": device(secondMAC)}}, networkLost, "boot the guest twice")
+	g.apply(t, o{"seed.interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}}, "seed.dns": o{"servers": []any{"10.0.0.53"}}}, secondBoot)
+	g.boot(t, facts{})
 	servers := "10.0.0.1 10.0.0.53"
-	if strings.HasSuffix(g.root, "ifupdown") {
-		servers = "10.0.0.1" // The guide names this limit. cloud-init has no format that works for both.
+	if g.uses("ifupdown") {
+		servers = "10.0.0.1" // The guide names this limit. cloud-init has no format that works for all.
 	}
-	g.boot(t, facts{"addresses": "10.0.0.100/24", "servers": servers, "runs": "user"})
+	g.boot(t, facts{"addresses": "10.0.0.100/24", "gateways": "10.0.0.1", "servers": servers, "runs": "user"})
 }
 
 // automaticIPv6 has a router that offers both SLAAC and DHCPv6.
@@ -196,6 +210,14 @@ func changedLogins(t *testing.T, g *guest) {
 	g.boot(t, facts{"logins": "ops:two"})
 	g.apply(t, o{"seed.user": "ann", "seed.instance_id": nil}, newInstance, userStays)
 	g.boot(t, facts{"logins": "ann:two ops:two", "passwords": "ann:second ops:second"})
+}
+
+// hashedPassword gives the default user, and then another, a hash of the kind that mkpasswd prints.
+func hashedPassword(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.ssh_keys": []any{g.one + " work: laptop"}, "seed.password_wo": yescryptOfFirst, "seed.password_wo_version": 1})
+	g.boot(t, facts{"logins": "debian:one", "passwords": "debian:first"})
+	g.apply(t, o{"seed.user": "ops"}, newInstance, userStays)
+	g.boot(t, facts{"passwords": "debian:first ops:first"})
 }
 
 // vendorUsers lists users in the vendor data, first without the default one.

@@ -37,6 +37,10 @@ func TestNewInstanceIsAnnounced(t *testing.T) {
 	}{
 		"seed: name":                 {nil, o{"name": "www"}, nil},
 		"seed: MAC address":          {o{"seed.interfaces": onNet0("10.0.0.11")}, newMAC, nil},
+		"seed: MAC, no network":      {nil, newMAC, []string{networkLost, "seed.interfaces"}},
+		"seed: network added":        {nil, o{"seed.interfaces": onNet0("10.0.0.11")}, []string{secondBoot}},
+		"seed: network added, data":  {nil, o{"seed.interfaces": onNet0("10.0.0.11"), "seed.user_data": countsRuns}, []string{newInstance}},
+		"seed: network removed":      {o{"seed.interfaces": onNet0("10.0.0.11")}, o{"seed.interfaces": nil}, nil},
 		"seed: id in meta data":      {meta, o{"seed.meta_data": "instance-id: two\n"}, []string{newInstance}},
 		"seed: meta data removed":    {meta, o{"seed.meta_data": nil}, []string{newInstance}},
 		"seed: id moved":             {meta, o{"seed.meta_data": nil, "seed.instance_id": "one"}, nil},
@@ -121,13 +125,25 @@ func TestRestartReportsTheNewAddress(t *testing.T) {
 func TestNewMACGetsALease(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
-	v.change(t, running)
+	v.change(t, running.With(t, "seed", o{"storage": "seeds", "user_data": "#cloud-config\nupdates: {network: {when: [boot]}}\n"}))
 	v.change(t, o{"network": o{"net0": device(secondMAC)}}).WantContains(t, "may be restarted")
 	if v.State["ipv4_address"] == nil {
 		t.Error("the guest has no address")
 	}
 	v.change(t, o{"network": o{"net0": device(firstMAC)}, "reboot": nil}).WantContains(t, "next start: seed")
 	v.State.Want(t, o{"ipv4_address": nil, "reboot_required": []any{"seed"}})
+}
+
+func TestAddedNetworkArrivesAtTheSecondBoot(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, running)
+	leased := v.State["ipv4_address"]
+	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.11")}), secondBoot)
+	v.State.Want(t, o{"ipv4_address": leased})
+	v.change(t, o{"power": "stopped"})
+	v.change(t, running)
+	v.State.Want(t, o{"ipv4_address": "10.0.0.11"})
 }
 
 func TestSharedSeedIsPendingUntilTheBoot(t *testing.T) {

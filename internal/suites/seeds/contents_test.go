@@ -1,6 +1,7 @@
 package seeds
 
 import (
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -74,6 +77,10 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 		"Talos ignores dns.domain":  {"seed.user_data": talos, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"domain": "a.test"}},
 		"outside the subnet":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.1.0.11")},
 		"ignores host_name":         {"seed.user_data": ignition, "seed.host_name": "www"},
+		"renames no interface":      {"seed.user_data": ignition, "seed.interfaces": onNet0("10.0.0.11").With(t, "net0.name", "ens18")},
+		"may add no route":          {"os_type": "win10", "seed.interfaces": onNet0("10.1.0.11")},
+		"Each boot undoes":          {"seed.user_data": "#!/bin/sh\nrm /etc/netplan/*\n", "seed.interfaces": onNet0("10.0.0.11")},
+		"Move the name to":          {"seed.user_data": "#cloud-config\nuser: ops\n", "seed.password_wo": yescryptOfFirst, "seed.password_wo_version": 1},
 		"byte order mark":           {"seed.user_data": "\ufeff" + ignition},
 		"Windows ignores user":      {"os_type": "win10", "seed.user": "ops"},
 		"no DHCPv6":                 {"seed.user_data": ignition, "seed.interfaces": o{"net0": o{"ipv4": dhcp, "ipv6": dhcp}}},
@@ -89,6 +96,22 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 		_, diagnostics := v.Plan(t, with(t, v.config, changes))
 		diagnostics.Single(t, "WARNING", want)
 	}
+}
+
+// TestCleanupFollowsLostNames checks that only a guest that may have an outdated profile gets the script, and keeps it.
+func TestCleanupFollowsLostNames(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	both := onNet0("10.0.0.12").With(t, "net1", o{"ipv4": o{"method": "dhcp"}})
+	for i, interfaces := range []o{onNet0("10.0.0.11"), both, both.With(t, "net0.name", "eth0"), onNet0("10.0.0.12"), onNet0("10.0.0.13")} {
+		v.change(t, o{`network["net1"]`: device(secondMAC), "seed.interfaces": interfaces})
+		_, files := v.drive(t)
+		if has := strings.Contains(files["vendor-data"], base64.StdEncoding.EncodeToString([]byte(seed.ProfileCleanup))); has != (i >= 3) {
+			t.Errorf("seed %d has the script: %t", i, has)
+		}
+	}
+	name, _ := records.ParseSeed(fmt.Sprint(v.State.Get(t, "seed.volume_id")))
+	v.importWith(t, name)
 }
 
 func TestAnswerFiles(t *testing.T) {

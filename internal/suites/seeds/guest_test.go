@@ -17,6 +17,16 @@ import (
 // rootsVariable names the directory that scripts/debian-roots.sh prints.
 const rootsVariable = "BOOT_TEST_ROOTS"
 
+// allVariable selects all boots in place of the sample.
+const allVariable = "BOOT_TEST_ALL"
+
+// The root file systems there, by Debian's release and network stack.
+const (
+	netplan12, netplan13   = "12/netplan", "13/netplan"
+	ifupdown12, ifupdown13 = "12/ifupdown", "13/ifupdown"
+	manager12, manager13   = "12/networkmanager", "13/networkmanager"
+)
+
 // facts are what a guest reports, by the names of the functions in testdata/probe.sh.
 type facts map[string]string
 
@@ -33,13 +43,15 @@ type guest struct {
 	used *sync.Map
 }
 
-func newGuest(t *testing.T, renderer string, used *sync.Map) *guest {
+func newGuest(t *testing.T, root string, used *sync.Map) *guest {
 	t.Helper()
-	g := &guest{vm: newVM(t), root: filepath.Join(os.Getenv(rootsVariable), renderer), directory: t.TempDir(), used: used}
+	g := &guest{vm: newVM(t), root: filepath.Join(os.Getenv(rootsVariable), root), directory: t.TempDir(), used: used}
 	g.write(t, "test/facts", "")
 	g.one, g.two = g.newKey(t, "one"), g.newKey(t, "two")
 	return g
 }
+
+func (g *guest) uses(stack string) bool { return filepath.Base(g.root) == stack }
 
 func (g *guest) newKey(t *testing.T, name string) string {
 	t.Helper()

@@ -34,13 +34,10 @@ func (v *vm) adoptReleased(t *testing.T, key string) {
 	v.adopt(t, seed.Files{UserData: countsRuns, VendorData: "#cloud-config\nuser:\n    name: root\n", NetworkConfig: releasedNetwork})
 }
 
-// adopt replaces the VM's seed with one in the legacy format, and imports the VM, which must keep it.
-// The suite of releases compares that format with the bytes that the releases uploaded.
-func (v *vm) adopt(t *testing.T, files seed.Files) {
+// swap puts an image into the VM's drive, under the digest of its bytes as releases did.
+func (v *vm) swap(t *testing.T, image *seed.Image) records.Seed {
 	t.Helper()
-	_, current := v.drive(t)
-	files.MetaData = current["meta-data"]
-	image, state := seed.NewLegacyImage(files), v.State.At(t, "seed")
+	state := v.State.At(t, "seed")
 	content, err := io.ReadAll(image.Open())
 	protocol.Must(t, err)
 	name, _ := records.ParseSeed(fmt.Sprint(state["volume_id"]))
@@ -48,7 +45,22 @@ func (v *vm) adopt(t *testing.T, files seed.Files) {
 	protocol.Must(t, err)
 	protocol.Must(t, v.lab.Hand.UploadImage(t.Context(), "pve1", name.String(), content))
 	protocol.Must(t, v.lab.Hand.Configure(t.Context(), vmid, byhand.Params{fmt.Sprint(state["slot"]): name.String() + ",media=cdrom"}))
+	return name
+}
 
+// adopt replaces the VM's seed with one in the legacy format, and imports the VM, which must keep it.
+// The suite of releases compares that format with the bytes that the releases uploaded.
+func (v *vm) adopt(t *testing.T, files seed.Files) {
+	t.Helper()
+	_, current := v.drive(t)
+	files.MetaData = current["meta-data"]
+	v.importWith(t, v.swap(t, seed.NewLegacyImage(files)))
+}
+
+// importWith imports the VM, which must keep its image and its instance id.
+func (v *vm) importWith(t *testing.T, name records.Seed) {
+	t.Helper()
+	state := v.State.At(t, "seed")
 	v.lab.NextRun(t)
 	imported, diagnostics := v.lab.Import(t, "proxmox_vm", "", o{"vmid": vmid})
 	if imported == nil {
@@ -99,8 +111,9 @@ func TestReleasedSeedWithANewMAC(t *testing.T) {
 	v := newVM(t)
 	v.change(t, o{"seed.user_data": countsRuns})
 	v.adopt(t, seed.Files{UserData: countsRuns})
-	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}), networkLost, "seed.host_name")
-	wantWarnings(t, v.change(t, o{"seed.host_name": "web"}), secondBoot)
+	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}), networkLost, "seed.interfaces")
+	wantWarnings(t, v.change(t, o{"seed.host_name": "web"}))
+	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.11")}), secondBoot)
 }
 
 func TestReleasedSeedWithAnUnversionedSecret(t *testing.T) {

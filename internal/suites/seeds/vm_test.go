@@ -22,6 +22,7 @@ const (
 	keyOne              = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8XQN+/nc3algq7KKIntv6CHVhu/l+FhP8i230IcnP8 one"
 	keyTwo              = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIDyepV/+blPaTFIpm7MmH8QKdUUeNgreC9OZJtEhrJ3A two"
 	firstMAC, secondMAC = "BC:24:11:00:00:01", "BC:24:11:00:00:02"
+	yescryptOfFirst     = "$y$j9T$0123456789abcdefghijk.$E9LlqUM8dFxxhQm6SOhzdtH539YhlEVRYnuMrZxTTB7"
 	// countsRuns is user data that leaves a word each time that it runs.
 	countsRuns = "#cloud-config\nruncmd: ['echo user >>/var/runs']\n"
 )

@@ -24,6 +24,7 @@ var checks = guestplan.Checks{
 		checkCloned,
 		checkAsTemplate,
 		checkSystemSource,
+		warnOfRehashedPassword,
 		checkMounts,
 		guestcheck.IfUnconnected(checkStart),
 		checkSizes,

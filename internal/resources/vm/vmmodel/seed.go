@@ -1,6 +1,7 @@
 package vmmodel
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-framework/types/basetypes"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -32,9 +34,12 @@ type SeedPrivate struct {
 	CTime int64 `json:"ctime,omitempty"`
 	// Given is set if the instance ID was configured.
 	Given bool `json:"instance_id_given,omitempty"`
-	// CurrentFormat is set if the image is known not to have the legacy format.
-	CurrentFormat bool `json:"current,omitempty"`
-	// LostDigest is the digest of an image that has left the state, so that its successor has the same format.
+	// NotLegacy is the [seedconfig.Former.NotLegacy].
+	NotLegacy bool `json:"current,omitempty"`
+	// BuiltFor is the [seedconfig.Model.BuiltFor] of an image whose name does not tell its inputs. The first refresh
+	// takes it from the prior state, before that learns of changes outside Terraform.
+	BuiltFor string `json:"built_for,omitempty"`
+	// LostDigest is the digest of an image that has left the state.
 	LostDigest string `json:"lost,omitempty"`
 	// Outdated lists images that were replaced but may still be in the drive.
 	Outdated []SeedImage `json:"outdated,omitempty"`
@@ -76,7 +81,21 @@ func (n *SeedPrivate) Due() (names []string) {
 
 // IsEmpty reports whether there is nothing to save.
 func (n *SeedPrivate) IsEmpty() bool {
-	return n.Node == "" && n.CTime == 0 && !n.Given && !n.CurrentFormat && n.LostDigest == "" && len(n.Outdated) == 0
+	return n.Node == "" && n.CTime == 0 && !n.Given && !n.NotLegacy && n.BuiltFor == "" && n.LostDigest == "" && len(n.Outdated) == 0
+}
+
+// Former returns what a state and its private state tell of the seed. prior is the state's seed.
+func (n *SeedPrivate) Former(state settings.Document, prior SeedModel) seedconfig.Former {
+	return seedconfig.Former{Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), NotLegacy: n.NotLegacy}
+}
+
+// WasBuiltFor returns BuiltFor, which is the state's until a refresh has recorded it. It returns "" if the
+// image's name tells its inputs, or the state does not.
+func (n *SeedPrivate) WasBuiltFor(state settings.Document, prior SeedModel) string {
+	if !n.Former(state, prior).IsNamedByBytes() || prior.IsImported() {
+		return ""
+	}
+	return cmp.Or(n.BuiltFor, prior.BuiltFor(seedconfig.Context{HostName: state.Name(), MACs: guestnet.MACs(state)}))
 }
 
 // SeedImage is a seed's image on a node.

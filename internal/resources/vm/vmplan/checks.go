@@ -86,6 +86,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkInheritedImages,
 			warnOfInheritedSnippets,
 			v.checkWindowsPassword,
+			v.warnOfMisreadLogin,
 			checkCertificates,
 			warnOfChainsOnOldMachine,
 			checkNode,

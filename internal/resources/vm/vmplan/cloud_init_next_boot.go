@@ -46,9 +46,9 @@ func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestp
 	prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics)
 	planned, _ := vmmodel.SeedOf(ctx, c.Plan.Values["seed"], &f.Diagnostics)
 	return seedconfig.Change{
-		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: prior.Model, Plan: planned.Model,
+		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: v.seed.Former(c.State, prior), Plan: planned.Model,
 		Prior:         seedconfig.Context{Scope: c.Plan.UID(), HostName: c.State.Name(), MACs: guestnet.MACs(c.State)},
-		CurrentFormat: v.seed.CurrentFormat, OtherContents: v.getsOtherSeed, Windows: plansWindows(c),
+		OtherContents: v.getsOtherSeed, Windows: plansWindows(c),
 		IsUnread: slices.Contains(c.State.RebootRequired(), guests.SeedKey),
 		OtherMAC: changesFallbackMAC(c) || changesMAC(c, maps.Keys(given.Interfaces.Elements())),
 	}

@@ -49,9 +49,9 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		d.Config.Values["seed"] = vmmodel.SeedValue(ctx, d.Config, given, d.Diags)
 	}
 	isSecretOrPinned := given.UsesSecrets() || pinned
-	keepsContext := c != nil && isSecretOrPinned && !d.Differs("name")
+	keepsContext := c != nil && (isSecretOrPinned && !d.Differs("name") || given.BuiltFor(*c) == d.seed.WasBuiltFor(d.State, prior))
 	d.seedDraft = &seedconfig.Draft{
-		Config: given.Model, State: prior.Model, Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
+		Config: given.Model, State: d.seed.Former(d.State, prior), Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
 		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || keepsContext,
 	}
 	planned, err := d.seedDraft.Plan(ctx)

@@ -16,6 +16,15 @@ if [ -e usr/sbin/netplan ]; then
 	# A veth device has no permanent MAC address.
 	printf '[Service]\nExecStartPre=-+sh -c "sed -i s/PermanentMAC/MAC/ /run/systemd/network/*"\n' >etc/systemd/system/systemd-networkd.service.d/test.conf
 	ln -s /dev/null etc/systemd/system/systemd-networkd-wait-online.service
+elif [ -e usr/sbin/NetworkManager ]; then
+	# As on Red Hat's servers, it writes resolv.conf, and leaves a device without a profile alone.
+	rm -f etc/resolv.conf
+	printf '[main]\nrc-manager=file\nno-auto-default=*\n' >etc/NetworkManager/conf.d/test.conf
+	echo 'system_info: {network: {renderers: [network-manager], activators: [network-manager]}}' >etc/cloud/cloud.cfg.d/98_test.cfg
+	ln -s /dev/null etc/systemd/system/NetworkManager-wait-online.service
+	# There it also starts before cloud-init's second stage. Debian 13 keeps its own order.
+	unit=lib/systemd/system/cloud-init.service
+	[ ! -f $unit ] || sed 's/^Before=sysinit.target/After=NetworkManager.service/' $unit >etc/systemd/system/cloud-init.service
 else
 	ln -sf ../run/resolvconf/resolv.conf etc/resolv.conf
 	printf 'noarp\nnodelay\n' >>etc/dhcpcd.conf

@@ -4,6 +4,7 @@
 words() { sort -u | xargs; }
 
 addresses() { ip -o address show scope global | awk '{ print $4 }' | words; }
+holders() { ip -o address show scope global | awk '{ print $2 }' | words; }
 devices() { ip -o link show up | awk -F '[:@ ]+' '$2 != "lo" { print $2 ":" $6 }' | words; }
 gateways() { { ip -4 route show default && ip -6 route show default; } | sed -n 's/.*via \([^ ]*\).*/\1/p' | grep -v ^fe80 | words; }
 resolver() { cat /run/systemd/resolve/resolv.conf 2>/dev/null || cat /etc/resolv.conf; }
@@ -16,6 +17,9 @@ runs() { xargs </var/runs; }
 instance() { cat /var/lib/cloud/data/instance-id; }
 hostkey() { cut -d' ' -f2 /etc/ssh/ssh_host_ed25519_key.pub; }
 errors() { tr -d ' \n' </run/cloud-init/result.json | sed 's/.*"errors":\[\([^]]*\)\].*/\1/'; }
+
+# What the guest's administrator types.
+typed() { sh /test/typed >&2 && echo done; }
 
 accounts() { echo root && ls /home; }
 

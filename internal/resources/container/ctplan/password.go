@@ -1,0 +1,18 @@
+package ctplan
+
+import (
+	"context"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/seed"
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+// warnOfRehashedPassword warns if the apply sets a password whose hash Proxmox VE would hash again.
+func warnOfRehashedPassword(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if (c.Creates() || c.RunsReinstall) && seed.IsNewerHash(textfile.Decode(settings.TextOf(c.Config.Values["password_wo"]))) {
+		f.AddAttributeWarning(settings.At("password_wo"), "Proxmox VE would take the hash for the password itself",
+			"The intended password would not log in. Give a hash from `openssl passwd -6`.")
+	}
+}

@@ -1,0 +1,97 @@
+package seedconfig
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/seed"
+)
+
+// An image is recognized by a digest of its inputs, which is in its name. So a later release may write
+// other bytes for the same inputs, and still keeps the images that exist.
+
+// One of these marks ends a digest of inputs. The second tells that the image has [seed.ProfileCleanup].
+const (
+	plainMark   = "5eed0000"
+	cleanupMark = "5eed0001"
+)
+
+// Identity returns a digest without what depends on the seed's history, so that the same inputs compare equal.
+func Identity(digest string) string {
+	if inputs, found := strings.CutSuffix(digest, cleanupMark); found {
+		return inputs + plainMark
+	}
+	return digest
+}
+
+func isOfInputs(digest string) bool { return strings.HasSuffix(Identity(digest), plainMark) }
+
+// inputsDigest returns the digest of a configuration with its files. It appears in the state, so the password's
+// version stands for the password. It leaves out the node's resolver, which a plan does not read.
+//
+// Released names must stay valid: never change a label or the form of a value. A new input gets a new label.
+func (m Model) inputsDigest(c Context, files seed.Files, mark string) (string, error) {
+	digest := sha256.New()
+	add := func(label string, values ...string) {
+		for _, value := range values {
+			if value != "" {
+				_, _ = fmt.Fprintf(digest, "%s %d:%s\n", label, len(value), value)
+			}
+		}
+	}
+	for _, given := range []types.Dynamic{m.NetworkConfig, m.NetworkConfigWO} {
+		if value := plain(given); value != nil {
+			text, err := json.Marshal(value)
+			if err != nil {
+				return "", fmt.Errorf("the network configuration: %w", err)
+			}
+			add("network_config", string(text))
+		}
+	}
+	add("user_data", files.UserData)
+	add("vendor_data", files.VendorData)
+	add("meta_data", files.MetaData)
+	add("label", cmp.Or(files.Label, seed.Label))
+	for _, name := range slices.Sorted(maps.Keys(files.More)) {
+		add("file", name)
+		add("content", files.More[name])
+	}
+	if files.MetaData == "" {
+		add("instance_id", m.instanceID(c.Scope, files))
+		add("host_name", m.hostName(c))
+	}
+	login := m.login(c)
+	add("user", login.User)
+	add("ssh_key", login.Keys...)
+	if isSet(m.PasswordWOVersion) {
+		add("password_version", m.PasswordWOVersion.String())
+	}
+	network := m.networkIn(c)
+	for _, each := range network.Interfaces {
+		add("interface", each.Name, each.MAC)
+		add("ipv4", describeIP(each.IPv4))
+		add("ipv6", describeIP(each.IPv6))
+	}
+	if servers := m.DNS.Attributes()["servers"]; servers != nil && isSet(servers) {
+		add("servers", "["+strings.Join(network.Servers, " ")+"]")
+	}
+	add("search", network.Search...)
+	return fmt.Sprintf("%.28x%s", digest.Sum(nil), mark), nil
+}
+
+func describeIP(ip seed.IP) string {
+	switch {
+	case ip.DHCP:
+		return methodDHCP
+	case ip.Auto:
+		return methodAuto
+	}
+	return strings.TrimSpace(ip.Address + " " + ip.Gateway)
+}

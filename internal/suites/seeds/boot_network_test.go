@@ -1,0 +1,79 @@
+package seeds
+
+import (
+	"encoding/base64"
+	"testing"
+)
+
+// mixedServers has a name server of each IP version, and an address of only one.
+func mixedServers(t *testing.T, g *guest) {
+	g.apply(t, mixed)
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "lookup": mirror})
+}
+
+// ownAddress returns a script with which an administrator gives the guest 10.0.0.31, without naming cloud-init's file.
+func (g *guest) ownAddress() string {
+	switch {
+	case g.uses("netplan"):
+		return `rm -f /etc/netplan/*.yaml
+echo 'network: {version: 2, ethernets: {ens18: {addresses: [10.0.0.31/24]}}}' >/etc/netplan/own.yaml
+`
+	case g.uses("ifupdown"):
+		return `rm -f /etc/network/interfaces.d/*
+printf 'auto ens18\niface ens18 inet static\n address 10.0.0.31/24\n' >/etc/network/interfaces.d/own
+`
+	}
+	return `nmcli connection modify "cloud-init ens18" ipv4.method manual ipv4.addresses 10.0.0.31/24` + "\n"
+}
+
+// networkOfTheUserData has a seed without a network, whose user data sets one up.
+func networkOfTheUserData(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.user_data_base64": base64.StdEncoding.EncodeToString([]byte("#!/bin/sh\n" + g.ownAddress()))})
+	g.boot(t, facts{})
+	g.boot(t, facts{"addresses": "10.0.0.31/24", "gateways": ""})
+}
+
+// addedInterfaces gives a guest its first interfaces.
+func addedInterfaces(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.user_data": countsRuns})
+	g.boot(t, facts{"addresses": "10.0.0.100/24"})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.11")}, secondBoot)
+	g.boot(t, facts{})
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "gateways": "10.0.0.1", "runs": "user"})
+}
+
+// removedInterfaces removes one interface, and then renames the other.
+func removedInterfaces(t *testing.T, g *guest) {
+	g.apply(t, o{`network["net1"]`: device(secondMAC), "seed.interfaces": onNet0("10.0.0.11").With(t, "net1", o{"ipv4": o{"address": "10.1.0.11/24"}})})
+	g.boot(t, facts{"addresses": "10.0.0.11/24 10.1.0.11/24"})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.11")})
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "holders": "eth0"})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12").With(t, "net0.name", "ens18")})
+	g.boot(t, facts{"addresses": "10.0.0.12/24", "holders": "ens18", "lookup": mirror})
+}
+
+// capitalsInMAC writes a MAC address as Proxmox VE does.
+func capitalsInMAC(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.network_config": o{"version": 2, "ethernets": o{
+		"lan": o{"match": o{"macaddress": firstMAC}, "set-name": "lan", "addresses": []any{"10.0.0.11/24"}},
+	}}})
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "holders": "lan"})
+}
+
+// upgradedSeed changes the address of a guest that was first booted with a seed of release 3128b596.
+func upgradedSeed(t *testing.T, g *guest) {
+	g.inheritMixed(t)
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "runs": "user"})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12")})
+	g.boot(t, facts{"addresses": "10.0.0.12/24", "gateways": "10.0.0.1", "lookup": mirror, "runs": "user"})
+}
+
+// repairedSeed follows UPGRADING.md with a guest whose own network a seed of release 3128b596 undoes.
+func repairedSeed(t *testing.T, g *guest) {
+	g.inheritLeased(t)
+	g.write(t, "test/typed", g.ownAddress())
+	g.boot(t, facts{"typed": "done"})
+	g.apply(t, o{"seed.host_name": "web"})
+	g.boot(t, facts{"gateways": "10.0.0.1", "typed": "done"})
+	g.boot(t, facts{"addresses": "10.0.0.31/24", "gateways": "", "runs": "user"})
+}

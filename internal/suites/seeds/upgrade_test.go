@@ -1,0 +1,155 @@
+package seeds
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/seed"
+)
+
+var mixed = o{"seed.user_data": countsRuns, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"servers": []any{"10.0.0.53", "2001:db8::2"}}}
+
+// What release 3128b596 wrote: the vendor data of any seed, and the network of mixed.
+const (
+	formerVendorData = "#cloud-config\nupdates:\n    network:\n        when:\n            - boot\nmanage_etc_hosts: localhost\n"
+	formerNetwork    = `version: 1
+config:
+    - type: physical
+      name: eth0
+      mac_address: bc:24:11:00:00:01
+      subnets:
+        - type: static
+          address: 10.0.0.11/24
+          gateway: 10.0.0.1
+    - type: nameserver
+      address:
+        - 10.0.0.53
+        - 2001:db8::2
+`
+)
+
+func (v *vm) inheritMixed(t *testing.T) {
+	t.Helper()
+	v.change(t, mixed)
+	v.inherit(t, formerNetwork)
+}
+
+func (v *vm) inheritLeased(t *testing.T) {
+	t.Helper()
+	v.change(t, o{"seed.user_data": countsRuns})
+	v.inherit(t, "")
+}
+
+// inherit gives the VM the image and the state that release 3128b596 left. The next plan must be empty.
+func (v *vm) inherit(t *testing.T, network string) {
+	t.Helper()
+	_, current := v.drive(t)
+	image, err := seed.NewImage(seed.Files{UserData: countsRuns, MetaData: current["meta-data"], VendorData: formerVendorData, NetworkConfig: network})
+	protocol.Must(t, err)
+	name := v.swap(t, image)
+	v.State = with(t, v.State, o{"seed.volume_id": name.String(), "seed.sha256": name.Digest, "seed.size": image.Size()})
+	v.lab.NextRun(t)
+	v.Forget(t)
+	v.SetPrivate(t, "seed", o{"node": "pve1", "current": true})
+	v.WantEmpty(t, v.config) // As with -refresh=false.
+	v.WantSettled(t, protocol.Step{Config: v.config})
+	v.Refresh(t)
+}
+
+func TestFormerSeedStaysUntilItsInputsChange(t *testing.T) {
+	t.Parallel()
+	for _, inherit := range []func(*vm, *testing.T){(*vm).inheritMixed, (*vm).inheritLeased} {
+		v := newVM(t)
+		inherit(v, t)
+		former := v.State.At(t, "seed")
+		for _, changes := range []o{running, {"description": "other"}, {`network["net1"]`: device(secondMAC)}} {
+			wantWarnings(t, v.change(t, changes))
+			v.State.At(t, "seed").Want(t, o{"volume_id": former["volume_id"]})
+		}
+		wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}))
+		v.State.Want(t, o{"ipv4_address": "10.0.0.12"})
+		v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
+	}
+}
+
+func TestFormerSeedIsWrittenAgainWithoutARestart(t *testing.T) {
+	t.Parallel()
+	for name, changes := range map[string]o{"lost": nil, "moved": {"seed.storage": "local"}} {
+		v := newVM(t)
+		v.inheritMixed(t)
+		v.change(t, running)
+		former, starts := v.State.At(t, "seed"), len(v.lab.PowerChanges())
+		if changes == nil {
+			protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(former["volume_id"])))
+		}
+		wantWarnings(t, v.change(t, changes))
+		v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
+		v.State.Want(t, o{"reboot_required": []any{}})
+		if len(v.lab.PowerChanges()) != starts {
+			t.Errorf("the %s seed has restarted the VM", name)
+		}
+	}
+}
+
+func TestFormerSeedFollowsChangesOutsideTerraform(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.config = v.config.With(t, "network", o{"net0": o{"bridge": "vmbr0"}})
+	v.change(t, nil)
+	setMAC := func(mac string) {
+		protocol.Must(t, v.lab.Hand.Configure(t.Context(), vmid, byhand.Params{"net0": "virtio=" + mac + ",bridge=vmbr0"}))
+	}
+	setMAC(firstMAC)
+	v.inheritMixed(t)
+	former := v.State.At(t, "seed")
+
+	protocol.Must(t, v.lab.Hand.Configure(t.Context(), vmid, byhand.Params{"name": "other"}))
+	v.change(t, nil)
+	v.State.At(t, "seed").Want(t, o{"volume_id": former["volume_id"]})
+
+	setMAC(secondMAC)
+	v.Refresh(t)
+	v.change(t, nil)
+	if _, files := v.drive(t); !strings.Contains(files["network-config"], strings.ToLower(secondMAC)) {
+		t.Errorf("the seed lacks the new MAC address:\n%s", files["network-config"])
+	}
+	v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
+}
+
+func TestFormerSeedFollowsANewMAC(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.inheritLeased(t)
+	v.change(t, running)
+	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}))
+	if v.State["ipv4_address"] == nil {
+		t.Error("the guest has no address")
+	}
+}
+
+func TestFormerSeedWithAnUnversionedSecret(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1})
+	v.inherit(t, "")
+	for data, want := range map[string]bool{countsRuns: false, countsRuns + "# Other.\n": true} {
+		v.lab.NextRun(t)
+		if _, plan := v.Plan(t, v.config.With(t, "seed.user_data_wo", data)); plan.Contains("without its version") != want {
+			t.Errorf("want a warning: %t, got %s", want, plan)
+		}
+	}
+}
+
+func TestImportKeepsAFormerSeedWithTodaysBytes(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, o{"seed.user_data": countsRuns, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"servers": []any{"10.0.0.53"}}})
+	_, files := v.drive(t)
+	image, err := seed.NewImage(seed.Files{UserData: countsRuns, MetaData: files["meta-data"], VendorData: formerVendorData, NetworkConfig: files["network-config"]})
+	protocol.Must(t, err)
+	v.importWith(t, v.swap(t, image))
+	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}))
+}
