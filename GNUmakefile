@@ -117,7 +117,7 @@ mutants: ## Plant faults in a build of the provider, and fail unless the tests n
 	$(GO_TEST) -count=1 -v ./internal/suites/mutants -run TestMutantsAreNoticed -mutants='$(MUTANTS)'
 
 .PHONY: boot-test
-boot-test: ## Boot Debian with the provider's seeds, and check their effect (needs root and apt; installs its tools)
+boot-test: ## Boot Debian with the provider's seeds, and check their effect (a sample, or BOOT_TEST_ALL=1; needs root and apt)
 	roots=$$(scripts/debian-roots.sh) && BOOT_TEST_ROOTS=$$roots $(GO_TEST) -count=1 -parallel 4 -v -run '^TestBoot$$' $(TESTFLAGS) ./internal/suites/seeds
 
 .PHONY: qemu-test
