@@ -3,13 +3,10 @@ package seedconfig
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/seed"
 )
@@ -37,7 +34,7 @@ func isOfInputs(digest string) bool { return strings.HasSuffix(Identity(digest),
 // version stands for the password. It leaves out the node's resolver, which a plan does not read.
 //
 // Released names must stay valid: never change a label or the form of a value. A new input gets a new label.
-func (m Model) inputsDigest(c Context, files seed.Files, mark string) (string, error) {
+func (m Model) inputsDigest(c Context, files seed.Files, mark string) string {
 	digest := sha256.New()
 	add := func(label string, values ...string) {
 		for _, value := range values {
@@ -46,15 +43,7 @@ func (m Model) inputsDigest(c Context, files seed.Files, mark string) (string, e
 			}
 		}
 	}
-	for _, given := range []types.Dynamic{m.NetworkConfig, m.NetworkConfigWO} {
-		if value := plain(given); value != nil {
-			text, err := json.Marshal(value)
-			if err != nil {
-				return "", fmt.Errorf("the network configuration: %w", err)
-			}
-			add("network_config", string(text))
-		}
-	}
+	add("network_config", files.NetworkConfig)
 	add("user_data", files.UserData)
 	add("vendor_data", files.VendorData)
 	add("meta_data", files.MetaData)
@@ -83,7 +72,7 @@ func (m Model) inputsDigest(c Context, files seed.Files, mark string) (string, e
 		add("servers", "["+strings.Join(network.Servers, " ")+"]")
 	}
 	add("search", network.Search...)
-	return fmt.Sprintf("%.28x%s", digest.Sum(nil), mark), nil
+	return fmt.Sprintf("%.28x%s", digest.Sum(nil), mark)
 }
 
 func describeIP(ip seed.IP) string {

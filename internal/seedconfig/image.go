@@ -41,8 +41,8 @@ func (m Model) Image(c Context) (Image, error) {
 		return Image{}, err
 	}
 	files, _ := m.files() // The build has reported an error.
-	image.Digest, err = m.inputsDigest(c, files, mark)
-	return image, err
+	image.Digest = m.inputsDigest(c, files, mark)
+	return image, nil
 }
 
 func (m Model) build(c Context, login seed.Login, f format) (Image, error) {
