@@ -55,6 +55,7 @@ func (n *node) initNetwork() {
 		"method": "static", "address": n.ip, "netmask": "24",
 	})
 	n.active = map[string]bool{"eth0": true, "vmbr0": true}
+	n.nics = map[string]bool{}
 }
 
 // ByDHCP configures a node's interface for DHCP, as if /etc/network/interfaces had been edited
@@ -115,6 +116,9 @@ func (n *node) asAPI(name string) map[string]any {
 	}
 	if f["type"] == "vlan" {
 		out["exists"] = nil
+	}
+	if n.nics[name] {
+		out["exists"] = 1
 	}
 	if n.active[name] {
 		out["active"] = 1

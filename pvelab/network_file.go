@@ -20,7 +20,7 @@ func (i interfaces) lines() []string {
 	for _, name := range i.order {
 		out = append(out, i.byName[name].stanzas(name)...)
 	}
-	return out
+	return append(out, "source /etc/network/interfaces.d/*")
 }
 
 // stanzas returns an interface's lines, one stanza per address family. The first stanza has the
@@ -45,6 +45,10 @@ func (f iface) stanzas(name string) []string {
 		}
 		if n == 0 {
 			out = append(out, f.options(name)...)
+			unparsed, _ := f["options"].([]string)
+			for _, line := range unparsed {
+				out = append(out, "\t"+line)
+			}
 			for comment := range strings.Lines(f.text("comments")) {
 				out = append(out, "#"+strings.TrimSuffix(comment, "\n"))
 			}

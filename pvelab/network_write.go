@@ -183,7 +183,17 @@ func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 		if err := t.sleep(500 * time.Millisecond); err != nil {
 			return err
 		}
-		l.locked(n.reload)
+		var failures []string
+		l.locked(func() {
+			n.reload()
+			failures = n.attachPorts()
+		})
+		for _, line := range failures {
+			t.logf("%s", line)
+		}
+		if len(failures) > 0 {
+			return fail("command 'ifreload -a' failed: exit code 1") // All other interfaces are configured.
+		}
 		return nil
 	})
 }

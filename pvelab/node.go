@@ -25,6 +25,10 @@ type node struct {
 	previousNetwork interfaces
 	// active are the interfaces that are up.
 	active map[string]bool
+	// nics are the network cards that were plugged (true) or unplugged (false). Others are taken to work.
+	nics map[string]bool
+	// lacksVLANs is set if the kernel cannot create VLAN devices.
+	lacksVLANs bool
 	// removed is set once the node has left the cluster. It is then offline for good.
 	removed bool
 	// directoryDeleted is set once a removed node has lost its directory in /etc/pve/nodes.

@@ -65,11 +65,16 @@ func (n *node) sdnStatus() (status string, message any) {
 	}
 }
 
-// vnetStatus is [node.sdnStatus] for a vnet of a zone, which fails if the node lacks the zone's bridge.
-func (n *node) vnetStatus(zone string) (status string, message any) {
+// vnetStatus is [node.sdnStatus] for a vnet, which fails if the node lacks the zone's bridge or cannot tag it.
+func (n *node) vnetStatus(vnet params) (status string, message any) {
 	status, message = n.sdnStatus()
-	if bridge := n.lab.runningSDN(zonesFile).byID[zone].str("bridge"); status == "available" && bridge != "" && !n.lab.hasBridge(n.name, bridge) {
+	zone := n.lab.runningSDN(zonesFile).byID[vnet.str("zone")]
+	switch bridge := zone.str("bridge"); {
+	case status != "available" || bridge == "":
+	case !n.lab.hasBridge(n.name, bridge):
 		return "error", "missing " + bridge
+	case n.lacksVLANs && zone["type"] == "vlan" && n.network.byName[bridge]["type"] == "bridge" && n.network.byName[bridge]["bridge_vlan_aware"] == nil:
+		return "error", "error " + bridge + "v" + vnet.str("tag")
 	}
 	return status, message
 }
@@ -79,7 +84,7 @@ func (n *node) zoneStatus(zone string) string {
 	status, _ := n.sdnStatus()
 	for _, vnet := range n.lab.vnetsOn(n.name) {
 		if vnet.str("zone") == zone {
-			status, _ = n.vnetStatus(zone)
+			status, _ = n.vnetStatus(vnet)
 		}
 	}
 	return status
@@ -99,9 +104,9 @@ func nodeZones(c *call) (any, error) {
 func nodeVnets(c *call) (any, error) {
 	out := []map[string]any{}
 	vnets := c.lab.vnetsOn(c.node)
-	status, message := c.lab.nodes[c.node].vnetStatus(c.params.str("zone"))
 	for _, id := range sortedKeys(vnets) {
 		if vnets[id].str("zone") == c.params.str("zone") {
+			status, message := c.lab.nodes[c.node].vnetStatus(vnets[id])
 			out = append(out, map[string]any{"vnet": id, "status": status, "statusmsg": message})
 		}
 	}

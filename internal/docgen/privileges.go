@@ -49,7 +49,7 @@ func pageOf(name string) (page, bool) {
 		}
 		kind = provider.ObjectKinds()[i].Name // The data source lists this kind.
 	}
-	if c, known := privileges.CapabilityOf(kind); known && c.IsObject() {
+	if c, known := privileges.CapabilityOf(kind); known && c.IsObject() && pages[name].capabilities == nil {
 		return page{capabilities: []string{kind}}, true
 	}
 	about, known := pages[name]
@@ -118,6 +118,8 @@ var pages = map[string]page{
 	"data-sources/proxmox_storage":      {capabilities: []string{"storage.status"}},
 	"data-sources/proxmox_template":     {reads: []privileges.Need{readsTemplate}},
 	"data-sources/proxmox_vm":           {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
+
+	"resources/proxmox_sdn_apply": {capabilities: []string{"sdn_apply", "sdn.status"}},
 
 	"list-resources/proxmox_vm":        {capabilities: []string{"vms.list"}},
 	"list-resources/proxmox_volume":    {capabilities: []string{"vms.list"}},

@@ -80,6 +80,11 @@ var exercises = map[string]func(context.Context, *subject) error{
 	},
 	"firewall.cluster": exerciseClusterFirewall,
 
+	"sdn.status": func(ctx context.Context, s *subject) error {
+		_, err := s.Objects.Read(ctx, "/nodes/{node}/sdn/zones/{zone}/content", map[string]string{"node": "pve1", "zone": "lab"}, nil)
+		return err
+	},
+
 	"guest.ha":          exerciseHA,
 	"guest.replication": exerciseReplicate,
 

@@ -392,6 +392,10 @@ var capabilities = []Capability{
 		Needs: []Need{{Path: nodePath, Privilege: "Sys.Audit", Why: "read the node's status and clock"}},
 	},
 	{
+		Name: "sdn.status", Doc: "Tell why an SDN zone has failed on a node",
+		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "read the status messages of VNets"}},
+	},
+	{
 		Name: "storage.status", Doc: "Read a storage's capacity and contents: `proxmox_storage`",
 		Needs: []Need{{Path: storagePath, Privilege: "Datastore.Audit", Why: "see the storage and its contents"}},
 	},

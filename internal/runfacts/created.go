@@ -31,6 +31,10 @@ var (
 // ChangedInterfaces are the interfaces of nodes that the run creates or changes.
 var ChangedInterfaces = Created{noun: "interface"}
 
+// StagedWrites are the objects to which an apply has written a change that stays pending. The place of the node
+// has the changed key, or "" for the whole object.
+var StagedWrites = Created{noun: "staged write"}
+
 // UncheckedGuests are the VMIDs of the guests that the run leaves without warnings about their failover. The plan
 // of an HA rule needs them also when the apply repeats it, without those of unchanged guests.
 var UncheckedGuests = Created{noun: "unchecked guest"}

@@ -52,6 +52,8 @@ type Kind struct {
 	// Recreatable is set if it is ordinary to delete an object and create it again, so that a plan may do
 	// that at two addresses. Its secrets must be settings at the top level.
 	Recreatable bool
+	// Staged is set if changes stay pending until another resource activates them. See [IsOwnChange].
+	Staged bool
 
 	// The API: List and Item, or Sections, or Calls.
 

@@ -20,11 +20,17 @@ import (
 )
 
 // checkInterface rejects settings that Proxmox VE would reject or drop, and changes that would cut
-// the node off.
+// the node off or activate those of others.
 func checkInterface(ctx context.Context, c *objects.Change) {
-	if !c.Plan.Exists() {
-		return
+	if c.Plan.Exists() {
+		checkPlannedInterface(ctx, c)
 	}
+	if !c.Diags.HasError() {
+		checkForeignChanges(ctx, c)
+	}
+}
+
+func checkPlannedInterface(ctx context.Context, c *objects.Change) {
 	checkInterfaceName(c)
 	checkBridge(c)
 	checkBond(c)

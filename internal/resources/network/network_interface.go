@@ -63,8 +63,8 @@ var interfaceSettings = settings.Group{
 		},
 		{
 			Name: "apply_waiting", Source: settings.Local, Form: settings.Boolean{},
-			Doc: "Whether to also apply pending network changes that someone else made on the node. Otherwise such changes block " +
-				"every change to this interface.",
+			Doc: "Whether to also apply pending network changes that someone else made on the node. The plan then lists them in a warning, " +
+				"and the apply also activates those that are made after the plan. Otherwise such changes block every change to this interface.",
 		},
 		{
 			Name: "applied", Key: "applied", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Boolean{},

@@ -89,7 +89,8 @@ func TestPendingChangesOfOthersBlockApply(t *testing.T) {
 		t.Errorf("the state is %v, want none", object.State)
 	}
 	lab.NextRun(t)
-	objecttest.Settle(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"apply_waiting": true}))
+	object.Apply(t, objecttest.With(objecttest.NetworkCourse.Config, o{"apply_waiting": true})).Single(t, "activates pending network changes of others", "vmbr9")
+	objecttest.WantSettled(t, lab, object, objecttest.With(objecttest.NetworkCourse.Config, o{"apply_waiting": true}))
 	// The next run applies what a killed run left pending.
 	objecttest.Call{Method: http.MethodPut, Path: objecttest.NetworkPath + "/vmbr7", Params: byhand.Params{"type": "bridge", "autostart": 1, "comments": "Guests", "bridge_vlan_aware": 1, "mtu": 1400}}.Send(t, lab)
 	lab.NextRun(t)

@@ -16,9 +16,11 @@ import (
 type pendingChange struct {
 	// owners is the changed interface, or all candidates if the diff is ambiguous.
 	owners []string
-	// lines are the added and removed lines.
-	lines []string
+	// added and removed are the changed lines, without indentation.
+	added, removed []string
 }
+
+func (c pendingChange) lines() []string { return slices.Concat(c.added, c.removed) }
 
 // pendingChanges attributes a node's pending changes to its interfaces.
 func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
@@ -28,8 +30,9 @@ func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
 		hunk := slices.DeleteFunc(strings.Split(body, "\n"), func(line string) bool { return line == "" || line[0] == '\\' })
 		edits := editsByInterface(hunk)
 		for _, name := range slices.Sorted(maps.Keys(edits)) {
-			change := pendingChange{owners: []string{name}, lines: edits[name]}
-			if name == "" && strings.HasPrefix(position, "-1,") && !slices.ContainsFunc(change.lines, isNotComment) {
+			change := edits[name]
+			change.owners = []string{name}
+			if name == "" && strings.HasPrefix(position, "-1,") && !slices.ContainsFunc(change.lines(), isNotComment) {
 				continue // PVE's header, which its first write adds to the installer's file.
 			}
 			if name == "" {
@@ -59,7 +62,7 @@ func stanzaName(line string) string {
 
 // editsByInterface groups the changed lines of a hunk by interface, with "" for those before the
 // first stanza. Changes of indentation or order are ignored.
-func editsByInterface(hunk []string) map[string][]string {
+func editsByInterface(hunk []string) map[string]pendingChange {
 	type edit struct{ name, line string }
 	balance := map[edit]int{}
 	var inOld, inNew string
@@ -78,11 +81,18 @@ func editsByInterface(hunk []string) map[string][]string {
 			balance[edit{inOld, text}]--
 		}
 	}
-	edits := map[string][]string{}
+	edits := map[string]pendingChange{}
 	for each, count := range balance {
-		if count != 0 {
-			edits[each.name] = append(edits[each.name], each.line)
+		change := edits[each.name]
+		switch {
+		case count == 0:
+			continue
+		case count > 0:
+			change.added = append(change.added, each.line)
+		default:
+			change.removed = append(change.removed, each.line)
 		}
+		edits[each.name] = change
 	}
 	return edits
 }

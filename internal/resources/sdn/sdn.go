@@ -26,7 +26,7 @@ var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}",
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
-		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest,
+		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest, Staged: true,
 		Decode: decodeZone, Encode: encodeZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
@@ -69,7 +69,7 @@ var (
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
-		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Deletion: controllerDeletion,
+		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Staged: true, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
@@ -91,7 +91,7 @@ var (
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}",
 		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
-		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest,
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest, Staged: true,
 		Check: checkVNet, Deletion: vnetDeletion,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),

@@ -22,7 +22,7 @@ import (
 var sdnSubnet = objects.Kind{
 	Name: "sdn_subnet", Noun: "SDN subnet", ID: "{vnet}/{cidr}",
 	Doc:  "Manages a subnet of an SDN VNet." + pendingDoc,
-	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest,
+	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest, Staged: true,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
 	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
 	Settings: settings.Group{Settings: []settings.Setting{

@@ -25,7 +25,7 @@ func TestApply(t *testing.T) {
 		}
 		networks := lab.Manage(t, "proxmox_sdn_apply")
 		step := func(config protocol.Object, want int, why string) {
-			if diagnostics := networks.Apply(t, config); len(diagnostics) != 0 {
+			if diagnostics := networks.Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(diagnostics) != 0 {
 				t.Fatalf("%s: %s", why, diagnostics)
 			}
 			if got := count(); got != want {
@@ -37,7 +37,6 @@ func TestApply(t *testing.T) {
 		step(protocol.Object{"triggers": "a zone"}, 1, "another trigger")
 		step(protocol.Object{"triggers": "a zone"}, 1, "nothing has changed")
 		change(http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lab", "tag": 20})
-		networks.Refresh(t)
 		step(protocol.Object{"triggers": "a zone"}, 2, "a VNet was created manually")
 		change(http.MethodDelete, "/cluster/sdn/vnets/web", nil)
 		change(http.MethodDelete, "/cluster/sdn/zones/lab", nil)
@@ -51,7 +50,8 @@ func TestFailedNodeReloadWarns(t *testing.T) {
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
-	lab.Manage(t, "proxmox_sdn_apply").Apply(t, protocol.Object{}).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
+	plan, _ := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
+	plan.Apply(t).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }
 
 // TestPendingInterfaceChangesWarn expects a warning that pending interface changes are applied with the SDN.
@@ -68,12 +68,12 @@ func TestUnfinishedApplyIsRepeated(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	networks, step := lab.Manage(t, "proxmox_sdn_apply"), protocol.Step{Config: protocol.Object{}}
-	for _, each := range []struct{ zone, task string }{{"created", "reloadnetworkall"}, {"updated", "reloadnetworkall"}, {"onenode", "srvreload"}} {
+	for _, each := range []struct{ zone, task, words string }{
+		{"created", "reloadnetworkall", "reload failed"}, {"updated", "reloadnetworkall", "reload failed"}, {"onenode", "srvreload", "not available on all nodes"},
+	} {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": each.zone, "type": "simple"}, nil))
 		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: each.task, Exit: "reload failed"})
-		if failed := networks.Run(t, step); len(failed.Applying) != 1 {
-			t.Fatalf("%s: want one diagnostic, got %s", each.zone, failed.Applying)
-		}
+		networks.Run(t, step).Applying.WantContains(t, each.words)
 		before := lab.Counters().Snapshot()
 		next := networks.Run(t, step)
 		if applies := lab.Counters().Snapshot().Sub(before).Requests["PUT /cluster/sdn"]; applies != 1 || len(next.Diagnostics()) != 0 {

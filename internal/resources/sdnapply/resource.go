@@ -2,23 +2,16 @@
 package sdnapply
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
@@ -36,10 +29,16 @@ type Resource struct{ tfbase.ResourceBase }
 // New returns the resource.
 func New() resource.Resource { return &Resource{tfbase.ResourceBase{Name: "sdn_apply"}} }
 
+// privateShown has the pending changes that an apply may activate, besides those of its own run. For an update the
+// refresh records them, because the plan that the apply repeats would also find later ones. For a create or
+// destroy the plan does.
+const privateShown tfbase.PrivateKey[[]change] = "shown_changes"
+
 type model struct {
-	Triggers types.Dynamic  `tfsdk:"triggers"`
-	Applied  types.Bool     `tfsdk:"applied"`
-	Timeouts timeouts.Value `tfsdk:"timeouts"`
+	PendingAtCreation types.List     `tfsdk:"pending_at_creation"`
+	Triggers          types.Dynamic  `tfsdk:"triggers"`
+	Applied           types.Bool     `tfsdk:"applied"`
+	Timeouts          timeouts.Value `tfsdk:"timeouts"`
 }
 
 // Schema describes the resource.
@@ -48,53 +47,66 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Applies the cluster's pending SDN changes in one step, after the resources in `triggers` are created or " +
 			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until they are applied. It " +
 			"applies all pending SDN changes, whoever made them, and reloads the network of every node, including pending " +
-			"interface changes. Any pending SDN change shows as a diff, and so does an online node that has not loaded the applied changes.\n\nIn a destroy, this resource is destroyed before " +
+			"interface changes. The plan therefore warns of the pending changes that it does not make itself, and the apply fails if " +
+			"there are others by then. Any pending SDN change shows as a diff, and so does an online node that has not loaded the applied changes.\n\nIn a destroy, this resource is destroyed before " +
 			"those in `triggers`, so their deletion would stay pending. To apply the deletion too, add a second `proxmox_sdn_apply` and list it in " +
 			"`depends_on` of those resources, so that it is destroyed last.",
 		Attributes: map[string]schema.Attribute{
 			"triggers": schema.DynamicAttribute{
 				Optional: true, MarkdownDescription: "The resources to wait for; a change of any of them applies the SDN again. For example `[proxmox_sdn_zone.lab, proxmox_sdn_vnet.web]`.",
 			},
-			"applied":  computed.Bool("Whether all SDN changes are applied. `false` if any are pending, in the cluster or on an online node."),
+			"applied": computed.Bool("Whether all SDN changes are applied. `false` if any are pending, in the cluster or on an online node."),
+			"pending_at_creation": computed.StringList("The pending changes of others that the creation of this resource activates, or null if there " +
+				"are none. If they change between plan and apply, Terraform reports an inconsistent final plan for this attribute and " +
+				"activates nothing: plan again."),
 			"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 		},
 	}
 }
 
-// ModifyPlan plans an update if changes are pending.
+// ModifyPlan plans an update if changes are pending, and names those of others.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
-		r.MayChange(ctx, req, resp)
+		if r.Ready() && r.MayChange(ctx, req, resp) {
+			r.showPending(ctx, resp)
+		}
 		return
 	}
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	plan.Applied = types.BoolValue(true)
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
-	if r.Ready() && !resp.Plan.Raw.Equal(req.State.Raw) && r.MayChange(ctx, req, resp) {
-		use := tfbase.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
-		if use.Check(ctx, r.Data.Client, &resp.Diagnostics) {
-			explain.AddError(&resp.Diagnostics, "read the pending SDN changes", expectPendingVNets(ctx, r.Data.Client))
-		}
-		warnOfInterfaces(ctx, r.Data.Client, &resp.Diagnostics)
+	plan.Applied, plan.PendingAtCreation = types.BoolValue(true), types.ListUnknown(types.StringType)
+	if !req.State.Raw.IsNull() {
+		plan.PendingAtCreation = tfbase.Get[model](ctx, req.State, &resp.Diagnostics).PendingAtCreation
 	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
+	if !r.Ready() || resp.Plan.Raw.Equal(req.State.Raw) || !r.MayChange(ctx, req, resp) {
+		return
+	}
+	client, use := r.Data.Client, tfbase.Use{Capability: "sdn_apply", Action: "apply the SDN configuration"}
+	if !use.Check(ctx, client, &resp.Diagnostics) {
+		return
+	}
+	explain.AddError(&resp.Diagnostics, "read the pending SDN changes", expectPendingVNets(ctx, client))
+	if !req.State.Raw.IsNull() {
+		warnOfOthers(client, ofOthers(client, privateShown.Get(ctx, req.Private, &resp.Diagnostics)), &resp.Diagnostics)
+		return
+	}
+	// The repeated plan of a create gets nothing of the first one, but the CLI compares their values.
+	plan.PendingAtCreation = types.ListNull(types.StringType)
+	if others := r.showPending(ctx, resp); len(others) > 0 {
+		plan.PendingAtCreation, _ = types.ListValueFrom(ctx, types.StringType, textsOf(others)) // Strings always convert.
+	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
 
-// warnOfInterfaces warns of pending interface changes on the nodes, which the network reload
-// applies too.
-func warnOfInterfaces(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
-	nodes, err := client.View.Nodes(ctx)
-	if err != nil {
-		return // No warning if the token may not list the nodes.
-	}
-	for _, node := range nodes {
-		if !node.Online() {
-			continue
-		}
-		if network, err := client.View.NetworkConfig(ctx, node.Node); err == nil && network.PendingDiff != "" {
-			diags.AddWarning("Pending interface changes of a node are applied with the SDN",
-				"Applying the SDN reloads the network of node "+node.Node+", which activates its pending interface changes. To avoid that, revert them in the web interface under System > Network of the node. The pending changes are:\n"+network.PendingDiff)
-		}
-	}
+// showPending reads the pending changes of others, warns of them, and lets the apply activate them.
+func (r *Resource) showPending(ctx context.Context, resp *resource.ModifyPlanResponse) []change {
+	ctx, cancel := r.WithReadTimeout(ctx)
+	defer cancel()
+	others, err := pendingBeforeRun(ctx, r.Data.Client)
+	explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
+	warnOfOthers(r.Data.Client, others, &resp.Diagnostics)
+	privateShown.SetOrDrop(ctx, resp.Private, others, &resp.Diagnostics)
+	return others
 }
 
 // expectPendingVNets lets guests that are planned later use the VNets that an earlier run left pending.
@@ -114,7 +126,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 }
 
-// Read checks whether changes are pending.
+// Read checks whether changes are pending, and warns of zones that have failed.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
 	if client == nil || r.Data.KeepsState(ctx, &resp.Diagnostics) {
@@ -122,12 +134,21 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
-	waiting, err := needsApply(ctx, client)
+	var now status
+	nodes, err := onlineNodes(ctx, client)
+	if err == nil {
+		now, err = readStatus(ctx, client, nodes, netreload.Read)
+	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
 		return
 	}
-	state.Applied = types.BoolValue(!waiting)
+	privateShown.SetOrDrop(ctx, resp.Private, now.pending, &resp.Diagnostics)
+	// A node that has not loaded the SDN is a diff. Another apply would not repair a zone that has failed.
+	if failed := slices.DeleteFunc(now.unavailable, nodeZone.isNotLoaded); len(failed) > 0 {
+		client.Facts.WarnOnce("failed SDN zones", func() { warnOfZones(ctx, client, failed, &resp.Diagnostics) })
+	}
+	state.Applied = types.BoolValue(!now.needsApply)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
@@ -135,6 +156,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && apply(ctx, client, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics) {
+		privateShown.Drop(ctx, resp.Private, &resp.Diagnostics)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -146,96 +168,4 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client != nil {
 		apply(ctx, client, state.Timeouts.Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	}
-}
-
-// apply applies the pending changes, if there are any, and reports whether it succeeded.
-func apply(ctx context.Context, client *proxmox.Client, own tfbase.TimeoutFunc, otherwise time.Duration, diags *diag.Diagnostics) bool {
-	ctx, cancel := tfbase.WithTimeout(ctx, own, otherwise, diags)
-	defer cancel()
-	waiting, err := needsApply(ctx, client)
-	if err == nil && waiting {
-		_, err = client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
-	}
-	explain.AddError(diags, "apply the SDN configuration", err)
-	if err == nil && waiting {
-		warnOfNodes(ctx, client, diags)
-	}
-	return !diags.HasError()
-}
-
-// needsApply reports whether a change is pending, or has not reached a node. PVE marks the changes as
-// applied before it reloads the nodes, so only they show that this failed.
-func needsApply(ctx context.Context, client *proxmox.Client) (bool, error) {
-	if waiting, err := hasPendingChanges(ctx, client); waiting || err != nil {
-		return waiting, err
-	}
-	zones, err := unavailableZones(ctx, client)
-	if apierrors.IsUnavailable(err) || apierrors.IsPermission(err) {
-		err = nil // Such a node counts as offline.
-	}
-	return slices.ContainsFunc(zones, func(zone nodeZone) bool { return zone.status == "pending" }), err
-}
-
-// nodeZone is the status of a zone on a node.
-type nodeZone struct{ node, zone, status string }
-
-// unavailableZones returns the zones that are not available on online nodes, and the first error of a node
-// that could not be read. Offline nodes get the zones when they return.
-func unavailableZones(ctx context.Context, client *proxmox.Client) ([]nodeZone, error) {
-	nodes, unread := client.View.Nodes(ctx)
-	var unavailable []nodeZone
-	for _, node := range nodes {
-		if !node.Online() {
-			continue
-		}
-		zones, err := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node.Node}, nil)
-		unread = cmp.Or(unread, err)
-		for _, zone := range zones {
-			if zone["status"] != "available" {
-				unavailable = append(unavailable, nodeZone{node.Node, zone["zone"], zone["status"]})
-			}
-		}
-	}
-	return unavailable, unread
-}
-
-// warnOfNodes warns of nodes on which a zone is not available. PVE's task succeeds even then.
-func warnOfNodes(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) {
-	zones, err := unavailableZones(ctx, client)
-	explain.AddWarning(diags, "check the SDN status of the nodes", err)
-	var lacking []string
-	for _, each := range zones {
-		lacking = append(lacking, fmt.Sprintf("zone %s on node %s (%s)", each.zone, each.node, each.status))
-	}
-	if len(lacking) > 0 {
-		diags.AddWarning("The SDN was applied, but is not available on all nodes", "Proxmox VE reports these zones as not available: "+strings.Join(lacking, ", ")+
-			". Guests on these nodes cannot use the zones. The log of the node's task \"SRV networking - Reload\" shows why. Fix the "+
-			"cause, then click Apply Configuration under System > Network of the node.")
-	}
-}
-
-// hasPendingChanges reports whether any SDN change is pending.
-func hasPendingChanges(ctx context.Context, client *proxmox.Client) (bool, error) {
-	for _, list := range []proxmox.ObjectPath{"/cluster/sdn/zones", "/cluster/sdn/vnets", "/cluster/sdn/controllers"} {
-		all, err := client.Objects.Read(ctx, list, nil, url.Values{"pending": {"1"}})
-		if err != nil {
-			return false, err
-		}
-		for _, each := range all {
-			if each["state"] != "" {
-				return true, nil
-			}
-			if list != "/cluster/sdn/vnets" {
-				continue
-			}
-			subnets, err := client.Objects.Read(ctx, "/cluster/sdn/vnets/{vnet}/subnets", each, url.Values{"pending": {"1"}})
-			if err != nil {
-				return false, err
-			}
-			if slices.ContainsFunc(subnets, func(subnet proxmox.Object) bool { return subnet["state"] != "" }) {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
 }

@@ -1,0 +1,68 @@
+// Package netreload coordinates the resources that reload a node's network: interfaces and the SDN. Proxmox VE
+// keeps all pending interface changes of a node in one file, and each reload activates it.
+package netreload
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+var (
+	turns runfacts.Map[string, chan struct{}]
+	// activated has, by node, the pending changes that a reload of this run has found and activated.
+	activated runfacts.Map[string, string]
+	// accepted has the nodes whose pending changes a planned resource activates, whoever made them.
+	accepted runfacts.Set[string]
+)
+
+// Lock waits for this run's other changes of a node's network. While it is held, no pending change is this run's.
+func Lock(ctx context.Context, client *proxmox.Client, node string) (unlock func(), err error) {
+	turn, _ := turns.Claim(client.Facts, node, make(chan struct{}, 1))
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("stopped waiting for other changes of the network of node %s: %w", node, ctx.Err())
+	}
+}
+
+// Read reads a node's network between this run's changes.
+func Read(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error) {
+	unlock, err := Lock(ctx, client, node)
+	if err != nil {
+		return proxmox.NetworkConfig{}, err
+	}
+	defer unlock()
+	return client.Nodes.NetworkConfig(ctx, node)
+}
+
+// Hunks returns the diff of the pending changes without its header, which has the times of the files.
+func Hunks(network proxmox.NetworkConfig) string {
+	if at := strings.Index(network.PendingDiff, "\n@@ "); at >= 0 {
+		return strings.TrimSpace(network.PendingDiff[at:])
+	}
+	return ""
+}
+
+// RecordActivation records the hunks that were pending before this run, and that it now activates.
+func RecordActivation(client *proxmox.Client, node, hunks string) {
+	if hunks != "" {
+		activated.Claim(client.Facts, node, hunks)
+	}
+}
+
+// Activated returns the hunks of [RecordActivation], or "".
+func Activated(client *proxmox.Client, node string) string {
+	hunks, _ := activated.Get(client.Facts, node)
+	return hunks
+}
+
+// Accept records that a plan has announced to activate the pending changes of a node.
+func Accept(client *proxmox.Client, node string) { accepted.Add(client.Facts, node) }
+
+// IsAccepted reports whether [Accept] was called for a node.
+func IsAccepted(client *proxmox.Client, node string) bool { return accepted.Has(client.Facts, node) }

@@ -1,0 +1,79 @@
+package objects
+
+import (
+	"context"
+	"net/url"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// stagedKey is a key of an object, or the whole object if the key is "".
+type stagedKey struct{ object, key string }
+
+// plannedKeys has what the plans of this process change. Unlike the writes, they are not shared: the plan
+// that an apply repeats would then know more than the first one did.
+var plannedKeys runfacts.Set[stagedKey]
+
+// IsOwnChange reports whether this run plans or has written a change of a [Kind.Staged] object, which is named
+// as in messages: "VNet web". With the key "", it asks for the creation or deletion of the object.
+func IsOwnChange(client *proxmox.Client, object, key string) bool {
+	return plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) ||
+		runfacts.StagedWrites.Expects(client.Facts, object, key)
+}
+
+// AwaitOtherPlans waits for the plans that the CLI makes beside this one.
+func (c *Change) AwaitOtherPlans(ctx context.Context) { tfbase.AwaitOtherPlans(ctx, c.data) }
+
+func (k *Kind) announcePlan(c *Change) {
+	if !k.Staged {
+		return
+	}
+	keys := []string{""}
+	if c.State.Exists() && !c.Deletes {
+		keys = changedKeys(&k.Settings, c.State.Values, c.Plan.Values)
+	}
+	for _, object := range []settings.Document{c.State, c.Plan} {
+		if !object.Exists() {
+			continue
+		}
+		for _, key := range keys {
+			plannedKeys.Add(c.Client.Facts, stagedKey{k.describe(object), key})
+		}
+	}
+}
+
+// changedKeys returns PVE's keys of the settings that differ.
+func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string {
+	var keys []string
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.Key != "" && !settings.IsSame(state[s.Name], plan[s.Name]) {
+			keys = append(keys, s.Key)
+		}
+	}
+	for _, sub := range g.Groups {
+		keys = append(keys, changedKeys(sub, settings.Fields(state[sub.Name]), settings.Fields(plan[sub.Name]))...)
+	}
+	return keys
+}
+
+// announceWrite comes before the request, so that whoever sees the pending change knows its author.
+func (k *Kind) announceWrite(client *proxmox.Client, object settings.Document, key string) {
+	if k.Staged {
+		runfacts.StagedWrites.Expect(client.Facts, k.describe(object), key)
+	}
+}
+
+func (k *Kind) announceUpdate(client *proxmox.Client, object settings.Document, params url.Values) {
+	for key := range params {
+		k.announceWrite(client, object, key)
+	}
+	for key := range strings.FieldsFuncSeq(params.Get("delete"), func(r rune) bool { return r == ',' }) {
+		k.announceWrite(client, object, key)
+	}
+}

@@ -1,0 +1,132 @@
+package network_test
+
+import (
+	"net/http"
+	"reflect"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// breakReloads adds the bridge vmbr8, whose port is gone.
+func breakReloads(t *testing.T, lab *protocol.Lab) {
+	t.Helper()
+	objecttest.Post(t, lab, objecttest.NetworkPath, byhand.Params{"iface": "vmbr8", "type": "bridge", "autostart": 1, "bridge_ports": "eth2"})
+	objecttest.Reload.Send(t, lab)
+	protocol.Must(t, lab.Faults().UnplugNIC("pve1", "eth2"))
+}
+
+func interfacesOf(t *testing.T, lab *protocol.Lab) map[any]o {
+	t.Helper()
+	var all []o
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, objecttest.NetworkPath, nil, &all))
+	byName := map[any]o{}
+	for _, each := range all {
+		delete(each, "priority")
+		byName[each["iface"]] = each
+	}
+	return byName
+}
+
+// TestFailedActivationLeavesTheNodeAsBefore also reverts the configuration after each failure.
+func TestFailedActivationLeavesTheNodeAsBefore(t *testing.T) {
+	t.Parallel()
+	config := named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}}, "ipv4": o{"address": "10.5.0.1/24"}})
+	for verb, each := range map[string]struct{ from, to o }{
+		"create": {nil, config}, "update": {config, objecttest.With(config, o{"mtu": 1400, "ipv4": nil})}, "destroy": {config, nil},
+	} {
+		for _, cause := range []string{"request", "task", "another bridge"} {
+			t.Run(verb+"/"+cause, func(t *testing.T) {
+				t.Parallel()
+				lab := labWithCards(t)
+				object := lab.Manage(t, objecttest.NetworkCourse.Kind)
+				wantRun(t, object, each.from)
+				switch cause {
+				case "request":
+					lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: objecttest.NetworkPath, Status: 500, Text: "no ifupdown2"})
+				case "task":
+					labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true})
+				default:
+					breakReloads(t, lab)
+				}
+				before := interfacesOf(t, lab)
+				failed := object.Run(t, protocol.Step{Config: each.to}).Applying
+				failed.Single(t, "The change of vmbr5 was reverted")
+				if failed.Contains("fails without the change too") != (cause == "another bridge") || failed.Contains("could not restore") {
+					t.Errorf("the report is wrong: %s", failed)
+				}
+				if after := interfacesOf(t, lab); !reflect.DeepEqual(after, before) {
+					t.Errorf("the node has %v, want %v", after, before)
+				}
+				object.WantSettled(t, protocol.Step{Config: each.from})
+			})
+		}
+	}
+}
+
+func TestFailedDestroyNamesTheLostLines(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	config := named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}}})
+	object := newInterface(t, lab, config)
+	protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up true", "bridge-ageing 77"))
+	breakReloads(t, lab)
+	object.Run(t, protocol.Step{}).Applying.Single(t, "The change of vmbr5 was reverted", "fails without the change too", "bridge port eth2 does not exist",
+		`on the node: "post-up true" for vmbr5; "bridge-ageing 77" for vmbr5`)
+	if bridge := interfacesOf(t, lab)["vmbr5"]; bridge["active"] == nil || bridge["options"] != nil {
+		t.Errorf("want the bridge up and without the lines, got %v", bridge)
+	}
+	object.WantSettled(t, protocol.Step{Config: config})
+	protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))
+	wantRun(t, object, nil)
+}
+
+func TestFailedRevertIsReported(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	config := named("vmbr7", o{"bridge": o{}})
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true})
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: objecttest.NetworkPath + "/vmbr7", Status: 500, Text: "disk full"})
+	lab.Manage(t, objecttest.NetworkCourse.Kind).Run(t, protocol.Step{Config: config}).Applying.Single(t, "failed too", "disk full", "import it as pve1/vmbr7")
+	object, _ := lab.Import(t, objecttest.NetworkCourse.Kind, "pve1/vmbr7", nil)
+	if failed := object.Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(failed) != 0 {
+		t.Fatal(failed)
+	}
+	object.WantSettled(t, protocol.Step{Config: config})
+}
+
+// TestChangeDuringTheReloadIsLeftPending expects that it is neither discarded nor activated.
+func TestChangeDuringTheReloadIsLeftPending(t *testing.T) {
+	t.Parallel()
+	for name, exit := range map[string]string{"success": "", "failure": "ifreload failed"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := objecttest.NewLab(t)
+			config := named("vmbr7", o{"bridge": o{}})
+			object := newInterface(t, lab, config)
+			held := lab.Hold(t, pvelab.TaskFault{Type: "srvreload", Exit: exit, After: exit != ""})
+			done := make(chan protocol.Diagnostics)
+			go func() { done <- object.Run(t, protocol.Step{Config: config.With(t, "mtu", 1400)}).Applying }()
+			protocol.Must(t, lab.Faults().Reached(t.Context(), held))
+			objecttest.PendingManualBridge.Send(t, lab)
+			lab.Faults().Release(held)
+			applying := <-done
+			if theirs := interfacesOf(t, lab)["vmbr9"]; theirs == nil || theirs["active"] != nil {
+				t.Errorf("want vmbr9 pending, got %v", theirs)
+			}
+			if exit == "" {
+				if config = config.With(t, "mtu", 1400); len(applying) != 0 {
+					t.Error(applying)
+				}
+			} else {
+				applying.Single(t, "its revert is pending", "Apply Configuration")
+				objecttest.Reload.Send(t, lab)
+			}
+			object.WantSettled(t, protocol.Step{Config: config})
+		})
+	}
+}

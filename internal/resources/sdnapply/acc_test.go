@@ -1,0 +1,48 @@
+package sdnapply_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+)
+
+func TestMain(m *testing.M) { acctest.Main(m) }
+
+// TestAccSDNApply_savedPlan depends on what the CLI passes from a saved plan to its apply on another machine.
+func TestAccSDNApply_savedPlan(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	workspace := target.Workspace(t)
+	example := target.Provider() + objecttest.Examples(t, "", []string{"sdn_apply"})
+	for _, each := range []struct{ zone, configuration, refusal string }{
+		{"create", example, "pending_at_creation"},
+		{"update", strings.Replace(example, "tag  = 20", "tag  = 30", 1), "did not show"},
+		{"destroy", target.Provider(), "did not show"},
+	} {
+		acctest.Must(t, workspace.Write(each.configuration))
+		if output := acctest.MustRun(t, workspace, "plan", "-out=saved"); strings.Contains(output, "Warning: The apply activates") {
+			t.Errorf("%s: the plan names its own changes:\n%s", each.zone, output)
+		}
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": each.zone, "type": "simple"}, nil))
+		output, err := workspace.Run(t.Context(), "apply", "saved")
+		if words := strings.Join(strings.Fields(output), " "); err == nil || !strings.Contains(words, each.refusal) || !strings.Contains(words, "zone "+each.zone+": new") {
+			t.Errorf("%s: the late zone was not refused:\n%s", each.zone, output)
+		}
+		var running []struct{ Zone string }
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/sdn/zones", nil, &running))
+		for _, found := range running {
+			if found.Zone == each.zone {
+				t.Errorf("%s: the late zone was activated", each.zone)
+			}
+		}
+		if output := acctest.MustRun(t, workspace, "plan", "-out=saved"); !strings.Contains(output, "zone "+each.zone+": new") {
+			t.Errorf("%s: the plan does not name the zone:\n%s", each.zone, output)
+		}
+		acctest.MustRun(t, workspace, "apply", "saved")
+		acctest.EmptyPlan(t, workspace)
+	}
+}

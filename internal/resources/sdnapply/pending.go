@@ -1,0 +1,158 @@
+package sdnapply
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/netreload"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// change is one pending change that applying the SDN activates.
+type change struct {
+	// Object names an SDN object as its resource does: "VNet web". It is "" for the interfaces of a Node.
+	Object string `json:"object,omitempty"`
+	Node   string `json:"node,omitempty"`
+	// Key is the changed key, or "" for the whole object.
+	Key string `json:"key,omitempty"`
+	// Value is the key's new value, the object's state, or the diff of the node's interfaces.
+	Value string `json:"value"`
+}
+
+func (c change) String() string {
+	switch {
+	case c.Node != "":
+		return "interfaces of node " + c.Node + ":\n" + c.Value
+	case c.Key != "":
+		return c.Object + ": " + c.Key + " = " + c.Value
+	}
+	return c.Object + ": " + c.Value
+}
+
+func textsOf(changes []change) []string {
+	texts := make([]string, len(changes))
+	for i, each := range changes {
+		texts[i] = each.String()
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
+// ofOthers returns the changes that no resource of this run makes.
+func ofOthers(client *proxmox.Client, changes []change) []change {
+	return slices.DeleteFunc(slices.Clone(changes), func(each change) bool { return objects.IsOwnChange(client, each.Object, each.Key) })
+}
+
+// pendingObjects returns the pending changes of zones, VNets, subnets and controllers.
+func pendingObjects(ctx context.Context, client *proxmox.Client) ([]change, error) {
+	var changes []change
+	query := url.Values{"pending": {"1"}}
+	for _, list := range []struct {
+		path      proxmox.ObjectPath
+		noun, key string
+	}{{"/cluster/sdn/zones", "SDN zone", "zone"}, {"/cluster/sdn/vnets", "VNet", "vnet"}, {"/cluster/sdn/controllers", "SDN controller", "controller"}} {
+		all, err := client.Objects.Read(ctx, list.path, nil, query)
+		if err != nil {
+			return nil, err
+		}
+		for _, each := range all {
+			changes = append(changes, changesOf(list.noun+" "+each[list.key], each)...)
+			if list.key != "vnet" || each["state"] == "deleted" { // PVE does not list the subnets of a deleted VNet.
+				continue
+			}
+			subnets, err := client.Objects.Read(ctx, "/cluster/sdn/vnets/{vnet}/subnets", map[string]string{"vnet": each["vnet"]}, query)
+			if err != nil && !apierrors.IsNotFound(err) {
+				return nil, err
+			}
+			for _, subnet := range subnets {
+				changes = append(changes, changesOf("SDN subnet "+each["vnet"]+"/"+subnet["cidr"], subnet)...)
+			}
+		}
+	}
+	return changes, nil
+}
+
+// changesOf returns the pending changes of an object of a list.
+func changesOf(name string, object proxmox.Object) []change {
+	var changes []change
+	for _, keys := range proxmox.NestedObjects(object["pending"]) {
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			changes = append(changes, change{Object: name, Key: key, Value: strings.ReplaceAll(keys[key], "\n", " ")})
+		}
+	}
+	if state := object["state"]; state != "" && (state != "changed" || len(changes) == 0) {
+		changes = append(changes, change{Object: name, Value: state})
+	}
+	return changes
+}
+
+// readNetwork reads a node's interfaces.
+type readNetwork func(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error)
+
+// pendingInterfaces returns the pending interface changes of the online nodes, which their reload activates.
+func pendingInterfaces(ctx context.Context, client *proxmox.Client, nodes []string, read readNetwork) ([]change, error) {
+	var changes []change
+	for _, node := range nodes {
+		network, err := read(ctx, client, node)
+		if err != nil && !isOutOfReach(err) {
+			return nil, err
+		}
+		if hunks := netreload.Hunks(network); hunks != "" {
+			changes = append(changes, change{Node: node, Value: hunks})
+		}
+	}
+	return changes, nil
+}
+
+// activatedEarlier has the changes of others that a proxmox_sdn_apply of this run has activated. The reloads
+// of all nodes are locked while it is written.
+var activatedEarlier runfacts.Map[struct{}, []change]
+
+// pendingBeforeRun returns the changes of others as the first plan found them, also in the plan that the
+// apply repeats after other resources have activated them.
+func pendingBeforeRun(ctx context.Context, client *proxmox.Client) ([]change, error) {
+	nodes, err := onlineNodes(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	staged, err := pendingObjects(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	interfaces, err := pendingInterfaces(ctx, client, nodes, netreload.Read)
+	for _, node := range nodes {
+		if hunks := netreload.Activated(client, node); hunks != "" {
+			interfaces = append(interfaces, change{Node: node, Value: hunks})
+		}
+	}
+	earlier, _ := activatedEarlier.Get(client.Facts, struct{}{})
+	return ofOthers(client, slices.Concat(staged, interfaces, earlier)), err
+}
+
+// warnOfOthers names the changes of others that the apply activates.
+func warnOfOthers(client *proxmox.Client, changes []change, diags *diag.Diagnostics) {
+	var staged []change
+	for _, each := range changes {
+		if each.Node == "" {
+			staged = append(staged, each)
+			continue
+		}
+		netreload.Accept(client, each.Node)
+		diags.AddWarning("Pending interface changes of a node are applied with the SDN",
+			"Applying the SDN reloads the network of node "+each.Node+", which activates its pending interface changes. To avoid that, revert them "+
+				"in the web interface under System > Network of the node. The pending changes are:\n"+each.Value)
+	}
+	if len(staged) > 0 {
+		diags.AddWarning("The apply activates pending SDN changes that this plan does not make",
+			"Somebody else, or an earlier run, has left the changes below pending, and Proxmox VE applies all at once. To avoid that, take them "+
+				"back under Datacenter > SDN, and plan again.\n  "+strings.Join(textsOf(staged), "\n  "))
+	}
+}
