@@ -32,9 +32,10 @@ type interfaceChange struct {
 	before proxmox.NetworkConfig
 	// acceptsForeign is set if the pending changes of others may be activated too.
 	acceptsForeign bool
-	// sent is set once something was written, and written is the diff that was pending right after that.
-	sent    bool
-	written string
+	// sent is set once something was written.
+	sent bool
+	// staged is the configuration right before the reload.
+	staged proxmox.NetworkConfig
 	// reloads counts the reloads that were requested.
 	reloads int
 }
@@ -165,7 +166,7 @@ func pveTypeName(known string) string {
 func (w *interfaceChange) apply(ctx context.Context) error {
 	staged, err := w.client.Nodes.NetworkConfig(ctx, w.names["node"])
 	if err == nil {
-		w.written = staged.PendingDiff
+		w.staged = staged
 		netreload.RecordActivation(w.client, w.names["node"], netreload.Hunks(w.before))
 		err = w.reload(ctx)
 	}
@@ -194,7 +195,7 @@ func (w *interfaceChange) waitUntilUp(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return apierrors.CanKeepPolling(err), err
-		case now.PendingDiff != "" && now.PendingDiff == w.written:
+		case now.PendingDiff != "" && now.PendingDiff == w.staged.PendingDiff:
 			lacks = fmt.Errorf("node %s has not applied the change", w.names["node"])
 		case isDown(now.Interface(w.names["iface"])):
 			lacks = fmt.Errorf("%s did not come up after node %s had applied the change", w.names["iface"], w.names["node"])

@@ -43,7 +43,12 @@ func (w *interfaceChange) takeBack(ctx context.Context, failure error) error {
 	if isDown(now.Interface(name)) && !isDown(w.before.Interface(name)) {
 		report = append(report, name+" is down")
 	}
-	if lost := linesOnlyIn(w.before, now, name); len(lost) > 0 {
+	touched := lowerInterfaces(w.before, name)
+	maps.Copy(touched, lowerInterfaces(w.staged, name))
+	if left := linesOnlyIn(now, w.before, touched); len(left) > 0 {
+		report = append(report, "Proxmox VE has added these lines, which stay in /etc/network/interfaces: "+strings.Join(left, "; "))
+	}
+	if lost := linesOnlyIn(w.before, now, touched); len(lost) > 0 {
 		report = append(report, "The revert could not restore these lines. Add them to /etc/network/interfaces on the node: "+strings.Join(lost, "; "))
 	}
 	return fmt.Errorf("%w\n\n%s", failure, strings.Join(report, ". "))
@@ -70,7 +75,7 @@ func (w *interfaceChange) revert(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if now.PendingDiff != "" && w.before.PendingDiff == "" && now.PendingDiff == w.written {
+	if now.PendingDiff != "" && w.before.PendingDiff == "" && now.PendingDiff == w.staged.PendingDiff {
 		_, err := w.client.Objects.Change(ctx, http.MethodDelete, networkPath, map[string]string{"node": w.names["node"]}, nil)
 		return err
 	}
@@ -117,10 +122,10 @@ func isRestored(was, is proxmox.Object) bool {
 	return !slices.ContainsFunc(writableKeys, func(key string) bool { return sortWords(was[key]) != sortWords(is[key]) })
 }
 
-// linesOnlyIn returns the lines of an interface, and of those below it, that one configuration has and another lacks.
-func linesOnlyIn(one, other proxmox.NetworkConfig, name string) []string {
+// linesOnlyIn returns the lines of some interfaces that one configuration has and another lacks.
+func linesOnlyIn(one, other proxmox.NetworkConfig, names map[string]bool) []string {
 	var found []string
-	for _, each := range slices.Sorted(maps.Keys(lowerInterfaces(one, name))) {
+	for _, each := range slices.Sorted(maps.Keys(names)) {
 		kept := linesOf(other.Interface(each))
 		for _, line := range linesOf(one.Interface(each)) {
 			if !slices.ContainsFunc(kept, func(same string) bool { return sortWords(same) == sortWords(line) }) {

@@ -56,7 +56,7 @@ func TestFailedActivationLeavesTheNodeAsBefore(t *testing.T) {
 				before := interfacesOf(t, lab)
 				failed := object.Run(t, protocol.Step{Config: each.to}).Applying
 				failed.Single(t, "The change of vmbr5 was reverted")
-				if failed.Contains("fails without the change too") != (cause == "another bridge") || failed.Contains("could not restore") {
+				if failed.Contains("fails without the change too") != (cause == "another bridge") || failed.Contains("these lines") {
 					t.Errorf("the report is wrong: %s", failed)
 				}
 				if after := interfacesOf(t, lab); !reflect.DeepEqual(after, before) {
@@ -83,6 +83,14 @@ func TestFailedDestroyNamesTheLostLines(t *testing.T) {
 	object.WantSettled(t, protocol.Step{Config: config})
 	protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))
 	wantRun(t, object, nil)
+}
+
+func TestFailedBondNamesTheLineThatStays(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
+	run := lab.Manage(t, objecttest.NetworkCourse.Kind).Run(t, protocol.Step{Config: named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})})
+	run.Applying.Single(t, "was reverted", `interfaces: "auto eth1" for eth1`)
 }
 
 func TestFailedRevertIsReported(t *testing.T) {

@@ -149,6 +149,8 @@ func TestOwnChangesAreQuiet(t *testing.T) {
 	if pending := w.resources[networks].State["pending_at_creation"]; pending != nil {
 		t.Errorf("pending_at_creation is %v", pending)
 	}
+	w.resources[last].Forget(t, "pending_at_creation")
+	w.resources[last].WantSettled(t, protocol.Step{Config: config[last]})
 	w.settleQuietly(config.with(zone, o{"mtu": 1400}).with(vnet, o{"alias": "Web", "tag": 30}).with(subnet, o{"gateway": "10.7.0.1"}))
 	w.settleQuietly(config)
 	w.settleQuietly(config.with(subnet, o{"cidr": "10.9.0.0/24"}))
