@@ -139,26 +139,6 @@ func (c command) execute(ctx context.Context, in io.Reader, out, messages io.Wri
 	return result.Findings, nil
 }
 
-var headings = map[convert.Level]string{
-	convert.Replaces: "Later edits that now replace a guest:",
-	convert.Differs:  "Later edits and new guests that behave differently:",
-	convert.ToDo:     "To do by hand:",
-	convert.Note:     "Routine notes:",
-}
-
-// writeReport writes a section for each level of the findings.
-func writeReport(out io.Writer, findings []convert.Finding) {
-	for i, finding := range findings {
-		if i == 0 || findings[i-1].Level != finding.Level {
-			_, _ = fmt.Fprintln(out, headings[finding.Level])
-		}
-		_, _ = fmt.Fprintln(out, finding)
-		if i == len(findings)-1 || findings[i+1].Level != finding.Level {
-			_, _ = fmt.Fprintln(out)
-		}
-	}
-}
-
 func check(dirs []string, options keycheck.Options, out io.Writer) ([]convert.Finding, error) {
 	var all []convert.Finding
 	for _, dir := range dirs {

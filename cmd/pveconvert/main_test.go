@@ -3,6 +3,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,13 +52,16 @@ func TestCommandLine(t *testing.T) {
 	}
 }
 
-func TestReportStartsWithWhatNowReplaces(t *testing.T) {
+func TestReportStartsWithToDosAndRepeatsNoSentence(t *testing.T) {
 	t.Parallel()
-	dir := dirWith(t, "resource \"proxmox_lxc\" \"a\" {\n vmid = 100\n force = true\n unprivileged = true\n}")
+	const guest = "resource \"proxmox_lxc\" \"%s\" {\n vmid = %d\n force = true\n unprivileged = true\n %s = \"x\"\n %s = 1\n}\n"
+	dir := dirWith(t, fmt.Sprintf(guest, "a", 100, "password", "novel")+fmt.Sprintf(guest, "b", 101, "ssh_public_keys", "other"))
 	var out, report bytes.Buffer
 	status := run(t.Context(), []string{dir}, nil, &out, &report)
-	sections := regexp.MustCompile(`^Later edits that now replace a guest:\nmain.tf:4: replaces: .*\n\n.*differently:\nmain.tf:1: differs: .*\n\nRoutine notes:\n`)
-	if status != done || !sections.Match(report.Bytes()) {
+	sections := regexp.MustCompile(`^To do by hand:\nmain.tf:6: to do: novel has no .*\n  also at main.tf:13 \(other\)\n\n` +
+		`Later edits that now replace a guest:\nmain.tf:4: replaces: .*\n  also at main.tf:11\n\n.*differently:\n` +
+		`main.tf:1: differs: a change of password no longer .*\n  also at main.tf:8 \(ssh_public_keys\)\n(.+\n)+\nRoutine notes:\n`)
+	if status != leftToDo || !sections.Match(report.Bytes()) || strings.Count(report.String(), "is now started") != 1 {
 		t.Errorf("status %d:\n%s", status, &report)
 	}
 }

@@ -1,10 +1,14 @@
 package convert
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"terraform-provider-proxmox/internal/convert/expr"
 )
 
 // remark has comments that belong to no attribute. They keep their position among the others.
@@ -44,14 +48,20 @@ func (i *item) saveComments() (restore func()) {
 	}
 }
 
-// keepComments leaves in place the comments of what has not become an attribute, and those at the
-// end of the block.
+// keepComments leaves in place the comments that have found no attribute, and those at the end of the
+// block. A line that is dropped takes its own comments with it.
 func (t translation) keepComments(out *node) {
 	for _, each := range t.body.items {
 		if !each.used || len(each.comments) == 0 {
 			continue
 		}
-		out.remarks = append(out.remarks, remark{each.at.Start.Byte, withoutLine(each.takeComments(), each.name)})
+		comments := each.takeComments()
+		if _, constant := expr.Evaluate(each.value, nil); !each.read || constant {
+			comments = t.withoutOwn(comments, each.at)
+		}
+		if len(comments) > 0 {
+			out.remarks = append(out.remarks, remark{each.at.Start.Byte, comments})
+		}
 	}
 	if len(t.body.closing.comments) > 0 {
 		out.remarks, t.body.closing = append(out.remarks, t.body.closing), remark{}
@@ -67,9 +77,29 @@ func (f *file) liftComments(dropped *item) {
 	}
 }
 
-// withoutLine returns the comments of a line that is gone, and says which it was.
-func withoutLine(comments []string, name string) []string {
-	return append(comments, "# ("+strings.Join(strings.Fields(name), "")+" is not needed here.)")
+var commentedCode = regexp.MustCompile(`(?m)^(#|//|/\*)?\s*([\w-]+\s*[={]|})`)
+
+// withoutOwn returns comments without those that describe a dropped range: the ones in it, at the end
+// of its line, and directly above it, unless these are code.
+func (s scope) withoutOwn(comments []string, dropped hcl.Range) []string {
+	f, start := s.file, dropped.Start.Byte
+	for i := f.firstComment(start) - 1; i >= 0; i-- {
+		at := f.comments[i].Range
+		indent := f.text[strings.LastIndexByte(f.text[:at.Start.Byte], '\n')+1 : at.Start.Byte]
+		if strings.Trim(indent+f.text[at.End.Byte:start], " \t") != "" {
+			break
+		}
+		start = at.Start.Byte
+	}
+	if slices.ContainsFunc(f.commentsBetween(start, dropped.Start.Byte), commentedCode.MatchString) {
+		start = dropped.Start.Byte
+	}
+	own := f.commentsBetween(start, f.lineEnd(dropped.End.Byte))
+	return slices.DeleteFunc(comments, func(comment string) bool {
+		isOwn := slices.Contains(own, comment)
+		s.run.goneComments[comment] = s.run.goneComments[comment] || isOwn
+		return isOwn
+	})
 }
 
 // commented returns a text below comments.

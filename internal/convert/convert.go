@@ -49,12 +49,12 @@ type Level int
 const (
 	// Note needs only a review.
 	Note Level = iota
-	// ToDo is left to do by hand.
-	ToDo
 	// Differs says that a later edit, or a new guest, does not do what it did with the old provider.
 	Differs
 	// Replaces says that a later edit replaces a guest which the old provider kept.
 	Replaces
+	// ToDo is left to do by hand.
+	ToDo
 )
 
 // String returns the level's word in the report.
@@ -98,10 +98,30 @@ type run struct {
 
 // Convert converts the root module in dir and its local modules. It changes no file.
 func Convert(dir string, options Options) (*Result, error) {
-	c, err := load(dir, options)
+	c, err := load(dir, options, false)
 	if err != nil {
 		return nil, err
 	}
+	if len(c.twins) == 0 {
+		return c.convert()
+	}
+	asTerraform, err := load(dir, options, true)
+	if err != nil {
+		return nil, err
+	}
+	result, err := c.convert()
+	if err != nil {
+		return nil, err
+	}
+	other, err := asTerraform.convert()
+	if err != nil {
+		return nil, err
+	}
+	result.addTwins(c.twins, other)
+	return result, nil
+}
+
+func (c *config) convert() (*Result, error) {
 	for _, m := range c.modules {
 		if err := m.classify(); err != nil {
 			return nil, err

@@ -75,7 +75,7 @@ func TestResources(t *testing.T) {
 		want []string
 	}{
 		"unknown argument": {block("@vm", "a", "name = \"a\"; cpu {; novel = [\n1]; }"), []string{"main.tf:9: to do: cpu.novel has no", "# novel = [ # 1]"}},
-		"comments":         {block("@vm", "a", "# One.; tags = [; \"a\", # Two.; ]; cpu { /* Three. */ }; migrate = true # Four.; // Five."), []string{"# One. tags", "Two", "Three", "Four", "Five"}},
+		"comments":         {block("@vm", "a", "# One.; tags = [; \"a\", # Two.; ]; cpu { /* Three. */ }; migrate = true # Four.; // Five."), []string{"# One. tags", "Two", "Three", "!Four", "Five"}},
 		"rule with an unknown condition": {
 			block("@firewall_options", "a", "vm_id = 100") + block("@firewall_rules", "a", `vm_id = 100; rule {; action = "ACCEPT"; novel = 1; }`),
 			[]string{`_options" "a" { ` + stays, `_rules" "a" { ` + stays, `!"proxmox_firewall"`, "!removed {"},
@@ -85,7 +85,7 @@ func TestResources(t *testing.T) {
 		"cluster's firewall": {block("@cluster_firewall", "a", "enabled = true"), []string{"foreign = true", "to do: proxmox_firewall.a must be imported"}},
 		"snippet":            {block("@file", "a", `content_type = "snippets"`) + block("@vm", "a", "hook_script_file_id = @file.a.id"), []string{stays, "_file.a.id"}},
 		"template": {block("@vm", "a", "template = true; vm_id = 150") + block("@vm", "b", "vm_id = 101"), []string{
-			`"proxmox_template" "a"`, "template_range = { first = 150, last = 150 }", "first = 101, last = 199, except = [150]",
+			`"proxmox_template" "a"`, "template_range = { first = 150, last = 150 }", "first = 100, last = 199, except = [150]",
 		}},
 		"cloned template":     {block("@vm", "a", "template = true; vm_id = 150; clone { vm_id = 100 }"), []string{stays, "!template_range"}},
 		"clone":               {block("@vm", "a", "clone { vm_id = 100 }; network_device {}"), []string{`drop_inherited = ["network"]`, "vlan = 0"}},
@@ -127,7 +127,7 @@ func TestState(t *testing.T) {
 		"m/main.tf": requiring("Telmate/proxmox") + block("proxmox_pool", "p", `poolid = "lab"`),
 	}
 	got := run(t, files, options(state))
-	expect(t, got.files["main.tf"], "first = 120, last = 399, except = [200]", "!scsi_controller", "!upgrade", `provider "telmate"`)
+	expect(t, got.files["main.tf"], "first = 100, last = 399, except = [200]", "!scsi_controller", "!upgrade", `provider "telmate"`)
 	expect(t, got.report, "proxmox_vm_qemu.a[1] is tainted", "to do: the state has proxmox_lxc.gone")
 	expect(t, got.files["m/pveconvert.tf"], "moved { from = proxmox_pool.p to = proxmox_pool.p_pve }")
 

@@ -47,16 +47,16 @@ func readFile(path, name string) (*file, error) {
 	if lines := strings.Count(f.text, "\n"); lines > 0 && strings.Count(f.text, "\r\n") == lines {
 		f.text, f.crlf = strings.ReplaceAll(f.text, "\r\n", "\n"), true
 	}
-	if f.body, err = parse(name, f.text); err != nil {
+	if f.body, err = hclinput.Parse(name, []byte(f.text)); err != nil {
 		return nil, err
 	}
 	f.comments = commentsIn(name, f.text)
 	return f, nil
 }
 
-// parse returns a file's body. Its error quotes nothing of the text, which may contain secrets.
+// parse returns the body of a converted text. Its error quotes nothing of the text, which may contain secrets.
 func parse(name, text string) (*hclsyntax.Body, error) {
-	return hclinput.Parse(name, []byte(text))
+	return hclinput.ParseGenerated(name, []byte(text))
 }
 
 func commentsIn(name, text string) []hclsyntax.Token {

@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -47,7 +46,7 @@ func (s scope) handOver(res *resource) {
 		m.handover = append(m.handover, renderBlock("moved", "from = "+res.address()+"\nto = "+res.newAddress()))
 		return
 	case res.diskImage:
-		s.report.note(at, "the image is downloaded again with the content type import, which its storage must allow; the old file stays")
+		s.reportDownload(res)
 	}
 	m.handover = append(m.handover, renderBlock("removed", "from = "+res.address(), "lifecycle {\ndestroy = false\n}"))
 	if res.diskImage || res.withoutImport || res.leader != res {
@@ -88,9 +87,9 @@ func (p *report) unsound(at hcl.Range, address string, instances []instance, mov
 
 // writeImports imports the instances of importer, which is res or one of its parts, as those of res.
 func (s scope) writeImports(res, importer *resource, instances []instance) {
-	arguments, at := importer.block.Body.Attributes, res.block.DefRange()
+	at := res.block.DefRange()
 	// The firewall of a guest is taken over without an import.
-	if importer.typ.ImportID == "" || res.role() == mapping.FirewallPart && (arguments["vm_id"] != nil || arguments["container_id"] != nil) {
+	if importer.typ.ImportID == "" || res.role() == mapping.FirewallPart && importer.isOfGuests() {
 		return
 	}
 	if s.module.state == nil {
@@ -148,81 +147,6 @@ func (s scope) retireImport(block *hclsyntax.Block) {
 	s.report.manual(block.Range(), "unless this import was applied, write it for "+res.newAddress()+"; a guest's id is adopt:VMID", s.file.source(block.Range()))
 }
 
-// extractACLs turns the acl blocks of a user or group into resources.
-func (t translation) extractACLs(res *resource) {
-	base := expr.Expr(res.newAddress())
-	switch kind, _ := repetitionOf(res.block.Body); kind {
-	case "count":
-		base += "[count.index]"
-	case "for_each":
-		base += "[each.key]"
-	}
-	principal := res.typ.Principal.Fill(t.facts(), func(string) expr.Expr { return base })
-	n := 0
-	for _, block := range t.body.items {
-		if block.name != "acl" || block.content == nil || block.over != nil {
-			continue
-		}
-		tree := t.content(mapping.Row{Shape: mapping.Single, Rows: mapping.ACL, When: func(mapping.Source) expr.Expr { return expr.True }}, block, "").tree
-		tree.at(0, "principal").set(principal, false)
-		if n == len(res.aclNames) {
-			res.aclNames = append(res.aclNames, t.module.freeName("proxmox_acl", res.name))
-		}
-		name := res.aclNames[n]
-		n++
-		t.siblings = append(t.siblings, renderBlock(fmt.Sprintf(`resource "proxmox_acl" %q`, name), t.repetition(res)+res.providerLine(), strings.Join(tree.lines(), "\n")))
-		role, path := tree.at(last, "role").value, tree.at(last, "path").value
-		if !t.importACL(res, "proxmox_acl."+name, principal, role, path) {
-			t.report.manual(block.at, "proxmox_acl."+name+" must be imported: "+needsState, "")
-		}
-	}
-}
-
-// importACL writes the imports of one acl block, and reports whether it could.
-func (t translation) importACL(res *resource, address string, principal, role, path expr.Expr) bool {
-	instances := t.module.instancesOf(res.address())
-	if t.module.state != nil && len(instances) == 0 {
-		return true
-	}
-	if t.importStoredACL(instances, address, role, path) {
-		return true
-	}
-	if !t.module.isRoot() || res.repeats() || role == "" || path == "" {
-		return false
-	}
-	t.writeImport(address, expr.Concat(principal, `":"`, role, `":"`, path))
-	return true
-}
-
-// importStoredACL imports the one entry of each user or group that a proxmox_acl can mean, and
-// reports whether each has one.
-func (s scope) importStoredACL(instances []instance, address string, role, path expr.Expr) bool {
-	var imports [][2]string
-	for _, each := range instances {
-		entries := slices.DeleteFunc(each.Attributes.blocks("acl"), func(entry stateObject) bool {
-			return differs(role, entry.get("role_id")) || differs(path, entry.get("path"))
-		})
-		if len(entries) == 1 {
-			stored := expr.Form(`$group_id != null ? "@${$group_id}" : $user_id`).Fill(expr.Facts{}, each.Attributes.get)
-			imports = append(imports, [2]string{each.address(address), string(expr.Concat(stored, `":"`, entries[0].get("role_id"), `":"`, entries[0].get("path")))})
-		}
-	}
-	if len(imports) > 0 && len(imports) == len(instances) {
-		for _, each := range imports {
-			s.writeImport(each[0], expr.Expr(each[1]))
-		}
-		return true
-	}
-	return false
-}
-
-// differs reports whether a configured value is known not to be the stored one.
-func differs(configured, stored expr.Expr) bool {
-	text, constant := configured.Text()
-	actual, _ := stored.Text()
-	return constant && text != actual
-}
-
 // finishHandover writes the module's handover blocks to their file.
 func (m *module) finishHandover() {
 	if len(m.handover) > 0 {
@@ -232,7 +156,7 @@ func (m *module) finishHandover() {
 
 // appendTo adds blocks to a file of the module, which it creates if necessary.
 func (m *module) appendTo(base, blocks string) {
-	i := slices.IndexFunc(m.files, func(f *file) bool { return filepath.Base(f.path) == base })
+	i := slices.IndexFunc(m.files, func(f *file) bool { return filepath.Base(f.path) == base || filepath.Base(f.path) == tofuTwin(base) })
 	if i < 0 {
 		first := m.files[0]
 		i, m.files = len(m.files), append(m.files, &file{

@@ -92,18 +92,23 @@ func (s scope) ignoreChanges(res *resource) ignoreList {
 		g.walk(res.typ.Rows, content, steps, "")
 		_, computed := longestRead(res.typ.Reads, steps)
 		s.reportIgnored(each.Range(), source, g, computed > 0 || slices.Contains(computedOnly, steps[0].name))
-		ignored.lines = append(ignored.lines, s.file.commentsBetween(from, each.Range().End.Byte)...)
+		above := s.file.commentsBetween(from, each.Range().End.Byte)
 		if from = min(s.file.lineEnd(each.Range().End.Byte), list.Range().End.Byte); i+1 < len(list.Exprs) {
 			from = min(from, list.Exprs[i+1].Range().Start.Byte)
 		}
-		ignored.addFor(source, g.targets, s.file.commentsBetween(each.Range().End.Byte, from))
+		behind := s.file.commentsBetween(each.Range().End.Byte, from)
+		if len(g.targets) == 0 {
+			above, behind = s.withoutOwn(above, each.Range()), s.withoutOwn(behind, each.Range())
+		}
+		ignored.lines = append(ignored.lines, above...)
+		ignored.addFor(g.targets, behind)
 	}
 	ignored.lines = append(ignored.lines, s.file.commentsBetween(from, list.Range().End.Byte)...)
 	return ignored
 }
 
 // addFor ignores what an old path has become. The first new line gets the comments that ended its line.
-func (l *ignoreList) addFor(old string, paths, comments []string) {
+func (l *ignoreList) addFor(paths, comments []string) {
 	first := len(l.lines)
 	for _, path := range paths {
 		l.add(path, "")
@@ -113,7 +118,7 @@ func (l *ignoreList) addFor(old string, paths, comments []string) {
 	case first < len(l.lines):
 		l.lines[first] += " " + strings.Join(comments, " ")
 	default:
-		l.lines = append(l.lines, withoutLine(comments, old)...)
+		l.lines = append(l.lines, comments...)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
-// After the switch an edit does what it did before, or the top of the report says that it does not.
+// After the switch an edit does what it did before, or the report says that it does not.
 
 // Differs implements [mapping.Source].
 func (t translation) Differs(message string) { t.reportAs(Differs, message) }

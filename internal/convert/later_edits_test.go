@@ -141,12 +141,13 @@ func TestCommentsStayWithTheirLines(t *testing.T) {
 	checkAll(t, map[string]conversion{
 		"second argument of a row": vm(`name = "a"; timeout_shutdown_vm = 300 # A.`, `name = "a" stop = { # A. shutdown_timeout`),
 		"lifecycle": vm("# A.; lifecycle {; ignore_changes = [; # B.; tags, # C.; started, # D.; timeout_clone, # E.; # F.; ]; }",
-			"# A. lifecycle { ignore_changes = [ # B. tags, # C. power, # D. # E. # (timeout_clone is not needed here.) # F. ] } }"),
-		"Terraform's own": vm(`count = 2 # A.; # B.; depends_on = [a.b]; # C.; provisioner "x" {}`, "# A. count", "# B. depends_on", "# C. provisioner"),
-		"dropped":         vm(`migrate = true # A.; name = "a"`, `# A. # (migrate is not needed here.) name = "a"`),
-		"slot":            vm(`disk {; interface = "scsi1" # A.; size = 1; # B.; }`, "# A. scsi1 = { size_gib = 1 # B."),
-		"loop":            vm(`dynamic "network_device" {; # A.; for_each = var.a; content {; model = "a" # B.; }; }`, "# A. network =", "# B. model"),
-		"part":            {text: block("@vm", "a", "vm_id = 100") + "# A.\n" + block("@haresource", "a", `resource_id = "vm:100"`), want: []string{"# A. ha = {", "!} } # A."}},
+			"# A. lifecycle { ignore_changes = [ # B. tags, # C. power, # D. # F. ] } }"),
+		"Terraform's own":           vm(`count = 2 # A.; # B.; depends_on = [a.b]; # C.; provisioner "x" {}`, "# A. count", "# B. depends_on", "# C. provisioner"),
+		"dropped":                   vm("# A.; ; # B.; migrate = true # C.; name = \"a\"", `{ # A. name = "a"`, "!# B.", "!# C.", "!needed"),
+		"code above a dropped line": vm(`# bios = "ovmf"; migrate = true; name = "a"`, `# bios = "ovmf" name = "a"`),
+		"slot":                      vm(`disk {; interface = "scsi1" # A.; size = 1; # B.; }`, "# A. scsi1 = { size_gib = 1 # B."),
+		"loop":                      vm(`dynamic "network_device" {; # A.; for_each = var.a; content {; model = "a" # B.; }; }`, "# A. network =", "# B. model"),
+		"part":                      {text: block("@vm", "a", "vm_id = 100") + "# A.\n" + block("@haresource", "a", `resource_id = "vm:100"`), want: []string{"# A. ha = {", "!} } # A."}},
 	})
 }
 
@@ -160,8 +161,8 @@ func TestCommentsStayWithTheirBlocks(t *testing.T) {
 		"optional disks": {text: block("proxmox_vm_qemu", "a", "# A.; disks {; scsi {; "+disk("scsi0")+disk("scsi1")+"}; }"), want: []string{
 			"# A. disks = merge( # scsi0. var.a ? { scsi0", "# scsi1. var.a ? { scsi1",
 		}},
-		"disabled":    {text: block("@vm", "a", `watchdog {; enabled = false # A.; }; name = "a"`), want: []string{"# A. # (watchdog is not needed here.) name"}},
-		"dropped":     {text: requiring("bpg/proxmox") + "provider \"proxmox\" {\nssh {\nagent = true # A.\n}\ninsecure = true\n}\n", want: []string{"# A. # (ssh is not needed here.) insecure"}},
+		"disabled":    {text: block("@vm", "a", `watchdog {; enabled = false # A.; }; name = "a"`), want: []string{"!# A.", "!needed"}},
+		"dropped":     {text: requiring("bpg/proxmox") + "provider \"proxmox\" {\nssh {\nagent = true # A.\n}\ninsecure = true\n}\n", want: []string{"!# A.", "!is not needed"}},
 		"requirement": {text: strings.Replace(requiring("bpg/proxmox"), "source", "\n# A.\nsource", 1) + block("@vm", "a", ""), want: []string{"# A. # Needed until"}},
 	})
 }

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -31,6 +32,14 @@ type config struct {
 	skipped []Finding
 	// hasUnreadFiles is set if one of the configuration's files was skipped.
 	hasUnreadFiles bool
+	// twins has the names of the .tf files that OpenTofu replaces with a .tofu file. They are read in
+	// place of those if asTerraform is set.
+	twins       []string
+	asTerraform bool
+	// search is the progress of the current [frame.origins].
+	search struct{ depth, steps int }
+	// goneComments has the comments that go with the lines which the conversion drops.
+	goneComments map[string]bool
 }
 
 type module struct {
@@ -71,9 +80,12 @@ type call struct {
 	block         *hclsyntax.Block
 }
 
-func load(dir string, options Options) (*config, error) {
-	c := &config{Options: options, byDir: map[string]*module{}}
-	root, err := c.loadModule(dir, ".")
+func load(dir string, options Options, asTerraform bool) (*config, error) {
+	c := &config{Options: options, byDir: map[string]*module{}, asTerraform: asTerraform, goneComments: map[string]bool{}}
+	root, err := c.loadModule(dir, ".", 0)
+	if err == nil {
+		err = c.checkChains()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +111,7 @@ func CheckOptions(source string, schema keycheck.Schema) keycheck.Options {
 	return keycheck.Options{Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: os.Getenv("TF_DATA_DIR")}
 }
 
-func (c *config) loadModule(dir, name string) (*module, error) {
+func (c *config) loadModule(dir, name string, depth int) (*module, error) {
 	resolved, err := hclinput.ModuleDir(dir)
 	if err != nil {
 		return nil, err
@@ -132,13 +144,30 @@ func (c *config) loadModule(dir, name string) (*module, error) {
 			if !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../") {
 				continue
 			}
-			if called.child, err = c.loadModule(filepath.Join(resolved, source), filepath.Join(name, source)); err != nil {
-				return nil, fmt.Errorf("module %q: %w", block.Labels[0], err)
+			if err := called.load(resolved, source, depth+1); err != nil {
+				return nil, err
 			}
-			called.child.callers = append(called.child.callers, called)
 		}
 	}
 	return m, nil
+}
+
+var errDeepModules = fmt.Errorf("more than %d levels of modules: call this one from a higher level", hclinput.MaxNesting)
+
+// load reads the local module of a call in a directory.
+func (called *call) load(dir, source string, depth int) error {
+	if depth > hclinput.MaxNesting {
+		return fmt.Errorf("%s:%d: %w", called.file.name, called.block.DefRange().Start.Line, errDeepModules)
+	}
+	child, err := called.parent.loadModule(filepath.Join(dir, source), filepath.Join(called.parent.dir, source), depth)
+	switch {
+	case errors.Is(err, errDeepModules):
+		return err
+	case err != nil:
+		return fmt.Errorf("module %q: %w", called.block.Labels[0], err)
+	}
+	called.child, child.callers = child, append(child.callers, called)
+	return nil
 }
 
 func (m *module) readFiles(dir string) error {
@@ -151,7 +180,6 @@ func (m *module) readFiles(dir string) error {
 		path, name := filepath.Join(dir, base), filepath.ToSlash(filepath.Join(m.dir, base))
 		extension := filepath.Ext(base)
 		stem := strings.TrimSuffix(base, extension)
-		_, noTwin := os.Stat(filepath.Join(dir, stem+".tofu"))
 		switch {
 		case entry.IsDir() || strings.HasPrefix(base, "."):
 		case strings.HasSuffix(base, ".tf.json") || strings.HasSuffix(base, ".tofu.json"):
@@ -159,8 +187,9 @@ func (m *module) readFiles(dir string) error {
 		case extension != ".tf" && extension != ".tofu":
 		case stem == "override" || strings.HasSuffix(stem, "_override"):
 			err = m.skip(path, name, "override files are not read")
-		case extension == ".tf" && noTwin == nil:
-			err = m.skip(path, name, "a .tofu file of the same name was read instead")
+		case extension == ".tf" && !m.asTerraform && hasFile(entries, stem+".tofu"):
+			m.twins = append(m.twins, name)
+		case extension == ".tofu" && m.asTerraform && hasFile(entries, stem+".tf"):
 		default:
 			err = m.addFile(path, name)
 		}

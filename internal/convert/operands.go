@@ -30,16 +30,18 @@ func (s scope) argumentEdits(all []edit, call *hclsyntax.FunctionCallExpr) []edi
 
 var telmateAddress = regexp.MustCompile(`\.(default_ipv[46]_address|ssh_host)$`)
 
-// emptyAddressEdits appends the change to a comparison of a guest's address with "". A missing
-// address was empty with Telmate, and is null here.
-func (s scope) emptyAddressEdits(all []edit, comparison *hclsyntax.BinaryOpExpr) []edit {
-	address, empty := comparison.LHS, comparison.RHS
-	if s.file.source(address.Range()) == `""` {
+// operationEdits appends the changes to the operands, and to a comparison of a guest's address with "".
+// A missing address was empty with Telmate, and is null here.
+func (s scope) operationEdits(all []edit, operation *hclsyntax.BinaryOpExpr) []edit {
+	before := len(all)
+	all = s.edits(s.edits(all, operation.LHS, false), operation.RHS, false)
+	address, empty := operation.LHS.Range(), operation.RHS.Range()
+	if s.file.source(address) == `""` {
 		address, empty = empty, address
 	}
-	isTest := s.file.source(empty.Range()) == `""` && telmateAddress.MatchString(s.file.source(address.Range()))
-	if isTest && !telmateAddress.MatchString(string(s.text(address))) {
-		return append(all, replace(empty.Range(), string(expr.Null)))
+	isTest := s.file.source(empty) == `""` && telmateAddress.MatchString(s.file.source(address))
+	if isTest && !telmateAddress.MatchString(s.file.apply(address.Start.Byte, address.End.Byte, all[before:])) {
+		return append(all, replace(empty, string(expr.Null)))
 	}
 	return all
 }

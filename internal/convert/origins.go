@@ -2,6 +2,7 @@ package convert
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -20,6 +21,8 @@ type frame struct {
 	// condition is known to be true here or, if negated is set, false.
 	condition hclsyntax.Expression
 	negated   bool
+	// elements caches [frame.element].
+	elements map[string][]expr.Origin
 }
 
 const (
@@ -27,6 +30,8 @@ const (
 	anyKey = "*"
 	// maxPath and maxOrigins end the search in configurations that refer to themselves, or branch widely.
 	maxPath, maxOrigins = 12, 512
+	// maxSteps is the number of expressions that one search visits.
+	maxSteps = 4096
 )
 
 // frameOf returns the frame of a block, which may be nil.
@@ -79,9 +84,15 @@ func without(origins []expr.Origin, excludes func(cty.Value) bool) []expr.Origin
 
 // origins returns the origins of what is at a path within a node's value.
 func (f *frame) origins(node hclsyntax.Expression, path []string) []expr.Origin {
-	if len(path) > maxPath {
+	search := &f.module.search
+	if search.depth == 0 {
+		search.steps = 0
+	}
+	if search.steps++; len(path) > maxPath || search.steps > maxSteps {
 		return unknown()
 	}
+	search.depth++
+	defer func() { search.depth-- }()
 	if all := f.trace(expr.Unwrap(node), path); len(all) <= maxOrigins {
 		return all
 	}
@@ -268,9 +279,9 @@ func (f *frame) reference(root string, path []string) []expr.Origin {
 		isPair := root == in.pair && len(path) > 0
 		switch {
 		case root == in.value:
-			return in.outer.origins(in.collection, append([]string{anyKey}, path...))
+			return in.element(path)
 		case isPair && path[0] == "value":
-			return in.outer.origins(in.collection, append([]string{anyKey}, path[1:]...))
+			return in.element(path[1:])
 		case root == in.key:
 			return computed(cty.DynamicPseudoType, path, isEmptyText)
 		case isPair:
@@ -287,6 +298,18 @@ func (f *frame) reference(root string, path []string) []expr.Origin {
 		return computed(cty.DynamicPseudoType, nil, expr.MeansUnset)
 	}
 	return unknown()
+}
+
+// element traces a path within the elements of a loop's collection.
+func (f *frame) element(path []string) []expr.Origin {
+	key := strconv.Itoa(len(path)) + strings.Join(path, "\x00")
+	if _, known := f.elements[key]; !known {
+		if f.elements == nil {
+			f.elements = map[string][]expr.Origin{}
+		}
+		f.elements[key] = f.outer.origins(f.collection, append([]string{anyKey}, path...))
+	}
+	return slices.Clone(f.elements[key])
 }
 
 // narrow removes the values that the conditions around a reference rule out.

@@ -85,11 +85,32 @@ func (s scope) outputHead(steps []step) (*referent, int, expr.Expr) {
 // reportReaders lists the readers of a module's changed outputs that were not rewritten.
 func (r *run) reportReaders(m *module) {
 	for _, name := range slices.Sorted(maps.Keys(m.changedOutputs)) {
-		r.reportReadersOf(m, name, m.changedOutputs[name], len(r.modules))
+		guest := m.guestOutput(name)
+		trail := outputTrail{run: r, hasToDo: guest == nil || guest.resource.module.isOutside(), seen: map[outputVisit]bool{}}
+		trail.follow(outputVisit{m, name, m.changedOutputs[name]})
 	}
 }
 
-func (r *run) reportReadersOf(m *module, name string, manual bool, depth int) {
+// outputTrail follows a changed output through the modules. Handing it on is one to-do, however far it goes.
+type outputTrail struct {
+	*run
+	hasToDo bool
+	seen    map[outputVisit]bool
+}
+
+// outputVisit is an output on a trail. If mayBreak is set, its readers are left to do.
+type outputVisit struct {
+	module   *module
+	name     string
+	mayBreak bool
+}
+
+func (t *outputTrail) follow(visit outputVisit) {
+	if t.seen[visit] {
+		return
+	}
+	t.seen[visit] = true
+	m, name := visit.module, visit.name
 	mention := regexp.MustCompile(`[."]` + regexp.QuoteMeta(name) + `\b`)
 	for _, caller := range m.callers {
 		for f, block := range caller.parent.blocks {
@@ -100,16 +121,43 @@ func (r *run) reportReadersOf(m *module, name string, manual bool, depth int) {
 					return
 				}
 				// A module that is used as a whole may have that output read, or only others.
-				isManual := manual && mention.MatchString(f.source(block.Range()))
-				r.findings = append(r.findings, Finding{
-					File: f.name, Line: at.Start.Line, Level: ToDoIf(isManual), Message: "check this reader of module." + steps[0].name + ": its output " + name + " has changed",
+				mayBreak := visit.mayBreak && mention.MatchString(f.source(block.Range()))
+				isLeft := mayBreak && (!t.hasToDo || !caller.parent.onlyPassesOn(at))
+				t.hasToDo = t.hasToDo || isLeft
+				t.findings = append(t.findings, Finding{
+					File: f.name, Line: at.Start.Line, Level: ToDoIf(isLeft), Message: "check this reader of module." + steps[0].name + ": its output " + name + " has changed",
 				})
-				if block.Type == "output" && len(block.Labels) == 1 && depth > 0 {
-					r.reportReadersOf(caller.parent, block.Labels[0], isManual, depth-1)
+				if block.Type == "output" && len(block.Labels) == 1 {
+					t.follow(outputVisit{caller.parent, block.Labels[0], mayBreak})
 				}
 			})
 		}
 	}
+}
+
+// onlyPassesOn reports whether a range is in an output or a local that reads nothing within the outputs of modules.
+func (m *module) onlyPassesOn(at hcl.Range) bool {
+	isOutput := func(name string) bool {
+		for _, called := range m.calls {
+			if called.child != nil && called.child.outputs[name].node != nil {
+				return true
+			}
+		}
+		return false
+	}
+	for f, block := range m.blocks {
+		if block.Type != "output" && block.Type != "locals" || !block.Range().Overlaps(at) {
+			continue
+		}
+		for _, attribute := range block.Body.Attributes {
+			if attribute.SrcRange.Overlaps(at) {
+				return !slices.ContainsFunc(attributeAccess.FindAllStringSubmatch(f.source(attribute.SrcRange), -1), func(match []string) bool {
+					return match[1] != "var" && match[1] != "local" && match[1] != "module" && !isOutput(match[2])
+				})
+			}
+		}
+	}
+	return false
 }
 
 // visitReferences calls visit for the references whose values a body uses.

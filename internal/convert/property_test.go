@@ -55,8 +55,8 @@ func (g *generator) body(rows []mapping.Row, extra ...string) string {
 		}
 		row := rows[g.IntN(len(rows))]
 		name := strings.Replace(g.pick(strings.Split(row.From, "|")...), "#", "1", 1)
-		if g.IntN(8) == 0 {
-			out.WriteString(g.pick("# "+g.tracer()+"\n", "/* "+g.tracer()+"\n*/\n"))
+		if g.IntN(8) == 0 { // Code in a comment stays even if the line below it is dropped.
+			out.WriteString(g.pick("# "+g.tracer()+" = 1\n", "/* "+g.tracer()+"\n*/\n"))
 		}
 		switch choice := g.IntN(10); {
 		case row.Shape == mapping.Argument || choice == 0:

@@ -36,7 +36,11 @@ func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.
 		}
 	}
 	// A list of devices has only some of their attributes, so the argument itself is better.
-	if read, length := longestRead(res.typ.Reads, path); length > 0 && (length >= used || argument == nil || !s.canInline(res, base, argument)) {
+	read, length := longestRead(res.typ.Reads, path)
+	if read.Unordered {
+		to = ""
+	}
+	if length > 0 && (length >= used && !read.Unordered || argument == nil || !s.canInline(res, base, argument)) {
 		return s.read(node, res, base, read, path[length:])
 	}
 	if difference := differentValues[res.typ.To+"."+to]; difference != "" && !s.static {
@@ -158,7 +162,7 @@ func (s scope) interfaceOf(node hclsyntax.Expression, res *resource, path []step
 
 // listOf returns the form of a list of objects with the attributes that are read, and the path after it.
 func (s scope) listOf(node hclsyntax.Expression, res *resource, read mapping.Read, rest []step) (expr.Form, []step) {
-	wanted, selects := s.wanted, len(rest) > 1 && (rest[0].splat || rest[0].index)
+	wanted, selects := attributesRead(s.loop), len(rest) > 1 && (rest[0].splat || rest[0].index)
 	switch {
 	case selects:
 		wanted = []string{rest[1].name}
@@ -190,8 +194,11 @@ func (s scope) listOf(node hclsyntax.Expression, res *resource, read mapping.Rea
 }
 
 // attributesRead returns the attributes that a for expression reads from its elements, or nil if it
-// uses an element as a whole.
+// is nil or uses an element as a whole.
 func attributesRead(loop *hclsyntax.ForExpr) []string {
+	if loop == nil {
+		return nil
+	}
 	var names []string
 	for _, part := range expr.Children(loop)[1:] {
 		for _, variable := range part.Variables() {
@@ -232,13 +239,16 @@ func withoutToString(e expr.Expr) (expr.Expr, bool) {
 	return e, false
 }
 
-// numericID rewrites `tonumber(guest.id)`.
-func (s scope) numericID(node hclsyntax.Expression) (expr.Expr, bool) {
-	call, ok := node.(*hclsyntax.FunctionCallExpr)
-	if !ok || call.Name != "tonumber" || len(call.Args) != 1 || !strings.HasSuffix(s.file.source(call.Args[0].Range()), ".id") {
-		return "", false
+// numberEdits appends the changes to a call of tonumber, which a guest's id no longer needs.
+func (s scope) numberEdits(all []edit, call *hclsyntax.FunctionCallExpr) []edit {
+	before, at := len(all), call.Args[0].Range()
+	all = s.argumentEdits(all, call)
+	if len(all) == before+1 && all[before].start == at.Start.Byte && all[before].end == at.End.Byte {
+		if vmid, isID := withoutToString(expr.Expr(all[before].text)); isID {
+			all[before] = replace(call.Range(), string(vmid))
+		}
 	}
-	return withoutToString(s.text(call.Args[0]))
+	return all
 }
 
 // partEdits appends the changes to a part of a template, which converts a number by itself if it has

@@ -30,8 +30,8 @@ type scope struct {
 	describesFiles bool
 	// inlining is set inside an argument that was copied in place of a reference to it.
 	inlining bool
-	// wanted, if set, has the attributes that are read from the elements of the list at hand.
-	wanted []string
+	// loop, if set, is the for expression that reads the elements of the list at hand.
+	loop *hclsyntax.ForExpr
 	// counted, if set, is the expression of which only the length is read.
 	counted hclsyntax.Expression
 	// hasFallback is set where try or can gives an error a meaning.
@@ -152,20 +152,20 @@ func (s scope) edits(all []edit, node hclsyntax.Expression, followed bool) []edi
 			return append(all, replace(node.Range(), string(text)))
 		}
 	}
-	if text, changed := s.numericID(node); changed {
-		return append(all, replace(node.Range(), string(text)))
-	}
-	s.wanted = nil
+	s.loop = nil
 	children := expr.Children(node)
 	switch n := node.(type) {
 	case *hclsyntax.ForExpr:
 		over := s
-		over.wanted = attributesRead(n)
+		over.loop = n
 		all = over.edits(all, n.CollExpr, true)
 		s, children, followed = s.with(n.KeyVar, binding{}).with(n.ValVar, binding{referent: s.elementOf(n.CollExpr)}), children[1:], false
 	case *hclsyntax.FunctionCallExpr:
 		if text, changed := s.withoutFirst(n); changed {
 			return append(all, replace(n.Range(), string(text)))
+		}
+		if n.Name == "tonumber" && len(n.Args) == 1 {
+			return s.numberEdits(all, n)
 		}
 		if passesOn(n) && !followed && s.referentOf(n) != nil {
 			s.reportWhole(n, s.referentOf(n).resource)
@@ -176,7 +176,7 @@ func (s scope) edits(all []edit, node hclsyntax.Expression, followed bool) []edi
 			at := n.Range()
 			return append(all, replace(at, "nonsensitive("+s.file.apply(at.Start.Byte, at.End.Byte, s.edits(nil, n.LHS, false))+")"))
 		}
-		all, followed = s.emptyAddressEdits(all, n), false
+		return s.operationEdits(all, n)
 	case *hclsyntax.TemplateExpr:
 		for _, part := range n.Parts {
 			all = s.partEdits(all, part, len(n.Parts) > 1)
@@ -343,7 +343,12 @@ func (s scope) chain(node, base hclsyntax.Expression, steps []step, followed boo
 }
 
 func (s scope) reportWhole(node hclsyntax.Expression, res *resource) {
-	s.unreadable(node, res, res.address()+" is used as a whole, and its attributes now have other names: check what reads this value")
+	message := res.address() + " is used as a whole, and its attributes now have other names: check what reads this value"
+	if res.module != s.module && res.module.isOutside() && s.module.onlyPassesOn(node.Range()) { // The output of its module is left to do.
+		s.report.note(node.Range(), message)
+		return
+	}
+	s.unreadable(node, res, message)
 }
 
 // unreadable reports a reference that cannot be converted. A data source then stays as it is.

@@ -201,7 +201,8 @@ func (s scope) convertResource(res *resource) string {
 	header := fmt.Sprintf("%s %q %q", res.block.Type, res.typ.To, res.name)
 	s.verify(res, tree, renderBlock(header, sections...))
 	if problems := s.report.problems(); len(problems) > 0 && res.isAllOrNothing() {
-		s.run.keep(res, problems[0])
+		why, _, _ := strings.Cut(problems[0], ". ") // Further sentences describe the converted block.
+		s.run.keep(res, why)
 	}
 	s.handOver(res)
 	text := s.finishText(header, sections, comments)
@@ -249,7 +250,7 @@ func (s scope) finishText(header string, sections, comments []string) string {
 	}
 	var missing []string
 	for _, comment := range comments {
-		if present[comment]--; present[comment] < 0 {
+		if present[comment]--; present[comment] < 0 && !s.run.goneComments[comment] {
 			missing = append(missing, comment)
 		}
 	}
@@ -348,35 +349,4 @@ func (s scope) verify(res *resource, tree *node, text string) {
 	for _, finding := range s.run.keys.CheckBlock(s.module.dir, parsed.Blocks[0]) {
 		s.report.manual(at, finding.Message, "")
 	}
-}
-
-// finishFirewall confirms a foreign scope, and returns the firewalls that must be applied first.
-func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
-	scope := tree.at(last, "scope")
-	scope.position = 0
-	isGroup := strings.Contains(string(scope.value), "security_group =")
-	if isGroup || strings.Contains(string(scope.value), "cluster =") || strings.Contains(string(scope.value), "node =") {
-		foreign := expr.True
-		if _, literal := scope.value.Parse().(*hclsyntax.ObjectConsExpr); !literal {
-			foreign = "try(" + scope.value.Operand() + ".vm, " + scope.value.Operand() + ".container, null) == null"
-		}
-		tree.at(0, "foreign").set(foreign, false)
-	}
-	res.withoutImport = takesOver(func(name string) bool { return tree.find(name) != nil })
-	if tree.find("foreign") != nil && !isGroup && !res.withoutImport {
-		s.report.add(res.block.DefRange(), Differs, "the whole firewall is imported, so a destroy of this resource also removes what was added by hand")
-	}
-	if strings.Contains(string(scope.value), "cluster =") && tree.find("options") != nil {
-		s.report.add(res.block.DefRange(), Differs, "a change of the enabled firewall now fails, unless a rule or the IP set management allows the provider "+
-			"TCP ports 8006 and 22. If the nodes stay reachable in another way, set accept_lockout_risk = true")
-	}
-	var first []expr.Expr
-	for _, other := range res.after {
-		if isGroup && !strings.HasSuffix(other.typ.From, "security_group") { // The cluster's rules often name the group.
-			s.report.note(res.block.DefRange(), "it no longer waits for "+other.newAddress()+", which may depend on it: create a new alias or set before a rule of the group names it")
-		} else {
-			first = append(first, expr.Expr(other.newAddress()))
-		}
-	}
-	return first
 }

@@ -31,7 +31,7 @@ func TestDeepNestingIsAnError(t *testing.T) {
 	t.Parallel()
 	deep := "a = " + strings.Repeat("(", 200_000) + "1" + strings.Repeat(")", 200_000)
 	_, err := convert.Convert(tree{"main.tf": "locals {\n" + deep + "\n}\n"}.write(t), options(""))
-	if err == nil || !strings.Contains(err.Error(), "main.tf:2: more than 2000 levels") {
+	if err == nil || !strings.Contains(err.Error(), "main.tf:2: more than 200 levels") {
 		t.Errorf("got %v, want an error that names the line", err)
 	}
 }

@@ -156,7 +156,9 @@ func (s scope) importSharedACLs(owner handed) {
 		if moved[address] || strings.HasSuffix(address, "_pve") || !strings.Contains(principal, owner.typ.To+"."+owner.name+".") {
 			continue
 		}
-		if !s.importStoredACL(owner.instances, address, argument("role"), argument("path")) {
+		if argument("role") == "each.value.role" && !strings.Contains(principal, ".each.key]") {
+			s.importKeyedACLs(owner.instances, address, strings.Contains(principal, aclOwner))
+		} else if !s.importStoredACL(owner.instances, address, argument("role"), argument("path")) {
 			s.report.manual(block.DefRange(), "write an import block for "+address+", if the entry exists", "")
 		}
 	}

@@ -3,6 +3,7 @@ package convert
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
@@ -28,8 +29,8 @@ type carried struct {
 // cargo is all that a value may have, apart from null and "".
 type cargo []carried
 
-// maxCargo ends the search in values that branch widely.
-const maxCargo = 1 << 16
+// maxCargo and maxCargoPath end the search in values that branch widely.
+const maxCargo, maxCargoPath = 1 << 16, 8
 
 func anythingElse() cargo { return cargo{{}} }
 
@@ -38,6 +39,29 @@ func (c cargo) below(key string) cargo {
 	all := slices.Clone(c)
 	for i := range all {
 		all[i].path = append([]string{key}, all[i].path...)
+		if all[i].snippet == nil { // A shorter path stands for all that is below it.
+			all[i].path = all[i].path[:min(len(all[i].path), maxCargoPath)]
+		}
+	}
+	return all
+}
+
+// distinct returns the cargo without repetitions.
+func (c cargo) distinct() cargo {
+	type key struct {
+		path                      string
+		snippet                   *resource
+		inResource, isDescription bool
+	}
+	var all cargo
+	seen := map[key]int{}
+	for _, each := range c {
+		k := key{strconv.Itoa(len(each.path)) + strings.Join(each.path, "\x00"), each.snippet, each.inResource, each.isDescription}
+		if i, repeated := seen[k]; !repeated {
+			seen[k], all = len(all), append(all, each)
+		} else if len(each.inISO) > 0 {
+			all[i].inISO = cargo{all[i], each}.filesInISO()
+		}
 	}
 	return all
 }
@@ -122,6 +146,9 @@ func (f flow) of(nodes ...hclsyntax.Expression) cargo {
 		}
 		all = append(all, found...)
 	}
+	if len(nodes) > 1 {
+		return all.distinct()
+	}
 	return all
 }
 
@@ -156,7 +183,7 @@ func (f flow) trace(node hclsyntax.Expression) cargo {
 			}
 			all = append(all, f.of(entry.ValueExpr).below(key)...)
 		}
-		return all
+		return all.distinct()
 	case *hclsyntax.ForExpr:
 		inner := f.with(n.KeyVar, anythingElse()).with(n.ValVar, f.trace(n.CollExpr).at(anyKey))
 		inner.consume(n.KeyExpr, n.CondExpr)
@@ -189,7 +216,7 @@ func (f flow) result(call *hclsyntax.FunctionCallExpr) cargo {
 		return f.of(first).at(anyKey)
 	case "lookup":
 		if len(rest) > 0 {
-			return append(f.of(first).at(f.key(step{key: rest[0]})), f.of(rest[1:]...)...)
+			return append(f.of(first).at(f.key(step{key: rest[0]})), f.of(rest[1:]...)...).distinct()
 		}
 	case "length", "keys":
 		isText := func(each carried) bool { return each.snippet != nil && len(each.path) == 0 }

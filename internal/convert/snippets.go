@@ -1,7 +1,9 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
-// findSnippets decides which of bpg's snippets become seeds: those that only VMs use, as cloud-init
+// findSnippets decides which of bpg's snippets become seeds: those that at most VMs use, as cloud-init
 // data. A VM has either a seed or snippets, so all of its snippets must qualify.
 func (c *config) findSnippets() {
 	unused := map[*resource]bool{}
@@ -45,8 +47,47 @@ func (c *config) findSnippets() {
 		}
 	}
 	for file := range unused {
-		file.staySnippet("no VM has it as cloud-init data")
+		file.settleUnused()
 	}
+}
+
+var executable = regexp.MustCompile(`^0?[1357][0-7]{2}$`)
+
+// settleUnused decides on a snippet that no VM has as cloud-init data. It is forgotten like the others,
+// unless something shows that its file is needed.
+func (r *resource) settleUnused() {
+	r.isUnused = true
+	switch {
+	case executable.MatchString(constantText(r.block.Body, "file_mode")):
+		r.stays = noUpload + "it is executable, as a hook script is"
+	case !r.converts() || r.module.state != nil && r.repeats() && len(r.stored()) == 0:
+	case r.isNamedByText():
+		r.staySnippet("its file is named by a text, and not by a reference")
+	case slices.ContainsFunc(r.module.modules, func(m *module) bool { return (m.isRoot() || m.isOutside()) && m.shows(r) }):
+		r.staySnippet("no VM has it as cloud-init data, and an output passes it to others")
+	}
+}
+
+// isNamedByText reports whether a text such as "local:snippets/a.yaml" may name a snippet's file.
+func (r *resource) isNamedByText() bool {
+	name := ""
+	if argument := cmp.Or(r.sourceArgument("file_name"), r.sourceArgument("path")); textOf(argument) != "" {
+		name = path.Base(textOf(argument))
+	}
+	pattern := regexp.MustCompile(`:snippets/(\$|%|` + regexp.QuoteMeta(name) + `)`)
+	return slices.ContainsFunc(r.module.modules, func(m *module) bool {
+		return slices.ContainsFunc(m.files, func(f *file) bool { return pattern.MatchString(f.text) })
+	})
+}
+
+// shows reports whether one of a module's outputs has a snippet.
+func (m *module) shows(file *resource) bool {
+	for name := range m.outputs {
+		if slices.ContainsFunc(m.cargoOfOutput(name), func(each carried) bool { return each.snippet == file }) {
+			return true
+		}
+	}
+	return false
 }
 
 // followSnippets leaves those snippets with bpg that a top-level block needs as files.
@@ -97,7 +138,7 @@ func usedAt(node hclsyntax.Expression) string {
 }
 
 func (m *module) sharedWithOthers() string {
-	return "its id goes through " + m.dir + ", which other configurations may call with ids; a copy below the root module would be converted"
+	return "its id goes through " + m.dir + ", which other configurations may call with ids"
 }
 
 func (r *resource) isSnippet() bool {
@@ -309,8 +350,13 @@ func (s scope) convertSnippet(res *resource) string {
 	if isPath {
 		text = expr.Call("file", text)
 	}
-	s.report.note(res.block.DefRange(), "the snippet has become local."+res.name+", for the seed of new VMs. VMs that exist go on using the file, so leave it on its storage")
-	if dependencies := res.block.Body.Attributes["depends_on"]; dependencies != nil {
+	if res.isUnused {
+		s.report.add(res.block.DefRange(), Differs, "no VM has this snippet, so it has become a local, and its file is no longer uploaded, updated or deleted. "+
+			"If anything needs that, convert with -keep-snippets")
+	} else {
+		s.report.note(res.block.DefRange(), "local."+res.name+" has the snippet's text, for the seed of new VMs. VMs that exist go on using the file, so leave it on its storage")
+	}
+	if dependencies := res.block.Body.Attributes["depends_on"]; dependencies != nil && !res.isUnused {
 		s.report.note(dependencies.SrcRange, "depends_on has moved to the snippet's VMs: add it to anything else that depends on the snippet")
 	}
 	if protected := res.lifecycleArgument("prevent_destroy"); protected != nil && textOf(protected.Expr) != "false" {

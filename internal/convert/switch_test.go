@@ -159,7 +159,7 @@ func TestReadersOfOutputsAreConvertedOrListed(t *testing.T) {
 	}, options(""))
 	expect(t, got.files["out.tf"], "module.m.guest.node }", "try(coalesce(module.m.guest.network.net0.ipv4.address,", "module.many[1].guest.node }")
 	expect(t, got.report, "out.tf:4: to do: check this reader of module.many: its output guest has changed",
-		"out.tf:5: to do: check this reader of module.m: its output lock", "!out.tf:1", "!out.tf:2", "!out.tf:3", "!out.tf:6", "!is used as a whole")
+		"out.tf:5: note: check this reader of module.m: its output lock", "!out.tf:1", "!out.tf:2", "!out.tf:3", "!out.tf:6", "!is used as a whole")
 }
 
 func TestModuleWithAProviderBlockDeclaresIt(t *testing.T) {

@@ -176,7 +176,7 @@ func rejects(variable *hclsyntax.Block, value cty.Value) bool {
 	ctx := &hcl.EvalContext{Functions: expr.Functions, Variables: map[string]cty.Value{"var": cty.ObjectVal(map[string]cty.Value{name: value})}}
 	return slices.ContainsFunc(variable.Body.Blocks, func(validation *hclsyntax.Block) bool {
 		condition := validation.Body.Attributes["condition"]
-		if condition == nil || !isComputable(condition.Expr, "var."+name) {
+		if condition == nil || !isComputable(condition.Expr, "var."+name) || !expr.CanEvaluate(condition.Expr, ctx) {
 			return false
 		}
 		result, diags := condition.Expr.Value(ctx)

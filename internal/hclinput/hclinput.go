@@ -17,8 +17,8 @@ import (
 const (
 	// MaxBytes is the size of the largest file that is read.
 	MaxBytes = 4 << 20
-	// MaxNesting limits the brackets, operators and template directives that enclose a token.
-	MaxNesting = 2000
+	// MaxNesting limits the blocks, brackets, operators and template directives that enclose a token.
+	MaxNesting = 200
 )
 
 // ModuleDir returns the path of a module's directory without symbolic links.
@@ -53,9 +53,14 @@ func Read(path string) ([]byte, error) {
 
 // Parse returns a file's body. Its error quotes nothing of the text, which may contain secrets.
 func Parse(name string, content []byte) (*hclsyntax.Body, error) {
-	if line := tooDeepAt(content); line > 0 {
-		return nil, fmt.Errorf("%s:%d: more than %d levels of brackets and operators: split the expression", name, line, MaxNesting)
+	if line := tooDeepAt(content, hclsyntax.LexConfig); line > 0 {
+		return nil, tooDeep(name, line)
 	}
+	return ParseGenerated(name, content)
+}
+
+// ParseGenerated is [Parse] for a text that was made from parsed files, and may have a few more levels.
+func ParseGenerated(name string, content []byte) (*hclsyntax.Body, error) {
 	parsed, diags := hclsyntax.ParseConfig(content, name, hcl.InitialPos)
 	for _, diag := range diags {
 		if diag.Severity == hcl.DiagError && diag.Subject != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/hcl/v2"
+
 	"terraform-provider-proxmox/internal/hclinput"
 )
 
@@ -28,12 +30,29 @@ func TestEachKindOfNestingIsLimited(t *testing.T) {
 		{"(", "!\n", "b", "", ")"},
 		{"{\nfor b in c : b => ", "! # Why.\n", "b", "", "}"},
 	} {
-		for levels, valid := range map[int]bool{100: true, hclinput.MaxNesting + 1: false} {
+		for levels, valid := range map[int]bool{40: true, hclinput.MaxNesting + 1: false} {
 			text := "a = " + parts[0] + strings.Repeat(parts[1], levels) + parts[2] + strings.Repeat(parts[3], levels) + parts[4] + "\n"
 			_, err := hclinput.Parse("main.tf", []byte(text))
 			if valid != (err == nil) || !valid && !strings.Contains(err.Error(), "levels of brackets") {
 				t.Errorf("%d levels of %q: %v", levels, parts, err)
 			}
+		}
+	}
+}
+
+func TestNestingInJSONIsLimited(t *testing.T) {
+	t.Parallel()
+	wrap := func(before, after string) string {
+		return strings.Repeat(before, hclinput.MaxNesting+1) + "1" + strings.Repeat(after, hclinput.MaxNesting+1)
+	}
+	for text, valid := range map[string]bool{wrap("[", "]"): false, wrap(`{"a":`, "}"): false, `"\"` + wrap("[", "") + `"`: true} {
+		if _, err := hclinput.ParseJSON("a.json", []byte("\n"+text)); valid != (err == nil) || !valid && !strings.HasPrefix(err.Error(), "a.json:2: more than") {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+	for text, valid := range map[string]bool{"${" + wrap("(", ")") + "}": false, wrap("${a[0]}(", "-"): true} {
+		if _, err := hclinput.ParseTemplate(text, hcl.Range{}); valid != (err == nil) {
+			t.Errorf("%.20q: %v", text, err)
 		}
 	}
 }

@@ -13,12 +13,38 @@ import (
 
 // ParseJSON returns the value of a JSON file. Its error quotes nothing of the text.
 func ParseJSON(name string, content []byte) (hcl.Expression, error) {
-	if json.Valid(content) { // This limits the nesting.
+	if line := jsonTooDeepAt(content); line > 0 {
+		return nil, tooDeep(name, line)
+	}
+	if json.Valid(content) {
 		if root, diags := hcljson.ParseExpression(content, name); !diags.HasErrors() {
 			return root, nil
 		}
 	}
-	return nil, fmt.Errorf("%s is not valid JSON, or is nested too deeply", name)
+	return nil, fmt.Errorf("%s is not valid JSON", name)
+}
+
+// jsonTooDeepAt returns the line at which arrays and objects exceed MaxNesting, or 0.
+func jsonTooDeepAt(content []byte) int {
+	line, depth, inString := 1, 0, false
+	for i := 0; i < len(content); i++ {
+		switch c := content[i]; {
+		case c == '\n':
+			line++
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == ']' || c == '}':
+			depth--
+		case c == '[' || c == '{':
+			if depth++; depth > MaxNesting {
+				return line
+			}
+		}
+	}
+	return 0
 }
 
 // ParseTemplate parses a string of a JSON file. One that is no valid template is taken literally: the
@@ -28,8 +54,8 @@ func ParseTemplate(text string, at hcl.Range) (hclsyntax.Expression, error) {
 	if !strings.Contains(text, "{") {
 		return literal, nil
 	}
-	if countSigns([]byte(text)) > MaxNesting {
-		return literal, fmt.Errorf("%s:%d: a template has more than %d brackets and operators", at.Filename, at.Start.Line, MaxNesting)
+	if tooDeepAt([]byte(text), hclsyntax.LexTemplate) > 0 {
+		return literal, tooDeep(at.Filename, at.Start.Line)
 	}
 	if parsed, diags := hclsyntax.ParseTemplate([]byte(text), at.Filename, at.Start); !diags.HasErrors() {
 		return parsed, nil

@@ -1,16 +1,22 @@
 package hclinput
 
 import (
+	"fmt"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
+func tooDeep(name string, line int) error {
+	return fmt.Errorf("%s:%d: more than %d levels of brackets and operators: split the expression", name, line, MaxNesting)
+}
+
 // tooDeepAt returns the line at which a text exceeds MaxNesting, or 0.
-func tooDeepAt(content []byte) int {
+func tooDeepAt(content []byte, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) int {
 	if countSigns(content) <= MaxNesting { // Most files need not be scanned twice.
 		return 0
 	}
-	tokens, _ := hclsyntax.LexConfig(content, "", hcl.InitialPos)
+	tokens, _ := lex(content, "", hcl.InitialPos)
 	n := nesting{open: []bracket{{endsAtNewline: true}}}
 	for i, token := range tokens {
 		n.read(token, tokens[i+1:])

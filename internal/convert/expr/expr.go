@@ -2,6 +2,7 @@
 package expr
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -59,19 +60,43 @@ func TextOf(value cty.Value) (string, bool) {
 
 // Evaluate returns the value of a node if the context is enough to compute it.
 func Evaluate(node hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
-	if node == nil {
+	if node == nil || !CanEvaluate(node, ctx) {
 		return cty.NilVal, false
-	}
-	for _, variable := range node.Variables() {
-		if ctx == nil {
-			return cty.NilVal, false
-		}
-		if _, known := ctx.Variables[variable.RootName()]; !known {
-			return cty.NilVal, false
-		}
 	}
 	value, diags := node.Value(ctx)
 	return value, !diags.HasErrors() && value.IsWhollyKnown()
+}
+
+// maxRepeats limits the for expressions and the calls of try and can that enclose one another in
+// what is evaluated. Each evaluates its content several times.
+const maxRepeats = 4
+
+// CanEvaluate reports whether a context, which may be nil, has all names that a node refers to, and
+// the node's value can be computed quickly.
+func CanEvaluate(node hclsyntax.Expression, ctx *hcl.EvalContext) bool {
+	return canEvaluate(node, ctx, nil, maxRepeats)
+}
+
+func canEvaluate(node hclsyntax.Expression, ctx *hcl.EvalContext, bound []string, repeats int) bool {
+	children := Children(node)
+	switch n := node.(type) {
+	case *hclsyntax.ScopeTraversalExpr:
+		known := false
+		if ctx != nil {
+			_, known = ctx.Variables[n.Traversal.RootName()]
+		}
+		return known || slices.Contains(bound, n.Traversal.RootName())
+	case *hclsyntax.ForExpr:
+		if repeats--; repeats < 0 || !canEvaluate(n.CollExpr, ctx, bound, repeats) {
+			return false
+		}
+		children, bound = children[1:], append(slices.Clip(bound), n.KeyVar, n.ValVar)
+	case *hclsyntax.FunctionCallExpr:
+		if n.Name == "try" || n.Name == "can" {
+			repeats--
+		}
+	}
+	return repeats >= 0 && !slices.ContainsFunc(children, func(child hclsyntax.Expression) bool { return !canEvaluate(child, ctx, bound, repeats) })
 }
 
 // IsNull reports whether e is omitted or the literal null.

@@ -9,8 +9,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 )
 
-// maxLine is the length above which a line is broken.
-const maxLine = 140
+const (
+	// maxLine is the length above which a line is broken.
+	maxLine = 140
+	// maxBreaks is the number of levels of an expression that are broken. Each takes a pass over the text.
+	maxBreaks = 12
+)
 
 // insertion adds text in place of the bytes from start to end.
 type insertion struct {
@@ -21,7 +25,7 @@ type insertion struct {
 // Format formats blocks, and breaks their long lines at the outermost expression that allows it.
 // The lines in keep, which has them without indentation, stay.
 func Format(text string, keep map[string]bool) string {
-	for {
+	for breaks := 0; ; breaks++ {
 		text = string(hclwrite.Format([]byte(text)))
 		l := layout{text: text, long: map[int]bool{}}
 		for i, line := range strings.Split(text, "\n") {
@@ -29,7 +33,7 @@ func Format(text string, keep map[string]bool) string {
 				l.long[i+1] = true
 			}
 		}
-		if len(l.long) == 0 {
+		if len(l.long) == 0 || breaks == maxBreaks {
 			return text
 		}
 		file, diags := hclsyntax.ParseConfig([]byte(text+"\n"), "", hcl.InitialPos)

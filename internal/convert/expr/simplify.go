@@ -100,6 +100,12 @@ func (e Expr) Attribute(name string) Expr {
 
 // equals returns the comparison of an expression with a constant.
 func (facts Facts) equals(left Expr, value cty.Value) Expr {
+	const maxConditionals = 4
+	return facts.equalsWithin(left, value, maxConditionals)
+}
+
+// equalsWithin is [Facts.equals] that looks into some levels of conditionals.
+func (facts Facts) equalsWithin(left Expr, value cty.Value, levels int) Expr {
 	node := left.Parse()
 	if constant, ok := left.Const(); ok {
 		return Literal(cty.BoolVal(Same(constant, value)))
@@ -107,8 +113,9 @@ func (facts Facts) equals(left Expr, value cty.Value) Expr {
 	if facts.Chance(node, value) == Never {
 		return False
 	}
-	if condition, then, otherwise, ok := left.Branches(); ok {
-		if a, b := facts.equals(then, value), facts.equals(otherwise, value); (a == True || a == False) && (b == True || b == False) {
+	if condition, then, otherwise, ok := left.Branches(); ok && levels > 0 {
+		a, b := facts.equalsWithin(then, value, levels-1), facts.equalsWithin(otherwise, value, levels-1)
+		if (a == True || a == False) && (b == True || b == False) {
 			return If(condition, a, b)
 		}
 	}

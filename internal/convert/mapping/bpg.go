@@ -26,7 +26,7 @@ var imageReads = reads("id:volume_id size:size_bytes file_size:size_bytes datast
 
 var bpgFiles = []Type{
 	{From: "download_file", To: "proxmox_image", Reads: imageReads, Rows: rows(
-		same("node_name:node datastore_id:storage url verify:verify_certificates"), optional(empty, "decompression_algorithm:compression"), each(
+		same("node_name:node datastore_id:storage url verify:verify_certificates"), each(compression), each(
 			imageContent, imageName("url"), checksum,
 			to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite_unmanaged", neverOverwritten),
 			to("overwrite", "overwrite").doc("bpg's default, `true`, is not written out, because a replaced image may replace its VMs"),

@@ -90,14 +90,14 @@ var bpgCluster = []Type{
 	{From: "acme_dns_plugin", To: "proxmox_acme_plugin", Reads: reads("id:name"), Rows: rows(same("plugin:name api:dns.api validation_delay:dns.validation_delay_seconds"), each(
 		disable, to("data_wo", "dns.data_wo").as(pluginData),
 		Row{From: "data", To: "dns.data_wo", Form: pluginData, Differs: "a new value takes effect only if you also change data_wo_version", Comment: "A new value also needs a new data_wo_version."},
-		to("data_wo_version", "dns.data_wo_version").or("1"),
+		to("data_wo_version", "dns.data_wo_version").or("1"), dropped("digest", "it only guards one request against concurrent changes"),
 	))},
 	{From: "dns|hosts|time|node_config", Stays: "one proxmox_node_settings for each node replaces it, and needs no import"},
 	{From: "apt_repository|apt_standard_repository", Stays: "proxmox_apt_repository replaces it, and needs no import"},
 	{From: "cluster_options", Stays: "proxmox_cluster_options replaces it, under another resource name, and needs no import"},
-	{From: "acme_certificate", To: "proxmox_certificate", Role: Recreated, ImportID: `$node_name`, Reads: reads("id:node fingerprint"), Rows: rows(
+	{From: "acme_certificate", To: "proxmox_certificate", Role: Recreated, ImportID: `$node_name`, Reads: reads("id:node fingerprint", certificateDomains), Rows: rows(
 		same("node_name:node account:acme.account"), each(
-			to("domains", "acme.domains").as(`$`), // It becomes a set, so a reference needs the argument itself.
+			to("domains", "acme.domains"),
 			dropped("force", "the node renews the certificate, and `-replace` orders a new one"),
 		))},
 	{From: "certificate", Stays: "proxmox_certificate replaces it; import it by the node's name"},
@@ -106,6 +106,8 @@ var bpgCluster = []Type{
 		each(fixed("replication.{target}", "{}"), dropped("type", "it is always local")))},
 	{From: "metrics_server", Stays: "proxmox_metric_server replaces it, with a moved block"},
 }
+
+var certificateDomains = Read{From: "domains", To: `tolist($.acme.domains)`, Unordered: true, Note: "the list is now sorted, so an index may select another domain"}
 
 var priorities = to("nodes", "nodes").as(`{ for node, priority in $ : node => priority == null ? 0 : priority }`)
 

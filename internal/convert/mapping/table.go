@@ -91,6 +91,8 @@ type Read struct {
 	Loopback expr.Expr
 	// LoopbackNeedsAgent is set if the old list had that element only with an enabled agent.
 	LoopbackNeedsAgent bool
+	// Unordered is set if To has lost the order of a list, so that the argument itself is better.
+	Unordered bool
 	// Fails is set if the old reference is an error where the new one is null.
 	Fails bool
 	// Note is reported with each use.

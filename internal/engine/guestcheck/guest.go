@@ -110,7 +110,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if !c.Data.VMIDRange.Contains(id) {
 		f.AddAttributeError(settings.At("vmid"), fmt.Sprintf("vmid %d is outside the provider's VMID range", id),
 			fmt.Sprintf("The provider only creates guests inside its vmid_range, and templates inside its template_range. The range for this resource is %s. "+
-				"Choose a VMID within it, or omit vmid to get the next free one.", c.Data.VMIDRange))
+				"Widen that range in the provider block, choose a VMID within it, or omit vmid to get the next free one.", c.Data.VMIDRange))
 		return
 	}
 	free, err := c.Client.Cluster.VMIDFree(ctx, id)

@@ -1,0 +1,186 @@
+package convert_test
+
+import (
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/convert"
+)
+
+const grants = `dynamic "acl" {; for_each = var.x; content {; path = acl.key; role_id = acl.value; }; }`
+
+func TestDynamicACLsAreImportedUnderTheirKeys(t *testing.T) {
+	t.Parallel()
+	const (
+		stored = `{"group_id": "g", "acl": [{"path": "/vms", "role_id": "R"}, {"path": "/", "role_id": "S"}]}`
+		fixed  = `; acl {; path = "/"; role_id = "S"; propagate = true; }`
+	)
+	for name, c := range map[string]struct{ head, key, prefix, principal string }{
+		"one":      {"", "null", "", "g"},
+		"for_each": {"for_each = { a = 1 }", `"a"`, "a:", "g[each.value.owner]"},
+		"count":    {"count = 1", "0", "0:", "g[each.value.owner]"},
+		"optional": {"count = var.x != null ? 1 : 0", "0", "", "g[0]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			state := strings.Replace(stateOf("bpg/proxmox", "module.m.@group.g "+stored), `{"attributes"`, `{"index_key": `+c.key+`, "attributes"`, 1)
+			files := tree{"main.tf": requiring("bpg/proxmox") + calling("m", "./m", ""), "m/main.tf": block("@group", "g", c.head+`; group_id = "g"; `+grants+fixed)}
+			got := run(t, files, options(state))
+			expect(t, got.report, "!to do")
+			expect(t, got.files["m/main.tf"], `principal = "@${proxmox_group.`+c.principal+`.name}"`)
+			converted := got.files
+			converted["main.tf"] = files["main.tf"]
+			imports := got.files["pveconvert.tf"]
+			delete(converted, "pveconvert.tf")
+			secondRoot := run(t, converted, options(state)).files["pveconvert.tf"]
+			forEach := bodyOf(t, strings.ReplaceAll(got.files["m/main.tf"], "range(1)", "[0]")).Blocks[1].Body.Attributes["for_each"].Expr
+			entries, _ := valueOf(t, forEach, `{ "/vms" = "R" }`).(map[string]any)
+			for key, propagates := range map[string]bool{"R:/vms": false, "S:/": true} {
+				want := `to = module.m.proxmox_acl.g["` + c.prefix + key + `"] id = "@g:` + key + `"`
+				expect(t, imports, want)
+				expect(t, secondRoot, want)
+				if entry, _ := entries[c.prefix+key].(map[string]any); len(entries) != 2 || entry["propagate"] != propagates {
+					t.Errorf("the instances are %v, want %s with propagate = %t", entries, c.prefix+key, propagates)
+				}
+			}
+		})
+	}
+}
+
+func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
+	const spare = `source_raw {; data = "a"; file_name = "spare.yaml"; }`
+	pool := stateOf("bpg/proxmox", `@pool.p {}`)
+	cases := map[string]conversion{
+		"acl blocks without a state": {text: block("@user", "u", `user_id = "u"; `+grants), want: []string{
+			`to = proxmox_acl.u[each.key] id = "${proxmox_user.u.user_id}:${each.value.role}:${each.value.path}"`,
+		}},
+		"ignored acl blocks": {
+			block("@user", "u", `user_id = "u"; lifecycle { ignore_changes = [acl] }; `+grants), stateOf("bpg/proxmox", `@user.u {"acl": [{"path": "/other"}]}`),
+			[]string{"to = proxmox_acl.u[each.key]", "!/other"},
+		},
+		"digest": {
+			"variable \"d\" { default = null }\n" + block("@acme_dns_plugin", "a", `plugin = "a"; digest = var.d`), stateOf("bpg/proxmox", `@acme_dns_plugin.a {"digest": "1f"}`),
+			[]string{"!digest ="},
+		},
+		"domains": {
+			block("@acme_certificate", "c", `for_each = var.x; node_name = each.key; domains = each.value`) + output("o", `{ for k, c in @acme_certificate.c : k => c.domains }`),
+			stateOf("bpg/proxmox", `@acme_certificate.c {"node_name": "a"}`), []string{"k => tolist(c.acme.domains)"},
+		},
+		"unused snippet": {text: snippet("u", spare), want: []string{"removed { from = proxmox_virtual_environment_file.u", "differs: no VM has this snippet", "!for the seed"}},
+		"snippet without an instance": {
+			snippet("u", "count = var.on ? 1 : 0; "+spare) + output("o", "@file.u[*].id") + block("@pool", "p", ""), pool, []string{"differs: no VM has this snippet"},
+		},
+	}
+	for name, c := range cases {
+		c.want = append(c.want, "!to do", "!provider = bpg")
+		cases[name] = c
+	}
+	checkAll(t, cases)
+}
+
+func TestWhatStaysIsExplainedTruly(t *testing.T) {
+	const spare = `source_raw {; data = "a"; file_name = "spare.yaml"; }`
+	checkAll(t, map[string]conversion{
+		"hook script":      {text: snippet("u", `file_mode = "0700"; `+spare), want: []string{"it is executable, as a hook script is"}},
+		"named by a text":  {text: snippet("u", spare) + vmWithUserData(`"local:snippets/spare.yaml"`, ""), want: []string{"its file is named by a text"}},
+		"passed to others": {text: snippet("u", spare) + output("o", "@file.u.id"), want: []string{"an output passes it to others"}},
+		"template": {
+			block("@vm", "t", `vm_id = 900; template = true; disk { file_id = "local:iso/a.img" }`), stateOf("bpg/proxmox", `@vm.t {"id": "900", "template": true}`),
+			[]string{"stays with bpg/proxmox: disk.file_id: a new disk", "!ignore_changes"},
+		},
+	})
+}
+
+func TestTwinsAreBothConverted(t *testing.T) {
+	t.Parallel()
+	head := func(line string) string {
+		return requiring("bpg/proxmox") + "provider \"proxmox\" {\n" + line + "\n}\n"
+	}
+	vm := block("@vm", "a", "vm_id = 100")
+	got := run(t, tree{"p.tf": head("insecure = true"), "p.tofu": head("insecure = false"), "main.tf": vm + block("@haresource", "a", `resource_id = "vm:100"`)}, options(""))
+	expect(t, got.report, "!to do")
+	for extension, line := range map[string]string{".tf": "insecure = true", ".tofu": "insecure = false"} {
+		expect(t, got.files["p"+extension], line, "vmid_range", "holdfast/proxmox")
+		expect(t, got.files["pveconvert"+extension], line, "moved {")
+	}
+
+	got = run(t, tree{"providers.tf": "# A.\n", "providers.tofu": "# B.\n", "main.tf": requiring("bpg/proxmox") + vm}, options(""))
+	expect(t, got.files["providers.tf"], "# A.", "vmid_range")
+	expect(t, got.files["providers.tofu"], "# B.", "vmid_range")
+
+	dir := tree{"a.tf": output("o", "@vm.a.ipv4_addresses"), "a.tofu": "", "main.tf": head("") + block("@vm", "a", "vm_id = 100; agent { enabled = true }")}.write(t)
+	result, err := convert.Convert(dir, options(""))
+	must(t, err)
+	expect(t, result.Findings[0].String(), "a.tf:1: to do: it is not converted, because its .tofu twin needs other changes to main.tf")
+}
+
+func TestWholeGuestsInOutputsAreOneToDo(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ dir, inner, middle string }{
+		"outside":  {"../m", "@vm.a", "module.m.vms"},
+		"wrapped":  {"./m", "{ all = @vm.a }", "module.m.vms"},
+		"gathered": {"./m", "@vm.a", "[for m in [module.m] : m.vms]"},
+	} {
+		dir := tree{
+			"root/main.tf":                calling("c", c.dir+"c", "") + output("a", "module.c.vms"),
+			"root/" + c.dir + "c/main.tf": calling("m", "../m", "") + output("vms", c.middle),
+			"root/" + c.dir + "/main.tf":  block("@vm", "a", "count = 1; vm_id = 100") + output("vms", c.inner),
+		}.write(t)
+		result, err := convert.Convert(dir+"/root", options(""))
+		must(t, err)
+		if result.Findings[0].Level != convert.ToDo || result.Findings[1].Level == convert.ToDo {
+			t.Errorf("%s: want one to-do:\n%v", name, result.Findings)
+		}
+	}
+}
+
+func TestImageThatIsDownloadedAgainCanBePlanned(t *testing.T) {
+	image := func(url string) string {
+		return block("@download_file", "a", `datastore_id = "local"; content_type = "iso"; file_name = "a.img"; decompression_algorithm = "zst"; url = `+url)
+	}
+	state := func(others ...string) string {
+		return stateOf("bpg/proxmox", append(others, `@download_file.a {"datastore_id": "local", "url": "a.img.zst"}`)...)
+	}
+	const step = "to do: the plan fails unless the storage local allows the content type import"
+	checkAll(t, map[string]conversion{
+		"xz":              {text: image(`"https://a.test/${var.v}.qcow2.xz"`), want: []string{`compression = "xz"`, step}},
+		"gz":              {text: image(`"a.qcow2.gz"`), want: []string{`compression = "gz"`}},
+		"computed":        {text: image("var.url"), want: []string{`compression = can(regex("\\.xz\\b", var.url)) ? "xz" : "zst"`}},
+		"zst":             {image("var.url"), state(), []string{`compression = "zst"`, step}},
+		"another image":   {image("var.url"), state(`@file.b {"datastore_id": "local", "content_type": "import"}`), []string{"!the plan fails"}},
+		"on another":      {image("var.url"), state(`@file.b {"datastore_id": "nfs", "content_type": "import"}`), []string{step}},
+		"managed storage": {image("var.url"), state(`@storage_directory.b {"id": "local", "content": ["iso", "import"]}`), []string{"!the plan fails"}},
+		"without import":  {image("var.url"), state(`@storage_directory.b {"id": "local", "content": ["iso"]}`), []string{step}},
+	})
+}
+
+func TestRangeLeavesRoomBelow(t *testing.T) {
+	provider := func(body string) string {
+		return requiring("bpg/proxmox") + "provider \"proxmox\" {\n" + body + "\n}\n"
+	}
+	random := provider("random_vm_id_start = 99000\nrandom_vm_id_end = var.end") + "variable \"end\" { default = 99990 }\n"
+	checkAll(t, map[string]conversion{
+		"rounded":        {text: provider("") + block("@vm", "a", "vm_id = 321"), want: []string{"first = 300, last = 399", "differs: a new guest's VMID must"}},
+		"above a source": {text: provider("") + block("@vm", "a", "vm_id = 321; clone { vm_id = 305 }"), want: []string{"first = 306, last = 399 }"}},
+		"stated":         {random + block("@vm", "a", ""), stateOf("bpg/proxmox", `@vm.a {"id": "99259"}`), []string{"first = 99000, last = 99990"}},
+		"beside stated":  {text: random + block("@vm", "a", "vm_id = 321"), want: []string{"first = 300, last = 99990"}},
+		"clone by name": {
+			text: requiring("telmate/proxmox") + "provider \"proxmox\" {}\n" + block("proxmox_vm_qemu", "a", `vmid = 101; clone = "a"`), want: []string{"first = 101,"},
+		},
+	})
+}
+
+func TestFirewallWithAVMIDIsAGuests(t *testing.T) {
+	options := func(scope string) string {
+		return block("@firewall_options", "a", "node_name = var.node; enabled = true; "+scope)
+	}
+	guests := []string{"!foreign", "!cluster", "!whole firewall", "!8006", "!to do"}
+	checkAll(t, map[string]conversion{
+		"container": {text: options("for_each = var.x; container_id = each.value"), want: append([]string{"scope = { container = each.value }"}, guests...)},
+		"either":    {text: options("vm_id = var.a; container_id = var.b"), want: append([]string{"scope = var.a != null ? { vm = var.a } : { container = var.b }"}, guests...)},
+		"a node's in the state": {
+			block("@firewall_rules", "a", "node_name = var.node; vm_id = var.a"), stateOf("bpg/proxmox", `@firewall_rules.a {"node_name": "pve1"}`),
+			[]string{"{ node = var.node }", "foreign = try(", `id = "node/pve1"`},
+		},
+	})
+}
