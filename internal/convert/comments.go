@@ -95,7 +95,7 @@ func (s scope) withoutOwn(comments []string, dropped hcl.Range) []string {
 		start = dropped.Start.Byte
 	}
 	own := f.commentsBetween(start, f.lineEnd(dropped.End.Byte))
-	return slices.DeleteFunc(comments, func(comment string) bool {
+	return slices.DeleteFunc(slices.Clone(comments), func(comment string) bool {
 		isOwn := slices.Contains(own, comment)
 		s.run.goneComments[comment] = s.run.goneComments[comment] || isOwn
 		return isOwn

@@ -105,7 +105,7 @@ func TestRangeWithExceptions(t *testing.T) {
 	t.Parallel()
 	lab := threeNodes(t, block{"vmid_range": block{"first": 8998, "last": 9004, "except": []any{9000, 9001, 8999, 9004, 77777}}})
 	d := &device{lab.Manage(t, "proxmox_vm"), lab}
-	d.wantPlanError(t, config(block{"vmid": 8999}), "outside the provider's VMID range", "8998-9004 except 8999, 9000, 9001, 9004.")
+	d.wantPlanError(t, config(block{"vmid": 8999}), "outside the provider's VMID range", "8998-9004 except 8999, 9000, 9001, 9004.", "Widen that range")
 	var ids []string
 	for _, name := range []string{"a", "b", "c"} {
 		vm := lab.Manage(t, "proxmox_vm")

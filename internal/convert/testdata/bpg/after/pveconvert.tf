@@ -1,5 +1,34 @@
 # These blocks hand the state over. Delete this file once every workspace has been applied.
 
+import {
+  to = proxmox_acl.team["watchers:PVEAuditor:/vms"]
+  id = "@watchers:PVEAuditor:/vms"
+}
+
+import {
+  to = proxmox_acl.team["watchers:PVEDatastoreUser:/storage"]
+  id = "@watchers:PVEDatastoreUser:/storage"
+}
+
+moved {
+  from = proxmox_virtual_environment_group.team
+  to   = proxmox_group.team
+}
+
+import {
+  for_each = {
+    for acl in ["/nodes"] : "PVEAuditor:${acl}" => { path = acl, role = "PVEAuditor", propagate = false }
+  }
+
+  to = proxmox_acl.support[each.key]
+  id = "@${proxmox_group.support.name}:${each.value.role}:${each.value.path}"
+}
+
+moved {
+  from = proxmox_virtual_environment_group.support
+  to   = proxmox_group.support
+}
+
 moved {
   from = proxmox_virtual_environment_pool.shop
   to   = proxmox_pool.shop
