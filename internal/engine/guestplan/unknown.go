@@ -18,21 +18,35 @@ func (d *Draft) KeepUndecided(name string, forces bool) bool {
 	if d.Creates() || !d.Config.Values[name].IsUnknown() {
 		return false
 	}
-	if !forces || settings.IsNull(d.State.Values[name]) {
-		d.Plan.SetUnknown(name) // The CLI accepts the prior value only if it is not null.
-	}
-	if forces {
+	switch {
+	case !forces:
+		d.Plan.SetUnknown(name)
+	case settings.IsNull(d.State.Values[name]): // The CLI accepts the prior value only if it is not null.
+		d.Plan.SetUnknown(name)
+		d.WarnUndecidedUpdate(settings.At(name))
+	default:
 		d.WarnUndecided(settings.At(name))
 	}
 	return true
 }
 
-// WarnUndecided warns that the plan keeps a guest although an unknown value may force its replacement.
+// WarnUndecided warns that an unknown value, for which the plan has the prior one, may force a guest's replacement.
 func (d *Draft) WarnUndecided(at path.Path) {
+	d.warnUndecided(at, "this apply does not change the guest, and the next plan replaces it. "+
+		`The apply fails only if this plan also updates the guest, which the CLI calls an "inconsistent final plan"`)
+}
+
+// WarnUndecidedUpdate is [Draft.WarnUndecided] for a value that the plan shows as unknown, and so as an update.
+func (d *Draft) WarnUndecidedUpdate(at path.Path) {
+	d.warnUndecided(at, "this apply fails without changing the guest, and the next plan replaces it")
+}
+
+// warnUndecided cannot tell whether -replace or replace_triggered_by replaces the guest anyway.
+func (d *Draft) warnUndecided(at path.Path, result string) {
 	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
-		fmt.Sprintf("%s of %s is unknown, and this plan keeps the guest. If the value turns out to differ, this apply does not change the guest, and the next plan replaces it. "+
-			"The apply fails only if this plan also updates the guest, which the CLI calls an \"inconsistent final plan\". "+
-			"To plan the replacement now, use -replace. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State)))
+		fmt.Sprintf("%s of %s is unknown, which alone replaces no guest. If this plan replaces the guest anyway, there is nothing to do. "+
+			"Otherwise, if the value turns out to differ, %s. "+
+			"To plan the replacement now, use -replace or replace_triggered_by. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State), result))
 }
 
 // HasUnknown reports whether a configured attribute is unknown, or is a map with an unknown entry.

@@ -39,6 +39,9 @@ func TestUnknownSeedDataKeepsTheVM(t *testing.T) {
 				if saved.Verb == protocol.Replace || !saved.Planning.Contains("may force replacement") || saved.Planning.Contains("seed.instance_id to the current one") {
 					t.Fatalf("unknown data is planned as %s, with %s", saved.Verb, saved.Planning)
 				}
+				if saved.Planning.WantContains(t, "this apply fails without changing the guest"); c.unknown != "seed" && saved.Planning.Contains("next boot") {
+					t.Errorf("data that stays or replaces the VM is planned with %s", saved.Planning)
+				}
 				if failed := len(saved.Diagnostics().Errors()) > 0; failed != (command == "b") {
 					t.Fatalf("the data turns out as %q, with %s", command, saved.Diagnostics())
 				}
@@ -52,4 +55,23 @@ func TestUnknownSeedDataKeepsTheVM(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A VM that has kept its drive gets the seed only if the unknown value turns out to differ.
+func TestUnknownDNSMayRunTheUserData(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{
+		"name": "web", "net0": "virtio=" + macOf(100) + ",bridge=vmbr0", "ide2": "local-lvm:cloudinit", "cicustom": "user=local:snippets/user.yaml",
+	}))
+	lab.Restart(t)
+	r, _ := lab.Move(t, bpg+"vm", "proxmox_vm", bpgVM)
+	config := object{"name": "web", "seed": object{
+		"storage": "seeds", "user_data": "#cloud-config\n", "replace_on_change": true,
+		"interfaces": object{"net0": object{"ipv4": object{"address": "10.0.0.5/24"}}}, "dns": object{"domain": "a.test"},
+	}}
+	wantNoErrors(t, r.Run(t, protocol.Step{Config: config}).Diagnostics())
+	unknown := []string{"seed.dns.domain"}
+	r.Run(t, protocol.Step{Config: config, Unknown: unknown}).Planning.WantContains(t, "The next boot may run the user data again")
+	r.Run(t, protocol.Step{Config: config.With(t, "seed.user", "ann"), Unknown: unknown}).Planning.WantContains(t, "The next boot runs the user data again")
 }

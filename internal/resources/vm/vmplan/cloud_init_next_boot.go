@@ -45,6 +45,12 @@ func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestp
 	given, _ := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
 	prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics)
 	planned, _ := vmmodel.SeedOf(ctx, c.Plan.Values["seed"], &f.Diagnostics)
+	if v.hasUndecidedData {
+		given = withPriorData(ctx, c, &f.Diagnostics)
+		if !v.getsOtherSeed {
+			planned = prior
+		}
+	}
 	return seedconfig.Change{
 		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: v.seed.Former(c.State, prior), Plan: planned.Model,
 		Prior:         seedconfig.Context{Scope: c.Plan.UID(), HostName: c.State.Name(), MACs: guestnet.MACs(c.State)},
@@ -71,8 +77,10 @@ func describeFirstSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		boot.KeepHostKeys += " With the guest's current id, which is in its /var/lib/cloud/data/instance-id, nothing runs again, and the seed's network arrives at the second boot."
 		return
 	}
-	boot.Instance = seedconfig.NewInstance
-	boot.KeepInstance = seedconfig.KeepCurrentInstance(boot.At)
+	boot.Instance, boot.KeepInstance = seedconfig.NewInstance, seedconfig.KeepCurrentInstance(boot.At)
+	if keepsOwnDriveIfSame(ctx, c, &f.Diagnostics) {
+		boot.Instance = seedconfig.MaybeNewInstance
+	}
 }
 
 // formerMACs returns the MAC addresses that the update is known to replace.

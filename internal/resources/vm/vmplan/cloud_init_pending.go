@@ -66,6 +66,9 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	if !planned.VolumeID.IsUnknown() {
 		return false
 	}
+	if d.hasUndecidedData {
+		planned = withPriorData(ctx, d.Change, d.Diags)
+	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
 	otherMAC := changesMAC(d.Change, maps.Keys(planned.Interfaces.Elements()))
 	return !had || !vmmodel.HasSeedImage(d.State) || vmmodel.HasDriveAgain(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC

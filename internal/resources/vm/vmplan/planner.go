@@ -27,6 +27,8 @@ type vmFacts struct {
 	seedDraft *seedconfig.Draft
 	// getsOtherSeed is set if an existing VM gets a seed with other contents.
 	getsOtherSeed bool
+	// hasUndecidedData is set if some of the seed's data is unknown, and replaces the VM if it differs.
+	hasUndecidedData bool
 	// keepsDrive is set if the token may not remove the cloud-init drive that a new VM's seed displaces.
 	keepsDrive bool
 	// namedMachine is the value of [privateNamedMachine].

@@ -36,7 +36,7 @@ func (d *vmDraft) planSeed(ctx context.Context) {
 func (d *vmDraft) planGivenSeed(ctx context.Context) {
 	given, _ := vmmodel.SeedOf(ctx, d.Config.Values["seed"], d.Diags)
 	prior, _ := vmmodel.SeedOf(ctx, d.State.Values["seed"], d.Diags)
-	if keepsOwnDrive(d.Change, d.withPriorData(ctx), prior) {
+	if keepsOwnDrive(d.Change, withPriorData(ctx, d.Change, d.Diags), prior) {
 		d.Plan.Values["seed"] = vmmodel.SeedValue(ctx, d.Plan, given.Recorded(), d.Diags)
 		return
 	}

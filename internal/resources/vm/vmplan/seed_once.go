@@ -3,7 +3,9 @@ package vmplan
 import (
 	"context"
 	"maps"
+	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -24,12 +26,13 @@ func (d *vmDraft) planSeedReplacement(ctx context.Context) {
 	switch {
 	case d.Creates() || !settings.IsTrue(state["replace_on_change"]):
 	case d.Config.Values["seed"].IsUnknown() || settings.IsUnknown(config["replace_on_change"]):
-		d.WarnUndecided(settings.At("seed"))
+		d.WarnUndecidedUpdate(settings.At("seed"))
 	case settings.IsTrue(config["replace_on_change"]):
 		for _, name := range dataInputs {
 			switch at := settings.At("seed").AtName(name); {
 			case !isFullyKnown(ctx, config[name]):
-				d.WarnUndecided(at)
+				d.hasUndecidedData = true
+				d.WarnUndecidedUpdate(at)
 			case !config[name].Equal(state[name]):
 				d.Replaces.Append(at)
 			}
@@ -38,18 +41,29 @@ func (d *vmDraft) planSeedReplacement(ctx context.Context) {
 }
 
 // withPriorData returns the configured seed with the state's data in place of what is unknown. If
-// that turns out to differ, the VM is replaced, so no plan has to change its drive for it.
-func (d *vmDraft) withPriorData(ctx context.Context) vmmodel.SeedModel {
-	fields := maps.Clone(d.Config.Seed())
-	for _, name := range dataInputs {
-		if prior := d.State.Seed()[name]; prior != nil && !isFullyKnown(ctx, fields[name]) {
+// that turns out to differ, the VM is replaced, so no plan has to change its drive or its next boot for it.
+func withPriorData(ctx context.Context, c *guestplan.Change, diags *diag.Diagnostics) vmmodel.SeedModel {
+	return withPrior(ctx, c, dataInputs, diags)
+}
+
+// withPrior returns the configured seed with the state's values for those of some attributes that are unknown.
+func withPrior(ctx context.Context, c *guestplan.Change, names []string, diags *diag.Diagnostics) vmmodel.SeedModel {
+	fields := maps.Clone(c.Config.Seed())
+	for _, name := range names {
+		if prior := c.State.Seed()[name]; prior != nil && !isFullyKnown(ctx, fields[name]) {
 			fields[name] = prior
 		}
 	}
-	object, problems := types.ObjectValue(vmmodel.SeedType(d.Plan), fields)
-	d.Diags.Append(problems...)
-	given, _ := vmmodel.SeedOf(ctx, object, d.Diags)
+	object, problems := types.ObjectValue(vmmodel.SeedType(c.Plan), fields)
+	diags.Append(problems...)
+	given, _ := vmmodel.SeedOf(ctx, object, diags)
 	return given
+}
+
+// keepsOwnDriveIfSame reports whether [keepsOwnDrive] holds if the seed's unknown values turn out as they were.
+func keepsOwnDriveIfSame(ctx context.Context, c *guestplan.Change, diags *diag.Diagnostics) bool {
+	prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], diags)
+	return keepsOwnDrive(c, withPrior(ctx, c, slices.Collect(maps.Keys(c.Config.Seed())), diags), prior)
 }
 
 // keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which

@@ -146,7 +146,7 @@ func (d *vmDraft) keepUndecidedVolumes() {
 			continue
 		}
 		if d.HasUnknown(g.Name) {
-			d.WarnUndecided(settings.At(g.Name))
+			d.WarnUndecidedUpdate(settings.At(g.Name))
 		}
 		for slot, element := range g.Devices(d.Config.Values[g.Name]) {
 			at := g.PathOf(slot)
