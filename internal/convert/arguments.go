@@ -35,6 +35,8 @@ type translation struct {
 	cloned expr.Expr
 	// optional is set inside a dynamic block.
 	optional bool
+	// loops are the collections of the dynamic blocks around it.
+	loops []hclsyntax.Expression
 	// own is the argument that the current row converts, or nil.
 	own *item
 }
@@ -53,6 +55,11 @@ type shared struct {
 	ignored ignoreList
 	// replacedThere has the arguments whose change replaced the guest only in the old provider.
 	replacedThere []string
+	// hidden has the arguments that only the new ignore_changes covers.
+	hidden []string
+	// watched and templateTrigger, the name of a template, are for the guest's terraform_data, and trigger refers to that.
+	watched                  []watched
+	templateTrigger, trigger expr.Expr
 	// drops has the notes on dropped arguments, which another row may yet convert.
 	drops map[*item]string
 }
@@ -179,9 +186,7 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	case needed != expr.True:
 		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
 	}
-	if !t.ignored.covers("template") {
-		t.reportAs(Replaces, "a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
-	}
+	t.compareTemplateEdits(name)
 	if needed != expr.True {
 		t.Manual("the data source proxmox_template fails for an instance without a template: limit it to the clones")
 	}
@@ -239,6 +244,9 @@ func (t translation) argument(row mapping.Row, out *node) {
 		t.drop(row)
 		return
 	}
+	if t.yields(row) {
+		return
+	}
 	if row.Manual != "" {
 		t.Require(isUnsetForm(append([]expr.Expr{expr.Null, `""`}, row.Unset...)), row.Manual)
 		return
@@ -269,6 +277,7 @@ func (t translation) argument(row mapping.Row, out *node) {
 	for _, name := range row.Excludes {
 		out.remove(name)
 	}
+	t.noteHidden(row)
 	t.compareEdit(row)
 	if row.Differs != "" && !t.ignored.covers(t.targetOf(t.target, row.To)) {
 		t.Differs(row.Differs)

@@ -114,16 +114,17 @@ func (t translation) block(row mapping.Row, block *item, count *counter) convert
 	}
 	t.offer(block.name, t.rewrite(block.over, true))
 	outer := t
-	t.optional = true
+	t.optional, t.loops = true, append(slices.Clone(t.loops), block.over)
 	if condition, element := t.zeroOrOne(block.over); element != nil {
 		outer.offer("has_"+block.name, condition)
 		count.dynamic = append(count.dynamic, "("+expr.If(condition, "1", "0")+")")
 		t.scope = t.with(block.iterator, binding{pair: true, key: "0", value: t.text(element)})
 		t.frame = t.frame.assuming(condition.Parse(), false)
-		first := len(t.preconditions)
+		first, firstWatched := len(t.preconditions), len(t.watched)
 		result := t.content(row, block, before.plus(""))
 		result.condition = expr.If(condition, result.condition, expr.False) // Before Terraform 1.12, && evaluates both sides.
 		t.limitPreconditions(first, func(holds expr.Expr) expr.Expr { return expr.If(condition, holds, expr.True) })
+		t.limitWatched(firstWatched, func(value expr.Expr) expr.Expr { return expr.If(condition, value, expr.Null) })
 		return result
 	}
 	count.dynamic = append(count.dynamic, expr.Call("length", t.rewrite(block.over, true)))
@@ -134,11 +135,11 @@ func (t translation) block(row mapping.Row, block *item, count *counter) convert
 func (t translation) loop(row mapping.Row, block *item, before counter) converted {
 	name, over, first := expr.Expr(block.iterator), t.rewrite(block.over, true), len(t.preconditions)
 	key, index := name+"_key", name+"_index"
-	restoreComments := block.saveComments()
+	restoreComments, firstWatched := block.saveComments(), len(t.watched)
 	with := func(in frame, key, value, index expr.Expr) (converted, string) {
 		restoreComments()
 		inner := t
-		t.preconditions, in.collection = t.preconditions[:first], over.Parse()
+		t.preconditions, t.watched, in.collection = t.preconditions[:first], t.watched[:firstWatched], over.Parse()
 		inner.scope = t.with(block.iterator, binding{pair: true, key: key, value: value, referent: t.elementOf(block.over)})
 		inner.frame = t.frame.loop(in)
 		result := inner.content(row, block, before.plus(index))
@@ -167,6 +168,7 @@ func (t translation) loop(row mapping.Row, block *item, before counter) converte
 	}
 	result.variables, result.over = string(variables), over
 	t.limitPreconditions(first, func(holds expr.Expr) expr.Expr { return "alltrue([" + result.head() + holds + result.filter() + "])" })
+	t.limitWatched(firstWatched, func(value expr.Expr) expr.Expr { return "[" + result.head() + value.Branch() + "]" })
 	return result
 }
 

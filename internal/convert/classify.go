@@ -65,10 +65,10 @@ type resource struct {
 	// template is set for a guest that is converted as a template.
 	template      bool
 	addressesRead bool
-	// templateName, aclNames and nodeSettingsName are the names of the blocks that were added beside it.
-	templateName     string
-	aclNames         []string
-	nodeSettingsName string
+	// templateName, aclNames and triggerName are the names of the blocks that were added beside it.
+	templateName string
+	aclNames     []string
+	triggerName  string
 	// localNames has the names of the locals that were added for it, by their arguments.
 	localNames map[string]string
 }

@@ -65,6 +65,7 @@ func (t translation) finishGuest(res *resource, tree *node) {
 	if t.cloned != expr.False {
 		t.inherit(res, tree)
 	}
+	t.addTrigger()
 	t.reportEdits()
 	t.reportRefusedEdits(tree)
 	t.reportPendingCloudInit(tree)

@@ -26,6 +26,8 @@ type ignoreList struct {
 	paths []string
 	// lines are the paths, each with a comma, and the comments among them.
 	lines []string
+	// old has the paths of the old list without their indexes, and converted what they have become.
+	old, converted []string
 }
 
 // covers reports whether a path, or what contains it, is ignored.
@@ -90,6 +92,9 @@ func (s scope) ignoreChanges(res *resource) ignoreList {
 		g := &ignoring{translation: translation{scope: quiet, shared: &shared{}}}
 		g.stored = stored
 		g.walk(res.typ.Rows, content, steps, "")
+		old, top := namesOf(steps), translation{scope: quiet, shared: &shared{}}
+		g.targets = slices.DeleteFunc(g.targets, func(target string) bool { return top.isDecidedByOthers(old, target, res.typ.Rows, content) })
+		ignored.old, ignored.converted = append(ignored.old, old), append(ignored.converted, g.targets...)
 		_, computed := longestRead(res.typ.Reads, steps)
 		s.reportIgnored(each.Range(), source, g, computed > 0 || slices.Contains(computedOnly, steps[0].name))
 		ignored.lines = append(ignored.lines, s.file.commentsBetween(from, each.Range().End.Byte)...)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
 	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
@@ -37,11 +39,30 @@ func (t translation) compareEdit(row mapping.Row) {
 			t.Differs("file_id has become the same attribute, so a new file_id no longer replaces the VM if its slot is in ignore_changes: use -replace")
 		}
 	case mapping.Replaces:
+		t.watchUnknown(target)
 		if t.readsImage() {
 			t.Differs("an image that is replaced under the same file name no longer replaces the guest: give it a new name, or use replace_triggered_by")
 		}
 	case mapping.Keeps:
 	}
+}
+
+// compareTemplateEdits handles a template that is looked up by its name. If the lookup may wait for the
+// apply, each such plan would warn of a replacement, and a new name would not cause one. The name then decides.
+func (t translation) compareTemplateEdits(name expr.Expr) {
+	search := sourceSearch{seen: map[hclsyntax.Expression]bool{}}
+	search.follow(t.module, t.owner.block.Body, t.own.value, nil)
+	switch mayWait := t.module.isDelayed() || search.sources != (sources{}); {
+	case t.ignored.covers("template"):
+		return
+	case mayWait && t.body.arguments["clone_id"] == nil:
+		t.templateTrigger = name
+		t.ignored.add("template", "The template's name replaces the VM, not its VMID.")
+		return
+	case mayWait:
+		t.Differs("while the lookup of the template waits for the apply, a plan warns, and only the next plan replaces the VM for a new name")
+	}
+	t.reportAs(Replaces, "a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
 }
 
 // readsImage reports whether the argument at hand refers to an image of its module.
@@ -157,7 +178,11 @@ func (t translation) compareSnippetEdits() {
 	for _, each := range t.body.items {
 		target, files := "seed."+mapping.SeedData[each.name], t.owner.snippetsOf[each.name]
 		i := slices.IndexFunc(files, (*resource).isUploadedOnce)
-		if i < 0 || t.ignored.covers(target) {
+		if len(files) == 0 || t.ignored.covers(target) {
+			continue
+		}
+		if i < 0 {
+			t.noLongerReplaces("a snippet's name or storage")
 			continue
 		}
 		t.own = each

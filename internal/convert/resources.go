@@ -133,6 +133,7 @@ func (s scope) translate(res *resource) (*node, *shared) {
 	case res.typ.Principal != "":
 		t.extractACLs(res)
 	}
+	t.reportHidden()
 	t.guardLeftovers()
 	t.settleLeftovers()
 	t.keepComments(tree)
@@ -298,7 +299,10 @@ func (s scope) dependencies(res, leader *resource) []expr.Expr {
 // behaviors returns a resource's lifecycle, provisioner and connection blocks.
 func (s scope) behaviors(res *resource, content *body, common *shared) []string {
 	var all []string
-	preconditions, ignored := common.preconditions, common.ignored.render()
+	preconditions, ignored, triggered := common.preconditions, common.ignored.render(), ""
+	if common.trigger != "" && res.lifecycleArgument("replace_triggered_by") == nil {
+		triggered = "replace_triggered_by = [" + string(common.trigger) + "]\n"
+	}
 	for _, block := range res.block.Body.Blocks {
 		if !slices.Contains(behaviors, block.Type) {
 			continue
@@ -308,13 +312,13 @@ func (s scope) behaviors(res *resource, content *body, common *shared) []string 
 		if old := block.Body.Attributes["ignore_changes"]; old != nil && block.Type == "lifecycle" {
 			edits, ignored = append(edits, replace(old.SrcRange, ignored)), ""
 		}
-		if trigger := block.Body.Attributes["replace_triggered_by"]; trigger != nil && res.hasSeed() {
-			edits = s.withoutSnippets(edits, trigger)
+		if trigger := block.Body.Attributes["replace_triggered_by"]; trigger != nil {
+			edits = s.triggeredBy(edits, res, trigger, common.trigger)
 		}
 		if block.Type == "lifecycle" {
 			inner := s.file.apply(block.OpenBraceRange.End.Byte, block.CloseBraceRange.Start.Byte, edits)
-			all = append(all, commented(comments, lifecycle(strings.TrimSpace(inner)+"\n"+ignored, preconditions)))
-			preconditions, ignored = nil, ""
+			all = append(all, commented(comments, lifecycle(strings.TrimSpace(inner)+"\n"+triggered+ignored, preconditions)))
+			preconditions, ignored, triggered = nil, "", ""
 			continue
 		}
 		if block.Type == "provisioner" && changesGuests.MatchString(s.file.source(block.Range())) {
@@ -322,7 +326,7 @@ func (s scope) behaviors(res *resource, content *body, common *shared) []string 
 		}
 		all = append(all, commented(comments, s.file.apply(block.Range().Start.Byte, block.Range().End.Byte, edits)))
 	}
-	return append(all, lifecycle(ignored, preconditions))
+	return append(all, lifecycle(triggered+ignored, preconditions))
 }
 
 // verify checks a converted block against this provider's schema.

@@ -111,7 +111,7 @@ func (t translation) finishSeed(seed *node) {
 		t.finishOptionalSeed(seed)
 	}
 	if interfaces := seed.find("interfaces"); interfaces != nil && mayBeStatic.MatchString(string(interfaces.render())) && t.lacks(seed, "network_config") != expr.False {
-		t.addNodeDNS(seed)
+		t.reportSearchDomain(seed.find("dns"))
 	}
 	t.limitToInterfaces(seed)
 	// Proxmox VE ignores the settings whose file a snippet replaces, and a seed would not.
@@ -180,28 +180,13 @@ func (t translation) keepWithout(seed *node, data string, names ...string) {
 	}
 }
 
-// addNodeDNS gives static addresses the node's name servers and search domain where the
-// configuration has none, as Proxmox VE's own drive does.
-func (t translation) addNodeDNS(seed *node) {
-	res, dns := t.owner, seed.find("dns")
-	nodeName := res.block.Body.Attributes["node_name"]
-	if nodeName == nil || dns != nil && (!dns.isLiteral() || dns.find("domain") != nil) {
-		if dns != nil && (dns.find("domain") == nil || t.facts().Chance(dns.find("domain").value.Parse(), expr.Nothing) != expr.Never) {
-			t.Differs("a new VM with dns.servers but without dns.domain no longer gets the node's search domain: set the domain")
-		}
+// reportSearchDomain reports where a seed's static addresses lack the node's search domain. They get
+// the node's DNS settings unless dns has servers. dns may be nil.
+func (t translation) reportSearchDomain(dns *node) {
+	if dns == nil || dns.isLiteral() && dns.find("servers") == nil {
 		return
 	}
-	if res.nodeSettingsName == "" {
-		res.nodeSettingsName = t.module.freeName("data.proxmox_node_settings", res.name)
+	if domain := dns.find("domain"); domain == nil || t.facts().Chance(domain.value.Parse(), expr.Nothing) != expr.Never {
+		t.Differs("a new VM with dns.servers but without dns.domain no longer gets the node's search domain: set the domain")
 	}
-	t.Note("static addresses get the node's DNS settings where they have none, as before; the token needs Sys.Audit on the node to read them")
-	outer := t.run.scopeOf(t.module, res.file, res.block, t.report)
-	address, head := "data.proxmox_node_settings."+res.nodeSettingsName, ""
-	if kind, _ := repetitionOf(res.block.Body); usesInstance(nodeName.Expr) {
-		address, head = address+"["+instanceKeys[kind]+"]", outer.repetition(res)
-	}
-	t.siblings = append(t.siblings, renderBlock(`data "proxmox_node_settings" "`+res.nodeSettingsName+`"`, res.providerLine()+head+"node = "+string(outer.text(nodeName.Expr))))
-	dns = seed.at(last, "dns")
-	dns.at(last, "servers").set(expr.Expr(address+".dns.servers"), true)
-	dns.at(last, "domain").set(expr.Expr(address+".dns.search_domain"), true)
 }

@@ -232,12 +232,12 @@ func (r *resource) allowTrigger(allowed map[*hclsyntax.Attribute]bool) {
 	}
 }
 
-// withoutSnippets returns the edits of a lifecycle block with the snippets removed from its trigger.
-func (s scope) withoutSnippets(edits []edit, trigger *hclsyntax.Attribute) []edit {
-	if len(s.module.snippetsIn(trigger.Expr)) == 0 {
-		return edits
-	}
+// withoutSnippets returns the edits of a lifecycle block whose trigger has added, unless that is "", in place of its snippets.
+func (s scope) withoutSnippets(edits []edit, trigger *hclsyntax.Attribute, added expr.Expr) []edit {
 	var others []expr.Expr
+	if added != "" {
+		others = append(others, added)
+	}
 	s.static = true
 	for _, each := range expr.Children(trigger.Expr) {
 		if len(s.module.snippetsIn(each)) == 0 {

@@ -29,16 +29,16 @@ func TestSnippetsBecomeSeeds(t *testing.T) {
 		"vendor data": {snippet("u", `source_file { path = "${path.module}/u.yaml" }`) + vm("a", account+"vendor_data_file_id = @file.u.id", ""), []string{
 			`u = file("${path.module}/u.yaml")`, `user = "ann"`, "vendor_data = local.u", "without user data",
 		}},
-		"network data": {snippet("u", raw) + vm("a", static+"network_data_file_id = @file.u.id", ""), []string{"network_config = local.u", "!interfaces =", "!node_settings"}},
+		"network data": {snippet("u", raw) + vm("a", static+"network_data_file_id = @file.u.id", ""), []string{"network_config = local.u", "!interfaces ="}},
 		"name servers of the node": {snippet("u", raw) + vm("a", static+"user_data_file_id = @file.u.id", ""), []string{
-			`data "proxmox_node_settings" "a" { node = "pve1" }`, "servers = data.proxmox_node_settings.a.dns.servers",
+			"!data \"", "!dns", "!search domain",
 		}},
 		"own name servers": {snippet("u", raw) + vm("a", static+`dns { servers = ["10.0.0.1"] }; user_data_file_id = @file.u.id`, ""), []string{
-			`dns = { servers = ["10.0.0.1"], domain = data.proxmox_node_settings.a.dns.search_domain }`,
+			`dns = { servers = ["10.0.0.1"] }`, "differs: initialization: a new VM with dns.servers but without dns.domain",
 		}},
 		"any number of addresses": {
 			snippet("u", raw) + vm("a", `dynamic "ip_config" {; for_each = var.ips; content {; ipv4 { address = ip_config.value }; }; }; user_data_file_id = @file.u.id`, ""),
-			[]string{"interfaces = length(var.ips) > 0 ? {", "dns = length(var.ips) > 0 ? {"},
+			[]string{"interfaces = length(var.ips) > 0 ? {"},
 		},
 		"for_each": {
 			snippet("u", `for_each = var.vms; source_raw { data = "${each.key} ${each.value.role} ${[for key in var.keys : key][0]}" }`) +

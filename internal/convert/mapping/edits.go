@@ -65,6 +65,12 @@ var (
 
 const snippetArguments = "initialization.user_data_file_id initialization.vendor_data_file_id initialization.network_data_file_id initialization.meta_data_file_id"
 
+// IsCloneStorage reports whether a path is, or contains, the storage that a container is cloned to, and an attribute
+// is the one that it shares with the storage of the root volume. The old providers compare only the latter with the container.
+func IsCloneStorage(path, attribute string) bool {
+	return attribute == "root_volume.storage" && strings.HasPrefix(path, "clone")
+}
+
 // rows is [rows] with the edits written into them. It panics if a path names no row.
 func (e edits) rows(groups ...[]Row) []Row {
 	all := rows(groups...)
