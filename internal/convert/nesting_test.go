@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/hclinput"
 )
 
-// nested returns configurations with some levels of each kind of nesting.
-func nested(levels int) map[string]tree {
+// nestedTrees returns configurations with some levels of each kind of nesting.
+func nestedTrees(levels int) map[string]tree {
 	vm := func(value string) string {
 		return "variable \"x\" { default = null }\n" + block("@vm", "a", "vm_id = 100; pool_id = "+value+"; disk {; file_id = "+value+"; }")
 	}
@@ -47,7 +47,7 @@ func nested(levels int) map[string]tree {
 func TestDeepNestingIsRefused(t *testing.T) {
 	t.Parallel()
 	refusal := regexp.MustCompile(`^(m\d+/)?main.tf:\d+: .*more than 200 `)
-	for name, files := range nested(hclinput.MaxNesting + 1) {
+	for name, files := range nestedTrees(hclinput.MaxNesting + 1) {
 		if _, err := convert.Convert(files.write(t), options("")); err == nil || !refusal.MatchString(err.Error()) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -63,8 +63,8 @@ func TestCostOfNestingIsLinear(t *testing.T) {
 			must(t, err)
 		})
 	}
-	deep := nested(48)
-	for name, files := range nested(24) {
+	deep := nestedTrees(48)
+	for name, files := range nestedTrees(24) {
 		if small, large := cost(files), cost(deep[name]); large > 2.5*small {
 			t.Errorf("%s: twice the levels take %.0f allocations instead of %.0f", name, large, small)
 		}
