@@ -11,7 +11,11 @@ import (
 
 // Defaults are the inputs of the settings with which a seed does what Proxmox VE's own drive does.
 // Each may be empty.
-type Defaults struct{ HostName, Domain, User string }
+type Defaults struct {
+	HostName, Domain, User string
+	// AlwaysUpdates has cloud-init write the network at each boot even if the seed has none, as release 3128b596 did.
+	AlwaysUpdates bool
+}
 
 // VendorData returns those settings as vendor data, without any that the user's files decide.
 func (d Defaults) VendorData(f Files) (string, error) {
@@ -33,7 +37,7 @@ func (d Defaults) VendorData(f Files) (string, error) {
 		DisableRoot *bool  `yaml:"disable_root,omitempty"`
 	}
 	own := ownDataOf(f)
-	if f.NetworkConfig != "" && !own.sets("updates") && !own.editsNetworkFile() {
+	if (f.NetworkConfig != "" || d.AlwaysUpdates) && !own.sets("updates") && !own.editsNetworkFile() {
 		config.Updates.Network.When = []string{"boot"}
 	}
 	if !own.sets("manage_etc_hosts") && !own.replaces("/etc/hosts") {
@@ -90,12 +94,22 @@ var networkEdits = []struct {
 	name    string
 	pattern *regexp.Regexp
 }{
-	{"nmcli", regexp.MustCompile(`\bnmcli\W+(\w+\W+)?c\w*\W+(mod|del|edit)\w*\W+(id\W+)?(cloud-init|System\b|(eth|ens)\d)|\bnmcli\W+c\w*\W+(mod|del)\w*\s+"?\$`)},
+	{"nmcli", regexp.MustCompile(`\bnmcli\W+(\w+\W+)?c\w*\W+(mod|del|edit)\w*\W+(id\W+)?(cloud-init|System\b|(eth|ens)\d+[^\w.-])|\bnmcli\W+c\w*\W+(mod|del)\w*\s+"?\$`)},
 	{"netplan set", regexp.MustCompile(`\bnetplan\W+set\b`)},
-	{"the files in /etc/netplan", regexp.MustCompile(`\b(rm|mv|sed)\b.*/etc/netplan/\*`)},
-	{"the files in /etc/network/interfaces.d", regexp.MustCompile(`\b(rm|mv|sed)\b.*/etc/network/interfaces\.d/\*`)},
-	{"the profiles of NetworkManager", regexp.MustCompile(`system-connections/cloud-init-|\b(rm|mv|sed)\b.*(system-connections/\*|network-scripts/ifcfg-)`)},
+	{"the files in /etc/netplan", regexp.MustCompile(changesFile + `/etc/netplan/\*`)},
+	{"the files in /etc/network/interfaces.d", regexp.MustCompile(changesFile + `/etc/network/interfaces\.d/\*`)},
+	{"the profiles of NetworkManager", regexp.MustCompile(`system-connections/cloud-init-|` + changesFile + `/etc/NetworkManager/system-connections/\*`)},
+	{"the files in /etc/sysconfig/network-scripts", regexp.MustCompile(changesFile + ifcfg + `|(>|\bpath)\W*` + ifcfg + `eth0[^\w.:-]`)},
 }
+
+const (
+	// changesFile matches a command up to the name of a file that it deletes, moves away or edits.
+	changesFile = `\b(rm\b[^;&|\n]*|mv\W+(-\w+\W+)?|sed\b.*\W-\w*i.*)`
+	ifcfg       = `/etc/sysconfig/network-scripts/ifcfg-`
+)
+
+// harmlessLines matches comments, and a netplan set that writes a file of its own.
+var harmlessLines = regexp.MustCompile(`(?m)^\s*#.*|\bnetplan\W+set\b.*--origin-hint`)
 
 // UndoneNetworkEdit names the way in which the data changes a network that cloud-init rewrites at each boot, or returns "".
 func UndoneNetworkEdit(f Files) string {
@@ -105,9 +119,9 @@ func UndoneNetworkEdit(f Files) string {
 	if root, err := mapping(f.NetworkConfig); err == nil && isDisabled(cmp.Or(valueOf(root, "network"), root)) {
 		return ""
 	}
-	texts := ownDataOf(f).texts
+	text := harmlessLines.ReplaceAllString(strings.Join(ownDataOf(f).texts, "\n"), "") + "\n"
 	for _, edit := range networkEdits {
-		if slices.ContainsFunc(texts, edit.pattern.MatchString) {
+		if edit.pattern.MatchString(text) {
 			return edit.name
 		}
 	}

@@ -24,6 +24,11 @@ func (n Network) Names() (names []string) {
 // Resolver has the addresses of name servers, and search domains.
 type Resolver struct{ Servers, Search []string }
 
+// serversOf returns the name servers of one IP version.
+func (r Resolver) serversOf(isSix bool) []string {
+	return slices.DeleteFunc(slices.Clone(r.Servers), func(server string) bool { return strings.Contains(server, ":") != isSix })
+}
+
 func (r Resolver) isSet() bool { return len(r.Servers)+len(r.Search) > 0 }
 
 // Interface is the configuration of a network interface in the guest.
@@ -115,17 +120,20 @@ func (n Network) version1(system System) networkV1 {
 		}
 		switch {
 		case each.IPv4.Address != "":
-			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4, system, each.IPv6.Auto))
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static", each.IPv4, system))
 		case each.IPv4.DHCP:
 			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp"}) // cloudbase-init fails on "dhcp4".
 		}
 		switch {
 		case each.IPv6.Address != "":
-			entry.Subnets = append(entry.Subnets, n.staticSubnet("static6", each.IPv6, system, false))
+			entry.Subnets = append(entry.Subnets, n.staticSubnet("static6", each.IPv6, system))
 		case each.IPv6.DHCP && (system != Ignition || !each.IPv4.DHCP): // Afterburn would drop DHCP for IPv4.
 			entry.Subnets = append(entry.Subnets, subnet{Type: "dhcp6"})
 		case each.IPv6.Auto && system != Cloudbase: // It fails on this type, and SLAAC is the default of Windows.
 			entry.Subnets = append(entry.Subnets, subnet{Type: "ipv6_slaac"})
+		}
+		if system == CloudInit && len(entry.Subnets) == 2 {
+			n.shareResolver(&entry.Subnets[0], &entry.Subnets[1])
 		}
 		config.Config = append(config.Config, entry)
 	}
@@ -137,15 +145,12 @@ func (n Network) version1(system System) networkV1 {
 
 // staticSubnet repeats the resolver in the subnet, for renderers that configure DNS by interface. It leaves out the servers
 // of the other IP version: cloudbase-init would not sort them out, and NetworkManager's renderer may turn that version off
-// for them. It does neither to an interface with SLAAC.
+// for them.
 //
 // cloud-init 22.4 does not mark a gateway outside the subnet as on the link, so that gets a route of its own.
-func (n Network) staticSubnet(kind string, ip IP, system System, hasSLAAC bool) subnet {
-	s := subnet{Type: kind, Address: ip.Address, Gateway: ip.Gateway, Servers: n.Servers}
+func (n Network) staticSubnet(kind string, ip IP, system System) subnet {
 	isSix := strings.Contains(ip.Address, ":")
-	if !hasSLAAC || system != CloudInit {
-		s.Servers = slices.DeleteFunc(slices.Clone(n.Servers), func(server string) bool { return strings.Contains(server, ":") != isSix })
-	}
+	s := subnet{Type: kind, Address: ip.Address, Gateway: ip.Gateway, Servers: n.serversOf(isSix)}
 	if len(s.Servers) > 0 {
 		s.Search = n.Search
 	}
@@ -157,6 +162,27 @@ func (n Network) staticSubnet(kind string, ip IP, system System, hasSLAAC bool) 
 		s.Routes = []routeV1{{ip.Gateway + "/32", "0.0.0.0"}}
 	}
 	return s
+}
+
+// shareResolver arranges the resolver in the subnets of an interface with both IP versions.
+//
+// If only one is static, its servers would be all that the interface gets. So the dynamic one takes all: NetworkManager's
+// renderer reads them there, and those for netplan and Windows use the common list.
+//
+// For ifupdown, cloud-init 25.3 copies the IPv4 servers to an IPv6 subnet without a resolver, and filters them down to an
+// empty option, which makes the file invalid. A search domain in that subnet prevents the copy.
+func (n Network) shareResolver(four, six *subnet) {
+	static, dynamic := four, six
+	if four.Address == "" {
+		static, dynamic = six, four
+	}
+	usesBoth := len(n.serversOf(true)) > 0 && (dynamic == six || len(n.serversOf(false)) > 0)
+	switch {
+	case usesBoth && static.Address != "" && dynamic.Address == "":
+		static.Servers, static.Search, dynamic.Servers, dynamic.Search = nil, nil, n.Servers, n.Search
+	case len(four.Servers) > 0:
+		six.Search = n.Search
+	}
 }
 
 var namedMAC = regexp.MustCompile(`\bmac_?address["']?\s*:\s*["']?([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}\b`)

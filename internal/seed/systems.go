@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -79,6 +80,22 @@ func (n Network) Unsupported(f Files, windows bool) []string {
 	add(len(competing) > 0, strings.Join(competing, " and ")+" each have a gateway, so the default route may differ from boot to boot. "+
 		"Keep one gateway for each IP version, or give the routes metrics in network_config.")
 	return problems
+}
+
+// UnusedServers describes the name servers that netplan and NetworkManager do not get, because no interface has their IP
+// version, or returns "".
+func (n Network) UnusedServers(f Files) string {
+	if SystemOf(f.UserData) != CloudInit || !slices.ContainsFunc(n.Interfaces, Interface.IsStatic) {
+		return ""
+	}
+	const problem = "The seed has no %s interface, so a guest with netplan or NetworkManager may not use the name server %s. Remove it from dns.servers, or give an interface %s."
+	if six := n.serversOf(true); len(six) > 0 && !slices.ContainsFunc(n.Interfaces, func(i Interface) bool { return i.IPv6 != IP{} }) {
+		return fmt.Sprintf(problem, "IPv6", six[0], `ipv6, for example with the method "auto"`)
+	}
+	if four := n.serversOf(false); len(four) > 0 && !slices.ContainsFunc(n.Interfaces, func(i Interface) bool { return i.IPv4 != IP{} }) {
+		return fmt.Sprintf(problem, "IPv4", four[0], "ipv4")
+	}
+	return ""
 }
 
 // competingGateways returns the interfaces with a gateway of the same IP version, if there are several.

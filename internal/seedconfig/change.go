@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/seed"
 )
@@ -43,6 +44,9 @@ func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnosti
 		return // The attribute's validator reports this.
 	}
 	problems := m.network().Unsupported(files, windows)
+	if unused := m.network().UnusedServers(files); unused != "" && !windows && settings.IsFullyKnown(m.Interfaces) && settings.IsFullyKnown(m.DNS) {
+		problems = append(problems, unused)
+	}
 	if m.Interfaces.IsNull() && isSet(m.DNS) && len(m.resolver().Servers) > 0 {
 		problems = append(problems, `Without interfaces the seed has no network configuration, so dns.servers is ignored. Add an interface, for example with the method "dhcp".`)
 	}
@@ -214,13 +218,14 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 }
 
 // wasLegacy reports whether the state's image has the legacy format. Without a record, it has unless
-// the state's values give its digest in the current format. An import does not read those values.
+// the state's values give its digest or its size in the later format. An import does not read those values, and no state has
+// the write-only files.
 func (c Change) wasLegacy() bool {
 	if !c.State.IsNamedByBytes() || c.State.NotLegacy || c.State.IsImported() {
 		return false
 	}
-	image, err := c.State.namedByBytes(c.Prior, current)
-	return err != nil || image.Digest != c.State.Digest
+	image, err := c.State.namedByBytes(c.Prior, of3128b596)
+	return err != nil || image.Digest != c.State.Digest && (c.State.UsesSecrets() || !c.State.hasSizeOf(image))
 }
 
 func (m Model) userDataInputs() []attr.Value {

@@ -48,6 +48,9 @@ func (m Model) inputsDigest(c Context, files seed.Files, mark string) string {
 	add("vendor_data", files.VendorData)
 	add("meta_data", files.MetaData)
 	add("label", cmp.Or(files.Label, seed.Label))
+	if m.hasOnlyFiles() {
+		add("only", "files")
+	}
 	for _, name := range slices.Sorted(maps.Keys(files.More)) {
 		add("file", name)
 		add("content", files.More[name])

@@ -24,6 +24,9 @@ type Former struct {
 // and only the state tells its inputs.
 func (f Former) IsNamedByBytes() bool { return f.Digest != "" && !isOfInputs(f.Digest) }
 
+// hasSizeOf reports whether the former image is as large as one in a later format. The legacy one has fewer sectors.
+func (f Former) hasSizeOf(image Image) bool { return f.Size.ValueInt64() == image.Size() }
+
 // BuiltFor returns what an image takes from its VM, and so what a seed's state does not tell of its inputs.
 func (m Model) BuiltFor(c Context) string {
 	parts := []string{"name="}
@@ -53,8 +56,16 @@ func (m Model) sameAsFormer(c Context) (_ Image, found bool, _ error) {
 	if err != nil || image.Digest == former.Digest {
 		return image, true, err
 	}
-	if former.NotLegacy || m.Extra.isSet() || !m.SameInputs(former.Model) && !former.IsImported() {
+	sameInputs := m.SameInputs(former.Model)
+	if !sameInputs && !former.IsImported() {
 		return Image{}, false, nil
+	}
+	if image, err = m.namedByBytes(c, of3128b596); err != nil || image.Digest == former.Digest {
+		return image, true, err
+	}
+	if former.NotLegacy || m.Extra.isSet() || former.hasSizeOf(image) {
+		image.Digest = former.Digest
+		return image, c.KeepsDigest && sameInputs && image.InstanceID == former.InstanceID.ValueString(), nil
 	}
 	image, err = m.namedByBytes(c, legacy)
 	return image, err != nil || c.RepeatsSecrets || image.Digest == former.Digest, err

@@ -13,7 +13,6 @@ type Image struct {
 	InstanceID string
 	// Digest distinguishes the image from the owner's other images: see [Model.inputsDigest].
 	Digest string
-	format format
 }
 
 // format is the way in which an image is written.
@@ -22,6 +21,7 @@ type format int
 const (
 	current     format = iota
 	withCleanup        // The current format with [seed.ProfileCleanup].
+	of3128b596         // The current format with [seed.Defaults.AlwaysUpdates]. For most seeds, that release wrote these bytes.
 	legacy             // See [seed.NewLegacyImage].
 )
 
@@ -46,7 +46,7 @@ func (m Model) Image(c Context) (Image, error) {
 }
 
 func (m Model) build(c Context, login seed.Login, f format) (Image, error) {
-	image := Image{format: f}
+	var image Image
 	files, err := m.files()
 	if err = cmp.Or(err, files.CheckSize()); err != nil {
 		return image, err
@@ -55,7 +55,7 @@ func (m Model) build(c Context, login seed.Login, f format) (Image, error) {
 		image.Image, err = seed.NewImage(files)
 		return image, err
 	}
-	defaults := seed.Defaults{User: login.User}
+	defaults := seed.Defaults{User: login.User, AlwaysUpdates: f == of3128b596}
 	if search := m.resolver().Search; len(search) > 0 {
 		defaults.Domain = search[0]
 	}

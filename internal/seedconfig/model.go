@@ -66,6 +66,9 @@ type Context struct {
 	// RepeatsSecrets is set if a seed with write-only values [Model.Repeats] the former one. It then keeps the
 	// legacy format, even if that gives another digest.
 	RepeatsSecrets bool
+	// KeepsDigest is set if an image is moved or restored whose VMs would restart for another digest. With the same
+	// inputs it keeps a digest of bytes, even if it gets other bytes.
+	KeepsDigest bool
 	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
 	ForTemplate bool
 }

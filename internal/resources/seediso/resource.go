@@ -130,6 +130,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
 		k.former = state.former(ctx, req.Private, &resp.Diagnostics)
+		k.isRelocated = state.VolumeID.IsNull() || !plan.Node.Equal(state.Node) || !plan.Storage.Equal(state.Storage)
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		privateCTime.Set(ctx, resp.Private, k.ctime, &resp.Diagnostics)
 	} else {

@@ -28,6 +28,7 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 	}
 	made, err := from.Image(seedconfig.Context{
 		Owner: plan.UID.ValueString(), NodeResolver: resolver, Former: k.former, RepeatsSecrets: from.UsesSecrets() && plan.seed().Repeats(k.former.Model),
+		KeepsDigest: k.isRelocated,
 	})
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
@@ -45,6 +46,8 @@ type imageStore struct {
 	ctime int64
 	// former is the seed that an update replaces.
 	former seedconfig.Former
+	// isRelocated is set if that seed's image is lost, or on another node or storage.
+	isRelocated bool
 	// awaited is an offline node that keeps an outdated image from being deleted, or "".
 	awaited string
 }

@@ -11,6 +11,30 @@ func mixedServers(t *testing.T, g *guest) {
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "lookup": mirror})
 }
 
+// leaseBesideAddress has name servers of both IP versions, and a static address of only one.
+func leaseBesideAddress(t *testing.T, g *guest) {
+	g.apply(t, o{"seed.dns": mixed["seed.dns"], "seed.interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}, "ipv6": static("2001:db8::11/64", "2001:db8::1")}}})
+	g.boot(t, facts{"addresses": "10.0.0.100/24 2001:db8::11/64", "servers": "10.0.0.1 10.0.0.53 2001:db8::2"})
+}
+
+// ownProfiles adds interfaces for a second device, and later for the first, whose profile the administrator has edited.
+// The profile of a third device is a copy.
+func ownProfiles(t *testing.T, g *guest) {
+	const thirdMAC = "BC:24:11:00:00:03"
+	g.write(t, "test/typed", `cd /etc/NetworkManager/system-connections
+sed -e 's/ens18/ens20/; s/^mac-address=.*/mac-address=`+thirdMAC+`/; s/^uuid=.*/uuid=0b5c1a52-7c1e-4d0a-9f57-3f1f0c6f1e20/' \
+	-e '0,/^method=.*/s//method=manual\naddress1=10.2.0.31\/24/' cloud-init-ens18.nmconnection >cloud-init-ens20.nmconnection
+chmod 600 cloud-init-ens20.nmconnection
+`+g.ownAddress())
+	g.apply(t, o{`network["net1"]`: device(secondMAC), `network["net2"]`: device(thirdMAC)})
+	g.boot(t, facts{"typed": "done"})
+	second := o{"ipv4": o{"address": "10.1.0.11/24"}}
+	g.apply(t, o{"seed.interfaces": o{"net1": second}, "seed.instance_id": "two"}, newInstance)
+	g.boot(t, facts{"addresses": "10.0.0.31/24 10.1.0.11/24 10.2.0.31/24"})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.11").With(t, "net1", second)})
+	g.boot(t, facts{"addresses": "10.0.0.11/24 10.1.0.11/24 10.2.0.31/24"})
+}
+
 // ownAddress returns a script with which an administrator gives the guest 10.0.0.31, without naming cloud-init's file.
 func (g *guest) ownAddress() string {
 	switch {

@@ -46,6 +46,8 @@ func TestBoot(t *testing.T) {
 		{"static", staticNetwork, every, ifupdown13},
 		{"routed", routedNetwork, every, netplan12},
 		{"mixed", mixedServers, every, manager12},
+		{"beside", leaseBesideAddress, every, ""},
+		{"profiles", ownProfiles, []string{manager12, manager13}, ""},
 		{"theirs", networkOfTheUserData, every, netplan13},
 		{"added", addedInterfaces, every, manager13},
 		{"removed", removedInterfaces, every, manager12},

@@ -88,6 +88,8 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 		"not a YAML mapping":        {"seed.user_data": ignition, "seed.interfaces": onNet0("10.0.0.11"), "seed.vendor_data": "#!/bin/sh\ntrue\n"},
 		"without a static address":  {"seed.user_data": cloudbase, "seed.interfaces": o{"net0": o{"ipv4": dhcp}}, "seed.dns": o{"servers": []any{"10.0.0.53"}}},
 		"Windows uses SLAAC":        {"os_type": "win10", "seed.interfaces": o{"net0": o{"ipv6": o{"method": "auto"}}}},
+		"has no IPv6":               mixed,
+		"has no IPv4":               {"seed.interfaces": o{"net0": o{"ipv6": static("2001:db8::11/64", "2001:db8::1")}}, "seed.dns": mixed["seed.dns"]},
 		"dns.servers is ignored":    {"seed.dns": o{"servers": []any{"10.0.0.53"}}},
 		"Add default to that list":  {"seed.ssh_keys": []any{keyOne}, "seed.vendor_data": "#cloud-config\nusers: [{name: monitor}]\n"},
 		"net0 and net1 each have a": {`network["net1"]`: device(secondMAC), "seed.interfaces": onNet0("10.0.0.11").With(t, "net1", o{"ipv4": static("10.1.0.11/24", "10.1.0.1")})},
@@ -95,6 +97,31 @@ func TestIneffectivePartsAreNamed(t *testing.T) {
 		v.lab.NextRun(t)
 		_, diagnostics := v.Plan(t, with(t, v.config, changes))
 		diagnostics.Single(t, "WARNING", want)
+	}
+}
+
+func TestServersWithAnInterfaceOfTheirVersionAreSilent(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	for _, interfaces := range []o{
+		onNet0("10.0.0.11").With(t, "net0.ipv6", o{"method": "auto"}),
+		onNet0("10.0.0.11").With(t, "net0.ipv6", o{"address": protocol.Unknown}),
+		onNet0("10.0.0.11").With(t, "net1", o{"ipv6": o{"address": "2001:db8::11/64"}}),
+	} {
+		v.lab.NextRun(t)
+		if _, plan := v.Plan(t, with(t, with(t, v.config, mixed), o{`network["net1"]`: device(secondMAC), "seed.interfaces": interfaces})); len(plan) > 0 {
+			t.Error(plan)
+		}
+	}
+}
+
+// cloud-init 25.3 copies the IPv4 servers to an IPv6 subnet without a resolver, and then writes an option that ifupdown refuses.
+func TestSecondSubnetHasTheSearchDomain(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, o{"seed.interfaces": onNet0("10.0.0.11").With(t, "net0.ipv6", o{"method": "auto"})})
+	if _, files := v.drive(t); !strings.Contains(files["network-config"], "ipv6_slaac\n          dns_search:") {
+		t.Error(files["network-config"])
 	}
 }
 
@@ -131,6 +158,10 @@ func TestAnswerFiles(t *testing.T) {
 		if label, files := v.drive(t); label != "OEMDRV" || !maps.Equal(files, map[string]string{"ks.cfg": kickstart, "Autounattend.xml": content}) {
 			t.Errorf("the image %s has other files than the configured ones", label)
 		}
+	}
+	run(t, image, config.With(t, "dns", o{}))
+	if _, files := v.readImage(t, fmt.Sprint(image.State["volume_id"])); files["meta-data"] == "" {
+		t.Error("an image with a setting of cloud-init has no meta data")
 	}
 	run(t, image, config.With(t, "user_data", countsRuns)).Single(t, "cloud-init would not find the seed")
 	run(t, image, o{"storage": "seeds"})

@@ -34,16 +34,23 @@ func (v *vm) adoptReleased(t *testing.T, key string) {
 	v.adopt(t, seed.Files{UserData: countsRuns, VendorData: "#cloud-config\nuser:\n    name: root\n", NetworkConfig: releasedNetwork})
 }
 
-// swap puts an image into the VM's drive, under the digest of its bytes as releases did.
-func (v *vm) swap(t *testing.T, image *seed.Image) records.Seed {
+// upload stores an image under the digest of its bytes, as releases did.
+func (v *vm) upload(t *testing.T, name records.Seed, image *seed.Image) records.Seed {
 	t.Helper()
-	state := v.State.At(t, "seed")
 	content, err := io.ReadAll(image.Open())
 	protocol.Must(t, err)
-	name, _ := records.ParseSeed(fmt.Sprint(state["volume_id"]))
 	name.Digest, err = image.SHA256()
 	protocol.Must(t, err)
 	protocol.Must(t, v.lab.Hand.UploadImage(t.Context(), "pve1", name.String(), content))
+	return name
+}
+
+// swap uploads an image, and puts it into the VM's drive.
+func (v *vm) swap(t *testing.T, image *seed.Image) records.Seed {
+	t.Helper()
+	state := v.State.At(t, "seed")
+	name, _ := records.ParseSeed(fmt.Sprint(state["volume_id"]))
+	name = v.upload(t, name, image)
 	protocol.Must(t, v.lab.Hand.Configure(t.Context(), vmid, byhand.Params{fmt.Sprint(state["slot"]): name.String() + ",media=cdrom"}))
 	return name
 }

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -139,6 +140,72 @@ func TestFormerSeedWithAnUnversionedSecret(t *testing.T) {
 		v.lab.NextRun(t)
 		if _, plan := v.Plan(t, v.config.With(t, "seed.user_data_wo", data)); plan.Contains("without its version") != want {
 			t.Errorf("want a warning: %t, got %s", want, plan)
+		}
+	}
+}
+
+// TestImportedFormerSeedIsNotLegacy has the state of an import, in which release 3128b596 recorded no format.
+func TestImportedFormerSeedIsNotLegacy(t *testing.T) {
+	t.Parallel()
+	for _, changes := range []o{{"seed.interfaces": onNet0("10.0.0.12")}, {"seed.storage": "local"}} {
+		v := newVM(t)
+		if changes["seed.storage"] != nil {
+			v.config = with(t, v.config, o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1})
+			v.change(t, o{"seed.interfaces": mixed["seed.interfaces"], "seed.dns": mixed["seed.dns"]})
+			v.inherit(t, formerNetwork)
+		} else {
+			v.inheritMixed(t)
+		}
+		v.SetPrivate(t, "seed", o{"node": "pve1"})
+		wantWarnings(t, v.change(t, changes))
+		if _, files := v.drive(t); !strings.Contains(files["vendor-data"], "updates") {
+			t.Errorf("%v has given the seed the legacy format", changes)
+		}
+	}
+}
+
+func TestImportKeepsAFormerSeedWithoutANetwork(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.inheritLeased(t)
+	name, _ := records.ParseSeed(fmt.Sprint(v.State.Get(t, "seed.volume_id")))
+	v.importWith(t, name)
+}
+
+func TestFormerSharedSeedIsWrittenAgainWithoutARestart(t *testing.T) {
+	t.Parallel()
+	lan := o{"eth0": o{"mac_address": firstMAC, "ipv4": static("10.0.0.11/24", "10.0.0.1")}}
+	for network, more := range map[string]o{"": nil, formerNetwork: {"interfaces": lan, "dns": mixed["seed.dns"]}} {
+		v := newVM(t)
+		shared, config := v.lab.Manage(t, "proxmox_seed_iso"), with(t, o{"storage": "seeds", "user_data": countsRuns}, more)
+		run(t, shared, config)
+		name, _ := records.ParseSeed(fmt.Sprint(shared.State["volume_id"]))
+		_, files := v.readImage(t, name.String())
+		image, err := seed.NewImage(seed.Files{UserData: countsRuns, MetaData: files["meta-data"], VendorData: formerVendorData, NetworkConfig: network})
+		protocol.Must(t, err)
+		name = v.upload(t, name, image)
+		shared.State = with(t, shared.State, o{"volume_id": name.String(), "sha256": name.Digest, "size": image.Size()})
+		shared.Forget(t)
+		shared.SetPrivate(t, "ctime", 0)
+		shared.SetPrivate(t, "current_format", true)
+		v.lab.NextRun(t)
+		v.change(t, with(t, inDrive(name.String()), running))
+		starts := len(v.lab.PowerChanges())
+
+		config = config.With(t, "storage", "local")
+		for _, what := range []string{"moved", "lost"} {
+			if what == "lost" {
+				protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(shared.State["volume_id"])))
+			}
+			run(t, shared, config)
+			v.change(t, inDrive(shared.State["volume_id"]))
+			if len(v.lab.PowerChanges()) != starts {
+				t.Fatalf("the %s image has restarted the VM", what)
+			}
+		}
+		run(t, shared, config.With(t, "host_name", "www"))
+		if shared.State["sha256"] == name.Digest {
+			t.Error("a changed image has kept its digest")
 		}
 	}
 }
