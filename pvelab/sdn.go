@@ -27,7 +27,7 @@ const (
 	dnsFile         = "sdn/dns.cfg"
 )
 
-var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile}
+var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile, fabricsFile, fabricNodesFile}
 
 func (l *Lab) routeSDN() {
 	l.handle("GET", sdnPath, sdnIndex)
@@ -37,6 +37,7 @@ func (l *Lab) routeSDN() {
 	l.serve(sdnSubnets())
 	l.serve(l.sdnControllers())
 	l.serve(sdnDNS())
+	l.routeFabrics()
 	l.routeNodeSDN()
 }
 
@@ -106,12 +107,15 @@ func (l *Lab) sdnControllers() *objectKind {
 	return k
 }
 
-// checkController rejects a second EVPN controller.
+// checkController rejects a second EVPN controller, and one with both or neither of peers and a fabric.
 func checkController(c *call, id string, conf params) error {
 	for other, each := range c.lab.objectFile(controllersFile).byID {
 		if other != id && conf["type"] == "evpn" && each["type"] == "evpn" {
 			return fail("only 1 global evpn controller can be defined")
 		}
+	}
+	if conf["type"] == "evpn" && conf.has("peers") == conf.has("fabric") {
+		return fail("must have exactly one of peers / fabric defined")
 	}
 	return nil
 }

@@ -113,11 +113,15 @@ var pages = map[string]page{
 	"data-sources/proxmox_pci_mappings": {reads: []privileges.Need{{Path: "/mapping/pci", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},
 	"data-sources/proxmox_usb_mappings": {reads: []privileges.Need{{Path: "/mapping/usb", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},
 	"data-sources/proxmox_sdn_zones":    {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the zones"}}},
-	"data-sources/proxmox_sdn_vnets":    {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the VNets"}}},
-	"data-sources/proxmox_replication":  {capabilities: []string{"replication-jobs.list", "replication.lag"}},
-	"data-sources/proxmox_storage":      {capabilities: []string{"storage.status"}},
-	"data-sources/proxmox_template":     {reads: []privileges.Need{readsTemplate}},
-	"data-sources/proxmox_vm":           {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
+	"data-sources/proxmox_sdn_fabrics":  {reads: []privileges.Need{{Path: "/sdn/fabrics", Privilege: "SDN.Audit", Why: "see the fabrics"}}},
+	"data-sources/proxmox_sdn_fabric_nodes": {reads: []privileges.Need{
+		{Path: "/sdn/fabrics", Privilege: "SDN.Audit", Why: "see the fabrics"}, {Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "see the node"},
+	}},
+	"data-sources/proxmox_sdn_vnets":   {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the VNets"}}},
+	"data-sources/proxmox_replication": {capabilities: []string{"replication-jobs.list", "replication.lag"}},
+	"data-sources/proxmox_storage":     {capabilities: []string{"storage.status"}},
+	"data-sources/proxmox_template":    {reads: []privileges.Need{readsTemplate}},
+	"data-sources/proxmox_vm":          {capabilities: []string{"vms.list", "vm.addresses"}, reads: []privileges.Need{readsGuest}},
 
 	"resources/proxmox_sdn_apply": {capabilities: []string{"sdn_apply", "sdn.status"}},
 

@@ -140,6 +140,18 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/sdn/controllers", Privilege: "SDN.Allocate", Why: "create, change and delete controllers"}},
 	},
 	{
+		Name: "sdn_fabric", Doc: "Create, change and delete SDN fabrics: `proxmox_sdn_fabric`",
+		Needs: []Need{{Path: "/sdn/fabrics", Privilege: "SDN.Allocate", Why: "create, change and delete fabrics"}},
+	},
+	{
+		Name: "sdn_fabric_node", Doc: "Add, change and remove the nodes of SDN fabrics: `proxmox_sdn_fabric_node`",
+		Needs: []Need{
+			{Path: "/sdn/fabrics", Privilege: "SDN.Allocate", Why: "add, change and remove the nodes of a fabric"},
+			{Path: "/sdn/fabrics", Privilege: "SDN.Audit", Why: "list the nodes of a fabric"},
+			{Path: nodePath, Privilege: "Sys.Modify", Why: "change the node's network"},
+		},
+	},
+	{
 		Name: "sdn_subnet", Doc: "Create, change and delete SDN subnets: `proxmox_sdn_subnet`",
 		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete subnets"}},
 	},

@@ -84,7 +84,7 @@ func (c Course) causeDrift(t *testing.T, lab *protocol.Lab) {
 var Courses = []Course{
 	aclCourse, groupCourse, poolCourse, poolStorageCourse, realmCourse, directoryCourse, roleCourse, tokenCourse, userCourse,
 	NetworkCourse,
-	ZoneCourse, VnetCourse, ControllerCourse, SubnetCourse,
+	ZoneCourse, VnetCourse, ControllerCourse, SubnetCourse, FabricCourse, FabricNodeCourse,
 	storageCourse, cephPoolCourse, BackupCourse, ReplicationCourse,
 	GroupHACourse, RuleCourse, AffinityRuleCourse,
 	nodeCourse, RepositoryCourse, AccountCourse, pluginCourse, CertificateCourse,

@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/privileges"
 )
 
 // ZoneCourse is the course of an SDN zone.
@@ -42,4 +43,30 @@ var SubnetCourse = Course{
 		{"gateway": "10.7.0.2", "snat": nil}, {"dhcp_ranges": []any{protocol.Object{"first": "10.7.0.10", "last": "10.7.0.20"}, protocol.Object{"first": "10.7.0.50", "last": "10.7.0.60"}}, "dhcp_dns_server": "10.7.0.1"}, {"dhcp_ranges": nil},
 	},
 	drift: Call{http.MethodPut, "/cluster/sdn/vnets/web/subnets/front-10.7.0.0-24", byhand.Params{"gateway": "10.7.0.9"}}, driftAttribute: "gateway",
+}
+
+// FabricsPath is where SDN fabrics are created.
+const FabricsPath = "/cluster/sdn/fabrics/fabric"
+
+// FabricCourse is the course of an SDN fabric.
+var FabricCourse = Course{
+	Kind: "proxmox_sdn_fabric", ID: "mesh", Versions: []string{"9.2"},
+	Config: protocol.Object{"name": "mesh", "ipv4_prefix": "10.255.0.0/24", "openfabric": protocol.Object{"hello_interval_seconds": 2, "csnp_interval_seconds": 5}},
+	changes: []protocol.Object{
+		{"ipv4_prefix": "10.255.0.0/23", "ipv6_prefix": "fd00:255::/64"}, {"openfabric": protocol.Object{}}, {"openfabric": protocol.Object{"hello_interval_seconds": 1}},
+	},
+	drift: Call{http.MethodPut, FabricsPath + "/mesh", byhand.Params{"protocol": "openfabric", "ip_prefix": "10.254.0.0/24"}}, driftAttribute: "ipv4_prefix",
+}
+
+// FabricNodeCourse is the course of a node of an SDN fabric.
+var FabricNodeCourse = Course{
+	Kind: "proxmox_sdn_fabric_node", ID: "mesh/pve1", Versions: []string{"9.2"}, scope: privileges.Scope{"node": {"pve1"}},
+	Before: []Call{Creating(FabricsPath, byhand.Params{"id": "mesh", "protocol": "openfabric", "ip_prefix": "10.255.0.0/24"})},
+	Config: protocol.Object{"fabric": "mesh", "node": "pve1", "ipv4_address": "10.255.0.1", "interfaces": []any{protocol.Object{"name": "eth1"}}},
+	changes: []protocol.Object{
+		{"ipv4_address": "10.255.0.2"},
+		{"interfaces": []any{protocol.Object{"name": "eth1", "hello_multiplier": 3}, protocol.Object{"name": "eth2", "ipv4_address": "10.254.0.0/31"}}},
+		{"interfaces": nil},
+	},
+	drift: Call{http.MethodPut, "/cluster/sdn/fabrics/node/mesh/pve1", byhand.Params{"protocol": "openfabric", "ip": "10.255.0.9"}}, driftAttribute: "ipv4_address",
 }

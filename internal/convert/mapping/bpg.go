@@ -17,7 +17,7 @@ var bpg = Provider{
 		dropped("random_vm_ids|random_vm_id_start|random_vm_id_end", "new guests get the next free VMID of `vmid_range`"),
 		manual("auth_ticket|csrf_prevention_token|otp", "use a token, or `username` and `password`"),
 	)),
-	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgCluster, bpgStorageData, bpgData),
+	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgFabrics, bpgCluster, bpgStorageData, bpgData),
 }
 
 const neverOverwritten = "a file that the resource did not create is never overwritten"

@@ -21,7 +21,7 @@ var storesNoText = []string{"connection", "fence_action", "guest_command", "sdn_
 var references = strings.Fields(`
 	acl.principal acl.role user.groups user_token.user_id notification_matcher.targets ha_rule.nodes replication_job.target
 	apt_repository.node node_settings.node node_settings.timezone container.timezone image.source_file template.cpu.type snapshot.uid firewall.rules.protocol
-	pool_storage.pool pool_storage.storage sdn_subnet.vnet sdn_vnet.zone sdn_zone.evpn.controller network_interface.bridge.ports network_interface.bond.slaves
+	pool_storage.pool pool_storage.storage sdn_fabric_node.fabric sdn_subnet.vnet sdn_vnet.zone sdn_zone.evpn.controller network_interface.bridge.ports network_interface.bond.slaves
 	network_interface.vlan.interface network_interface.ovs_bridge.ports network_interface.ovs_bond.bridge network_interface.ovs_port.bridge`)
 
 var missingObject = regexp.MustCompile(`the apply fails: (?s:.*)` +
@@ -70,6 +70,7 @@ func objectSubjects(t *testing.T) []textSubject {
 		o{"evpn": o{"controller": "fabric", "vrf_vxlan": 100}})
 	types("sdn_controller", o{"name": "other"}, nil, o{"bgp": o{"node": "pve1", "asn": 65001, "peers": []any{"192.0.2.1"}}},
 		o{"isis": o{"node": "pve1", "domain": "lab", "network_entity": "47.0023.0000.0000.0000.0000.0000.0000.1900.0004.00", "interfaces": []any{"eth0"}}})
+	types("sdn_fabric", o{"name": "other", "ipv4_prefix": "10.254.0.0/24"}, nil, o{"ospf": o{"area": "0"}})
 	cards := objecttest.After(objecttest.Port, objecttest.Creating(objecttest.NetworkPath, byhand.Params{"iface": "vmbr8", "type": "OVSBridge"}), objecttest.Reload)
 	types("network_interface", o{"node": "pve1"}, cards, o{"name": "bond0", "bond": o{"slaves": []any{"eth1"}, "mode": "active-backup"}},
 		o{"name": "servers", "vlan": o{"interface": "eth1", "id": 30}, "ipv4": o{"address": "10.9.0.1/24"}, "ipv6": o{"address": "2a01:4f8::1/64"}}, o{"name": "vmbr7", "ovs_bridge": o{"options": "stp_enable=x"}},

@@ -17,6 +17,7 @@ var (
 		`|(volume|pool|storage|disk|group|role|domain) '[^']*' does not exist` +
 		`|parent '[^']*' of pool '[^']*' does not exist` +
 		`|interface does not exist` +
+		`|fabric '[^']*' does not exist in configuration|node '[^']*' does not exist in fabric` +
 		`|(sdn|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)` +
 		`|ha groups have been migrated to rules` +
 		`|\b[Nn]o such (ha rule|ha group|task|storage|resource|user|token|job|replication job|alias|IPSet|security group|cluster node)\b`)

@@ -101,6 +101,8 @@ var unrecorded = []string{
 	`Agent error: failed to open file '.*': The system cannot find the (file|path) specified`,
 	`^invalid vnet specified`,
 	`no sdn vnet ID specified`,
+	`fabric '[^']*' does not exist in configuration`,
+	`node '[^']*' does not exist in fabric`,
 	`(?i)not enough (free )?space`,
 	`(?i)free space in thin pool \S+ reached threshold`,
 	`^Agent error: (?:The command|Command) (guest-[a-z-]+) has been disabled`,

@@ -1,5 +1,5 @@
-// Package sdn has the resources for SDN zones, VNets, subnets and controllers. Each is an
-// [objects.Kind].
+// Package sdn has the resources for SDN zones, VNets, subnets, controllers and fabrics. Each
+// is an [objects.Kind].
 package sdn
 
 import "terraform-provider-proxmox/internal/engine/objects"
@@ -8,6 +8,8 @@ import "terraform-provider-proxmox/internal/engine/objects"
 func Kinds() []*objects.Kind {
 	return []*objects.Kind{
 		&sdnController,
+		&sdnFabric,
+		&sdnFabricNode,
 		&sdnSubnet,
 		&sdnVNet,
 		&sdnZone,

@@ -18,7 +18,8 @@ import (
 const (
 	pendingDoc = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
 
-	zonePath = inuse.ZonesPath + "/{zone}"
+	zonePath        = inuse.ZonesPath + "/{zone}"
+	controllersPath = "/cluster/sdn/controllers"
 )
 
 // The SDN objects. PVE keeps their changes pending until all are applied at once.
@@ -27,7 +28,7 @@ var (
 		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}",
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
 		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest, Staged: true,
-		Decode: decodeZone, Encode: encodeZone, Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
+		Decode: decodeZone, Encode: encodeZone, Validate: peersOrFabric("vxlan"), Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
@@ -54,7 +55,8 @@ var (
 					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The service VLAN's protocol: `802.1q` or `802.1ad`."},
 				}},
 				{Name: "vxlan", Doc: "A VXLAN zone: layer 2 tunnels between nodes.", Settings: []settings.Setting{
-					{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of all nodes in the zone (the tunnel endpoints)."},
+					{Name: "peers", Key: "peers", Place: settings.Whole{}, Form: peerAddresses, Doc: "The IP addresses of all nodes in the zone (the tunnel endpoints). Set either this or `fabric`."},
+					underlay,
 					{Name: "port", Key: "vxlan-port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Absent: types.Int64Value(4789), Doc: "The UDP port of the tunnels."},
 				}},
 				{Name: "evpn", Doc: "An EVPN zone: routed VXLAN networks between nodes.", Settings: []settings.Setting{
@@ -69,12 +71,15 @@ var (
 	sdnController = objects.Kind{
 		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
-		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Staged: true, Deletion: controllerDeletion,
-		Types: []string{"evpn", "bgp", "isis"},
+		List: controllersPath, Item: controllersPath + "/{controller}", Updates: objects.WithDigest, Staged: true, Deletion: controllerDeletion,
+		Types: []string{"evpn", "bgp", "isis"}, Validate: peersOrFabric("evpn"),
 		Settings: settings.Group{
 			Settings: []settings.Setting{sdnName("controller", controllerName, "The controller's name: 2 to 64 letters, digits, `-` and `_`.")},
 			Groups: []*settings.Group{
-				{Name: "evpn", Doc: "An EVPN controller, which exchanges the routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{asn, peers}},
+				{Name: "evpn", Doc: "An EVPN controller, which exchanges the routes of EVPN zones. A cluster can have one such controller.", Settings: []settings.Setting{
+					asn, underlay,
+					{Name: "peers", Key: "peers", Place: settings.Whole{}, Form: peerAddresses, Doc: "The IP addresses of the peers. Set either this or `fabric`."},
+				}},
 				{Name: "bgp", Doc: "A BGP controller for one node.", Settings: []settings.Setting{
 					controllerNode, asn, peers,
 					{Name: "external", Key: "ebgp", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the peers are in other autonomous systems (eBGP)."},

@@ -165,7 +165,7 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 }
 
 var zoneDeletion = objects.Deletion{
-	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning disable-arp-nd-suppression dp-id exitnodes-local-routing fabric rt-import"),
+	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning disable-arp-nd-suppression dp-id exitnodes-local-routing rt-import"),
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
 		return vnetsOf(ctx, c.Client, "VNet", c.State.Text("name"))
 	},
@@ -182,7 +182,7 @@ var zoneDeletion = objects.Deletion{
 }
 
 var controllerDeletion = objects.Deletion{
-	Options: objects.Keys("bgp-multipath-as-path-relax ebgp-multihop fabric loopback"),
+	Options: objects.Keys("bgp-multipath-as-path-relax ebgp-multihop loopback"),
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
 		return inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool { return zone["controller"] == c.State.Text("name") })
 	},

@@ -139,7 +139,8 @@ var theirChanges = map[string]objecttest.Call{
 	"SDN subnet other1/10.8.0.0/24: new": objecttest.Creating("/cluster/sdn/vnets/other1/subnets", byhand.Params{"subnet": "10.8.0.0/24", "type": "subnet"}),
 	"SDN controller bgp: asn = 65000": objecttest.Creating("/cluster/sdn/controllers",
 		byhand.Params{"controller": "bgp", "type": "evpn", "asn": 65000, "peers": "192.0.2.1"}),
-	"iface vmbr9": objecttest.PendingManualBridge,
+	"SDN fabric late: new": objecttest.Creating(objecttest.FabricsPath, byhand.Params{"id": "late", "protocol": "ospf", "area": "1", "ip_prefix": "10.254.0.0/24"}),
+	"iface vmbr9":          objecttest.PendingManualBridge,
 }
 
 func TestOwnChangesAreQuiet(t *testing.T) {

@@ -51,7 +51,7 @@ func ofOthers(client *proxmox.Client, changes []change) []change {
 	return slices.DeleteFunc(slices.Clone(changes), func(each change) bool { return objects.IsOwnChange(client, each.Object, each.Key) })
 }
 
-// pendingObjects returns the pending changes of zones, VNets, subnets and controllers.
+// pendingObjects returns the pending changes of zones, VNets, subnets, controllers and fabrics.
 func pendingObjects(ctx context.Context, client *proxmox.Client) ([]change, error) {
 	var changes []change
 	query := url.Values{"pending": {"1"}}
@@ -77,16 +77,78 @@ func pendingObjects(ctx context.Context, client *proxmox.Client) ([]change, erro
 			}
 		}
 	}
+	fabrics, err := pendingFabrics(ctx, client)
+	return append(changes, fabrics...), err
+}
+
+// pendingFabrics returns the pending changes of fabrics and their nodes, which PVE 8 does not have.
+func pendingFabrics(ctx context.Context, client *proxmox.Client) ([]change, error) {
+	if version, err := client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
+		return nil, err
+	}
+	fabrics, err := client.Objects.Read(ctx, "/cluster/sdn/fabrics/fabric", nil, url.Values{"pending": {"1"}})
+	if err != nil {
+		return nil, err
+	}
+	var changes []change
+	for _, fabric := range fabrics {
+		name := nameIn(fabric, "id")
+		changes = append(changes, changesOf("SDN fabric "+name, fabric)...)
+		nodes, err := pendingNodes(ctx, client, name, fabric["state"])
+		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) {
+			return nil, err
+		}
+		changes = append(changes, nodes...)
+	}
 	return changes, nil
+}
+
+// pendingNodes returns the pending changes of a fabric's nodes. PVE lists them only for a fabric that is both applied
+// and configured. Those of a deleted fabric go with it, and those of a new one are all new.
+func pendingNodes(ctx context.Context, client *proxmox.Client, fabric, state string) ([]change, error) {
+	query := url.Values{"pending": {"1"}}
+	switch state {
+	case "deleted":
+		return nil, nil
+	case "new":
+		query = nil
+	}
+	nodes, err := client.Objects.Read(ctx, "/cluster/sdn/fabrics/node/{fabric_id}", map[string]string{"fabric_id": fabric}, query)
+	var changes []change
+	for _, node := range nodes {
+		name := "SDN fabric node " + fabric + "/" + nameIn(node, "node_id")
+		if state == "new" {
+			delete(node, "digest")
+			changes = append(changes, keysOf(name, node)...)
+			node["state"] = state
+		}
+		changes = append(changes, changesOf(name, node)...)
+	}
+	return changes, err
+}
+
+// nameIn returns the name of a fabric or its node, which a new one has only among its pending keys.
+func nameIn(object proxmox.Object, key string) string {
+	if pending := proxmox.NestedObjects(object["pending"]); object[key] == "" && len(pending) > 0 {
+		return pending[0][key]
+	}
+	return object[key]
+}
+
+// keysOf returns a change for each pending key of an object.
+func keysOf(name string, keys proxmox.Object) []change {
+	var changes []change
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		changes = append(changes, change{Object: name, Key: key, Value: strings.ReplaceAll(keys[key], "\n", " ")})
+	}
+	return changes
 }
 
 // changesOf returns the pending changes of an object of a list.
 func changesOf(name string, object proxmox.Object) []change {
 	var changes []change
 	for _, keys := range proxmox.NestedObjects(object["pending"]) {
-		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			changes = append(changes, change{Object: name, Key: key, Value: strings.ReplaceAll(keys[key], "\n", " ")})
-		}
+		changes = append(changes, keysOf(name, keys)...)
 	}
 	if state := object["state"]; state != "" && (state != "changed" || len(changes) == 0) {
 		changes = append(changes, change{Object: name, Value: state})

@@ -45,7 +45,7 @@ type model struct {
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Applies the cluster's pending SDN changes in one step, after the resources in `triggers` are created or " +
-			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets and controllers pending until they are applied. It " +
+			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets, controllers and fabrics pending until they are applied. It " +
 			"applies all pending SDN changes, whoever made them, and reloads the network of every node, including pending " +
 			"interface changes. The plan therefore warns of the pending changes that it does not make itself, and the apply fails if " +
 			"there are others by then. Any pending SDN change shows as a diff, and so does an online node that has not loaded the applied changes.\n\nIn a destroy, this resource is destroyed before " +

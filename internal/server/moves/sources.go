@@ -44,6 +44,8 @@ var (
 	bpgInterface = source{to: "proxmox_network_interface", id: joined("node_name", "name")}
 	bpgStorage   = named("proxmox_storage", "id")
 	bpgZone      = named("proxmox_sdn_zone", "id")
+	bpgFabric    = named("proxmox_sdn_fabric", "id")
+	bpgMember    = source{to: "proxmox_sdn_fabric_node", id: joined("fabric_id", "node_id")}
 	bpgRealm     = named("proxmox_realm", "realm")
 	bpgFirewall  = source{to: "proxmox_firewall", id: firewallID, instead: oneFirewall}
 	nodeSettings = source{instead: "Write a proxmox_node_settings resource. It takes over the configured settings without an import."}
@@ -80,6 +82,8 @@ var sources = map[string]source{
 	"sdn_controller_evpn": named("proxmox_sdn_controller", "id"),
 	"sdn_vnet":            named("proxmox_sdn_vnet", "id"),
 	"sdn_subnet":          {to: "proxmox_sdn_subnet", id: joined("vnet", "cidr")},
+
+	"sdn_fabric_openfabric": bpgFabric, "sdn_fabric_ospf": bpgFabric, "sdn_fabric_node_openfabric": bpgMember, "sdn_fabric_node_ospf": bpgMember,
 
 	"acme_account":         named("proxmox_acme_account", "name"),
 	"acme_dns_plugin":      named("proxmox_acme_plugin", "plugin"),

@@ -88,9 +88,23 @@ var strangeFirewall = all(
 var strangeNetworks = all(
 	post(objecttest.NetworkPath, "iface=Odd_Bridge9", "type=bridge", "comments="+oddText), put(objecttest.NetworkPath),
 	post("/cluster/sdn/controllers", "controller=Odd_Ctl-9", "type=bgp", "node=pve3", "asn=4294967295", "peers=2001:db8::1"),
+	strangeFabrics,
 	post("/cluster/sdn/zones", "zone=OddZone9", "type=simple"), post("/cluster/sdn/vnets", "vnet=OddVNet9", "zone=OddZone9", "alias=Odd (net) 1.0"),
 	post("/cluster/sdn/vnets/OddVNet9/subnets", "subnet=2001:db8:ff::/64", "type=subnet"), put("/cluster/sdn"),
 )
+
+// strangeFabrics puts one node into two fabrics.
+func strangeFabrics(t testing.TB, lab *protocol.Lab) {
+	if version, _ := get(t, lab, "/version").(map[string]any); strings.HasPrefix(plain(version["version"]), "8") {
+		return
+	}
+	all(
+		post(objecttest.FabricsPath, "id=0-Odd--F", "protocol=ospf", "area=255.255.255.255", "ip_prefix=198.51.100.7/32"),
+		post(objecttest.FabricsPath, "id=00", "protocol=openfabric", "ip6_prefix=2001:DB8:FE:0::/64", "hello_interval=600"),
+		post("/cluster/sdn/fabrics/node/0-Odd--F", "node_id=pve3", "protocol=ospf", "ip=198.51.100.7"),
+		post("/cluster/sdn/fabrics/node/00", "node_id=pve3", "protocol=openfabric", "ip6=2001:db8:fe::", "interfaces=ip6=2001:db8:fd::1/127,name=Odd_Nic9.4094"),
+	)(t, lab)
+}
 
 var strangeServices = all(
 	post("/cluster/backup", "id="+oddID, "schedule=sat *-1..7 15:00", "vmid=999999999,100", "storage="+oddStorage, "comment="+oddText),

@@ -18,6 +18,7 @@ var objectReads = map[string][]string{
 	"pool_storage":      {"/pools?poolid=prod/web", "/pools?poolid=prod"},
 	"network_interface": {"/nodes/{node}/network"},
 	"sdn_zone":          {"/cluster/sdn/zones"}, "sdn_controller": {"/cluster/sdn/controllers"}, "sdn_vnet": {"/cluster/sdn/vnets"},
+	"sdn_fabric": {objecttest.FabricsPath}, "sdn_fabric_node": {"/cluster/sdn/fabrics/node/{fabric}"},
 	"sdn_subnet": {"/cluster/sdn/vnets/{vnet}/subnets"},
 	"storage":    {"/storage"}, "backup_job": {"/cluster/backup"}, "replication_job": {"/cluster/replication"},
 	"ceph_pool": {"/nodes/pve1/ceph/pool"},
@@ -63,6 +64,7 @@ func objectTypes(t *testing.T) map[string][]o {
 			{"esxi": o{"password_wo": "secret"}},
 		},
 		"sdn_zone":       {{"simple": o{}}, {"qinq": o{}}, {"vxlan": o{}}, {"evpn": o{}}},
+		"sdn_fabric":     {{"ospf": o{}}},
 		"sdn_controller": {{"bgp": o{}}, {"isis": o{}}},
 		"network_interface": {
 			{"bond": o{"slaves": []any{"eth1"}}, "name": "bond0"},
@@ -79,7 +81,7 @@ func objectTypes(t *testing.T) map[string][]o {
 // notInOtherTypes are the attributes of the courses that only their own type accepts.
 var notInOtherTypes = o{
 	"openid": nil, "influxdb": nil, "smtp": nil, "nfs": nil, "content": nil, "retention": nil, "max_protected_backups": nil,
-	"vlan": nil, "evpn": nil, "bridge": nil, "dns": nil, "acme": nil,
+	"vlan": nil, "evpn": nil, "openfabric": nil, "bridge": nil, "dns": nil, "acme": nil,
 }
 
 // objectSubjects are the first course of each kind of object, and its other types.

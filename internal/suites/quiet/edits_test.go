@@ -83,6 +83,8 @@ var ownEdits = map[string]change{
 	"resources/proxmox_image/nodes.tf":                  replacing("rescue-12", "rescue-13"),
 	"resources/proxmox_role/resource.tf":                replacing(`"VM.Console"`, `"VM.Console", "VM.Backup"`),
 	"resources/proxmox_sdn_controller/resource.tf":      replacing("192.0.2.3", "192.0.2.4"),
+	"resources/proxmox_sdn_fabric/resource.tf":          replacing("10.254.0.0/24", "10.254.0.0/23"),
+	"resources/proxmox_sdn_fabric_node/resource.tf":     replacing("ens20", "ens21"),
 	"resources/proxmox_seed_iso/import-by-string-id.tf": replacing("[containerd]", "[containerd, jq]"),
 	"resources/proxmox_seed_iso/resource.tf":            replacing("kubelet]", "kubelet, jq]"),
 	"resources/proxmox_seed_iso/unattended.tf":          replacing("reboot", "poweroff"),

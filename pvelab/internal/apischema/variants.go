@@ -1,20 +1,25 @@
 package apischema
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
-// variants is a schema whose parameters depend on a type property. PVE uses it for HA rules.
+// variants is a schema whose parameters depend on a type property. PVE uses it for HA rules and
+// SDN fabrics.
 type variants struct {
 	AllOf        []*Property `json:"allOf"`
 	OneOf        []*Property `json:"oneOf"`
 	TypeProperty string      `json:"type-property"`
 	TypeSchema   *Property   `json:"type-property-schema"`
 	Instance     string      `json:"instance-type"`
+	Instances    []string    `json:"instance-types"`
 }
 
 // chosen returns the schema for a call's parameters, by merging the variants that its type selects.
 func (p *Property) chosen(raw map[string]any) *Property {
 	if p.AllOf == nil && p.OneOf == nil {
-		return p
+		return p.withChosenProperties(raw)
 	}
 	out := &Property{Type: "object", Additional: []byte("0"), Properties: map[string]*Property{}}
 	for _, part := range p.AllOf {
@@ -26,6 +31,23 @@ func (p *Property) chosen(raw map[string]any) *Property {
 	for _, variant := range p.OneOf {
 		if raw[p.TypeProperty] == variant.Instance {
 			maps.Copy(out.Properties, variant.Properties)
+		}
+	}
+	return out
+}
+
+// withChosenProperties replaces each parameter that has variants of its own with the one that the call's type selects.
+func (p *Property) withChosenProperties(raw map[string]any) *Property {
+	out := p
+	for name, property := range p.Properties {
+		for _, variant := range property.OneOf {
+			if instance, _ := raw[property.TypeProperty].(string); !slices.Contains(variant.Instances, instance) {
+				continue
+			}
+			copied := *out
+			copied.Properties = maps.Clone(out.Properties)
+			copied.Properties[name] = variant
+			out = &copied
 		}
 	}
 	return out

@@ -1,0 +1,3 @@
+list "proxmox_sdn_fabric" "all" {
+  provider = proxmox
+}

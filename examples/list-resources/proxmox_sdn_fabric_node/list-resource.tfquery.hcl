@@ -1,0 +1,3 @@
+list "proxmox_sdn_fabric_node" "all" {
+  provider = proxmox
+}

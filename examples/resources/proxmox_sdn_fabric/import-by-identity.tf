@@ -1,0 +1,6 @@
+import {
+  to = proxmox_sdn_fabric.underlay
+  identity = {
+    name = "underlay"
+  }
+}

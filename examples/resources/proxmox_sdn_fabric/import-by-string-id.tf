@@ -1,0 +1,4 @@
+import {
+  to = proxmox_sdn_fabric.underlay
+  id = "underlay"
+}

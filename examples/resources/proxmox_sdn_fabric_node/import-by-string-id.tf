@@ -1,0 +1,4 @@
+import {
+  to = proxmox_sdn_fabric_node.pve1
+  id = "mesh/pve1"
+}

@@ -1,0 +1,133 @@
+package sdn_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+const fabricKind, memberKind, members = "proxmox_sdn_fabric", "proxmox_sdn_fabric_node", "/cluster/sdn/fabrics/node/"
+
+func TestInvalidFabricsFailThePlan(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.Post(t, lab, objecttest.FabricsPath, byhand.Params{"id": "spine", "protocol": "ospf", "area": "0", "ip_prefix": "10.2.0.0/24"})
+	member := func(change o) o {
+		return objecttest.With(o{"fabric": "spine", "node": "pve1", "ipv4_address": "10.2.0.1"}, change)
+	}
+	for _, each := range []struct {
+		kind   string
+		config o
+		says   string
+	}{
+		{"fabric", o{"name": "mesh", "openfabric": o{}}, "needs a prefix"},
+		{"fabric", o{"name": "mesh", "ospf": o{"area": "1"}, "ipv4_prefix": "10.1.0.0/24", "ipv6_prefix": "fd00::/64"}, "OSPF has no IPv6"},
+		{"fabric", o{"name": "mesh", "ospf": o{"area": "4294967296"}, "ipv4_prefix": "10.1.0.0/24"}, "32-bit number"},
+		{"fabric_node", member(o{"ipv4_address": nil}), "needs an address"},
+		{"fabric_node", member(o{"ipv4_address": "10.3.0.1"}), "has the prefix 10.2.0.0/24"},
+		{"fabric_node", member(o{"ipv6_address": "fd00::1"}), "has no ipv6_prefix"},
+		{"fabric_node", member(o{"interfaces": []any{o{"name": "eth1", "hello_multiplier": 3}}}), "uses OSPF"},
+		{"fabric_node", member(o{"interfaces": []any{o{"name": "eth1"}, o{"name": "eth1", "ipv4_address": "10.9.0.0/31"}}}), "listed twice"},
+		{"zone", o{"name": "over", "vxlan": o{}}, "exactly one of peers and fabric"},
+		{"controller", o{"name": "evpn", "evpn": o{"asn": 1, "fabric": "spine", "peers": []any{"192.0.2.1"}}}, "exactly one of peers and fabric"},
+	} {
+		objecttest.PlanOf(t, lab, lab.Manage(t, "proxmox_sdn_"+each.kind), each.config).Errors().WantContains(t, each.says)
+	}
+	old := objecttest.LabOf(t, "8.4")
+	objecttest.PlanOf(t, old, old.Manage(t, fabricKind), objecttest.FabricCourse.Config).Errors().Single(t, "needs Proxmox VE 9")
+	objecttest.PlanOf(t, old, old.Manage(t, objecttest.ZoneCourse.Kind), o{"name": "over", "vxlan": o{"fabric": "spine"}}).Errors().Single(t, "needs Proxmox VE 9")
+}
+
+func TestSpellingsOfFabricAddresses(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	for _, each := range []struct {
+		kind   string
+		config o
+	}{
+		{fabricKind, o{"name": "mesh", "openfabric": o{}, "ipv4_prefix": "10.1.0.9/24", "ipv6_prefix": "FD00:0::1/64"}},
+		{memberKind, o{"fabric": "mesh", "node": "pve1", "ipv4_address": "10.1.0.1", "ipv6_address": "FD00:0::01", "interfaces": []any{}}},
+	} {
+		objecttest.WantSettled(t, lab, objecttest.Created(t, lab, each.kind, each.config), each.config)
+	}
+}
+
+func TestFabricInUse(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	fabric := objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
+	zone := objecttest.Created(t, lab, objecttest.ZoneCourse.Kind, o{"name": "over", "vxlan": o{"fabric": "mesh"}})
+	controller := objecttest.Created(t, lab, objecttest.ControllerCourse.Kind, o{"name": "evpn", "evpn": o{"asn": 1, "fabric": "mesh"}})
+	objecttest.PlanOf(t, lab, fabric, objecttest.With(objecttest.FabricCourse.Config, o{"name": "other"})).Single(t, "used by SDN zone over, SDN controller evpn", "peers instead of fabric")
+	fabric.Apply(t, nil).Single(t, "it is in use", "peers instead of fabric")
+
+	objecttest.Settle(t, lab, zone, o{"name": "over", "vxlan": o{"peers": []any{"192.0.2.1"}}})
+	objecttest.Settle(t, lab, controller, o{"name": "evpn", "evpn": o{"asn": 1, "peers": []any{"192.0.2.1"}}})
+	lab.NextRun(t)
+	destroy := fabric.Save(t, protocol.Step{})
+	objecttest.Post(t, lab, members+"mesh", byhand.Params{"node_id": "pve2", "protocol": "openfabric", "ip": "10.255.0.2"})
+	destroy.Apply(t).Single(t, "changed since the plan", "fabric node mesh/pve2")
+	objecttest.PlanOf(t, lab, fabric, nil).Single(t, "also removes its nodes", "mesh/pve2")
+	if failed := fabric.Apply(t, nil).Errors(); len(failed) != 0 {
+		t.Fatal(failed)
+	}
+}
+
+func TestHiddenFabricNodeIsNotGone(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
+	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
+	lab.Restrict(t, map[string]string{"/sdn/fabrics": "SDN.Audit"})
+	if member.Refresh(t); member.State == nil {
+		t.Error("a node that the token cannot see counts as removed")
+	}
+}
+
+// TestAccFabric_renumber follows the advice of the plan's warnings, and checks what is applied.
+func TestAccFabric_renumber(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it changes the network of the nodes")
+	workspace := target.Workspace(t)
+	write := func(protocol, network string) {
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
+resource "proxmox_sdn_fabric" "mesh" {
+  name        = "mesh"
+  ipv4_prefix = "%[2]s.0/24"
+  %[1]s
+}
+resource "proxmox_sdn_fabric_node" "pve1" {
+  fabric       = proxmox_sdn_fabric.mesh.name
+  node         = "pve1"
+  ipv4_address = "%[2]s.1"
+  interfaces   = [{ name = "eth1" }]
+  lifecycle { replace_triggered_by = [proxmox_sdn_fabric.mesh] }
+}
+resource "proxmox_sdn_apply" "all" {
+  triggers = [proxmox_sdn_fabric.mesh, proxmox_sdn_fabric_node.pve1]
+}
+`, protocol, network)))
+	}
+	for _, step := range []struct{ protocol, network, says string }{
+		{"openfabric = {}", "10.1.0", "3 added"},
+		{"openfabric = {}", "10.2.0", "nodes are destroyed or replaced in the same run"},
+		{`ospf = { area = "0" }`, "10.2.0", "also removes its nodes"},
+	} {
+		write(step.protocol, step.network)
+		if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(output, step.says) || strings.Contains(output, "pending SDN changes") {
+			t.Errorf("want %q, and no changes of others:\n%s", step.says, output)
+		}
+		var running []o
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, members+"mesh", byhand.Params{"running": 1}, &running))
+		if len(running) != 1 || running[0]["ip"] != step.network+".1" || !strings.HasPrefix(step.protocol, fmt.Sprint(running[0]["protocol"])) {
+			t.Errorf("after %v, the applied nodes are %v", step, running)
+		}
+	}
+	acctest.EmptyPlan(t, workspace)
+}
