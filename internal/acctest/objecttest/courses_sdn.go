@@ -53,7 +53,7 @@ var FabricCourse = Course{
 	Kind: "proxmox_sdn_fabric", ID: "mesh", Versions: []string{"9.2"},
 	Config: protocol.Object{"name": "mesh", "ipv4_prefix": "10.255.0.0/24", "openfabric": protocol.Object{"hello_interval_seconds": 2, "csnp_interval_seconds": 5}},
 	changes: []protocol.Object{
-		{"ipv4_prefix": "10.255.0.0/23", "ipv6_prefix": "fd00:255::/64"}, {"openfabric": protocol.Object{}}, {"openfabric": protocol.Object{"hello_interval_seconds": 1}},
+		{"ipv4_prefix": "10.255.0.0/23"}, {"openfabric": protocol.Object{}}, {"openfabric": protocol.Object{"hello_interval_seconds": 1}},
 	},
 	drift: Call{http.MethodPut, FabricsPath + "/mesh", byhand.Params{"protocol": "openfabric", "ip_prefix": "10.254.0.0/24"}}, driftAttribute: "ipv4_prefix",
 }

@@ -197,6 +197,7 @@ func nodesOf(ctx context.Context, c *objects.Change, match func(proxmox.Object) 
 }
 
 var fabricDeletion = objects.Deletion{
+	Options: objects.Keys("redistribute route_filter"),
 	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
 		names := func(user proxmox.Object) bool { return user["fabric"] == c.State.Text("name") }
 		zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", names)
