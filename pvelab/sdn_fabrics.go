@@ -17,6 +17,8 @@ const (
 
 func (l *Lab) routeFabrics() {
 	const fabrics, nodes = sdnPath + "/fabrics/fabric", sdnPath + "/fabrics/node/{fabric_id}"
+	l.handle("GET", sdnPath+"/fabrics/all", listFabricsAndNodes)
+	l.handle("GET", sdnPath+"/fabrics/node", listNodesOfAllFabrics)
 	l.handle("GET", fabrics, listFabrics)
 	l.handle("GET", fabrics+"/{id}", func(c *call) (any, error) { return c.showFabricSection(c.lab.fabrics().fabric(c.params.str("id"))) })
 	l.handle("POST", fabrics, changingFabrics("adding fabric", addFabric))
@@ -99,6 +101,33 @@ func listFabrics(c *call) (any, error) {
 	return c.listFabricSections(fabricsFile, func(id string) bool { return c.canAny("/sdn/fabrics/"+id, sdnPrivileges...) }), nil
 }
 
+// seesFabricNode reports whether a list shows a node, which it looks up in the ACL under a name.
+func (c *call) seesFabricNode(fabric, name string) bool {
+	return c.canAny("/sdn/fabrics/"+fabric, sdnPrivileges...) && c.canAny("/nodes/"+name, "Sys.Audit", "Sys.Modify")
+}
+
+// listFabricsAndNodes takes a node's whole ID for its name, so privileges on a single node do not show it.
+func listFabricsAndNodes(c *call) (any, error) {
+	fabrics, err := listFabrics(c)
+	return map[string]any{"fabrics": fabrics, "nodes": c.listFabricSections(fabricNodesFile, func(id string) bool {
+		fabric, _, _ := strings.Cut(id, "_")
+		return c.seesFabricNode(fabric, id)
+	})}, err
+}
+
+// listNodesOfAllFabrics has a node only with the last of its fabrics.
+func listNodesOfAllFabrics(c *call) (any, error) {
+	last := map[string]string{}
+	for _, id := range c.sdnFile(fabricNodesFile).order {
+		fabric, node, _ := strings.Cut(id, "_")
+		last[node] = max(last[node], fabric)
+	}
+	return c.listFabricSections(fabricNodesFile, func(id string) bool {
+		fabric, node, _ := strings.Cut(id, "_")
+		return last[node] == fabric && c.seesFabricNode(fabric, node)
+	}), nil
+}
+
 // listFabricNodes needs the fabric in each configuration that it reads, so it has no pending view of a new or deleted one.
 func listFabricNodes(c *call) (any, error) {
 	fabric, pending, running := c.params.str("fabric_id"), c.params.boolean("pending"), c.params.boolean("running")
@@ -110,7 +139,7 @@ func listFabricNodes(c *call) (any, error) {
 	}
 	return c.listFabricSections(fabricNodesFile, func(id string) bool {
 		node, ofFabric := strings.CutPrefix(id, fabric+"_")
-		return ofFabric && c.canAny("/nodes/"+node, "Sys.Audit", "Sys.Modify")
+		return ofFabric && c.seesFabricNode(fabric, node)
 	}), nil
 }
 

@@ -39,6 +39,7 @@ func TestDataSourcesShowWhatResourcesWrote(t *testing.T) {
 		{"usb_mapping", o{"name": "stick", "comment": "Zigbee", "devices": []any{o{"node": "pve1", "id": "1a86:7523", "path": "1-2", "comment": "Left"}}}, nil},
 		{"sdn_zone", o{"name": "plain", "simple": o{}}, o{"ipam": "pve"}},
 		{"sdn_zone", o{"name": "tagged", "mtu": 1400.0, "vlan": o{"bridge": "vmbr0"}}, o{"ipam": "pve"}},
+		{"sdn_fabric", o{"name": "spine", "ipv4_prefix": "10.2.0.0/24", "ospf": o{"area": "0"}}, nil},
 		{"sdn_vnet", o{"name": "web", "zone": "tagged", "tag": 20.0, "isolate_ports": true}, o{"vlan_aware": false}},
 	} {
 		if diagnostics := lab.Manage(t, "proxmox_"+c.kind).Apply(t, c.config); len(diagnostics.Errors()) != 0 {

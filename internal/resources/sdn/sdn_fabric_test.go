@@ -79,6 +79,18 @@ func TestFabricInUse(t *testing.T) {
 	}
 }
 
+func TestNodeMovesToAnotherFabric(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
+	objecttest.Created(t, lab, fabricKind, o{"name": "spine", "ipv4_prefix": "10.2.0.0/24", "ospf": o{"area": "0"}})
+	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
+	objecttest.Settle(t, lab, member, objecttest.With(objecttest.FabricNodeCourse.Config, o{"fabric": "spine", "ipv4_address": "10.2.0.1"}))
+	if nodes, _ := objecttest.StoredObject(t, lab, "/cluster/sdn/fabrics/all")["nodes"].([]any); len(nodes) != 1 || !strings.Contains(fmt.Sprint(nodes), "protocol:ospf") {
+		t.Errorf("the nodes of all fabrics are %v", nodes)
+	}
+}
+
 func TestHiddenFabricNodeIsNotGone(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

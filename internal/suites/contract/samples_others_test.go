@@ -101,9 +101,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 	}
 	dnsPlugins := all(dnsPlugin("one"), dnsPlugin("two"))
 	controllers := post("/cluster/sdn/controllers", "controller=fabric", "type=evpn", "asn=65000", "peers=192.0.2.1")
-	fabric := func(name string, prefixes ...string) setup {
-		return post(objecttest.FabricsPath, append(prefixes, "id="+name, "protocol=openfabric")...)
-	}
+	ipv6Fabric := post(objecttest.FabricsPath, "id=six", "protocol=openfabric", "ip6_prefix=fd00:255::/64")
 	return map[string]sample{
 		"rolling_update.group anti_affinity": of("one", "two"), "rolling_update.pause": of("1s", "2s"), "ready_command": of("true", "-v"),
 		"ready_url": of(f.url+"/one", f.url+"/two"), "ready_ca_pem": of(chain).and(o{"ready_url": "https" + strings.TrimPrefix(f.url, "http")}),
@@ -141,9 +139,10 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 
 		"vxlan.peers evpn.peers": of("192.0.2.1", "192.0.2.2").needed(), "vxlan.fabric evpn.fabric": of("one", "two").and(o{"peers": nil}).needed(),
 		"ipv4_prefix": of("10.255.0.0/24", "10.255.0.0/23"), "ipv6_prefix": of("fd00:255::/64", "fd00:255::/63"), "ospf.area": of("0", "0.0.0.1"),
-		"sdn_fabric_node.fabric": of("mesh", "other").after(fabric("other", "ip_prefix=10.254.0.0/24")), "sdn_fabric_node.node": of("pve1", "pve2"),
+		"sdn_fabric_node.fabric": of("mesh"), // Another fabric needs another address too.
+		"sdn_fabric_node.node":   of("pve1", "pve2"), "sdn_fabric_node.interfaces": {vary: "name"},
 		"sdn_fabric_node.ipv4_address":    of("10.255.0.1", "10.255.0.2").needed(),
-		"sdn_fabric_node.ipv6_address":    of("fd00:255::1", "fd00:255::2").and(o{"fabric": "dual", "ipv4_address": nil}).after(fabric("dual", "ip6_prefix=fd00:255::/64")).needed(),
+		"sdn_fabric_node.ipv6_address":    of("fd00:255::1", "fd00:255::2").and(o{"fabric": "six", "ipv4_address": nil}).after(ipv6Fabric).needed(),
 		"sdn_fabric_node.interfaces.name": of("eth1", "eth2"), "sdn_fabric_node.interfaces.ipv4_address": of("10.253.0.0/31", "10.253.0.2/31"),
 		"sdn_fabric_node.interfaces.ipv6_address": of("fd00:253::/127", "fd00:253::2/127"),
 

@@ -18,7 +18,7 @@ var objectReads = map[string][]string{
 	"pool_storage":      {"/pools?poolid=prod/web", "/pools?poolid=prod"},
 	"network_interface": {"/nodes/{node}/network"},
 	"sdn_zone":          {"/cluster/sdn/zones"}, "sdn_controller": {"/cluster/sdn/controllers"}, "sdn_vnet": {"/cluster/sdn/vnets"},
-	"sdn_fabric": {objecttest.FabricsPath}, "sdn_fabric_node": {"/cluster/sdn/fabrics/node/{fabric}"},
+	"sdn_fabric": {objecttest.FabricsPath}, "sdn_fabric_node": {"/cluster/sdn/fabrics/all"},
 	"sdn_subnet": {"/cluster/sdn/vnets/{vnet}/subnets"},
 	"storage":    {"/storage"}, "backup_job": {"/cluster/backup"}, "replication_job": {"/cluster/replication"},
 	"ceph_pool": {"/nodes/pve1/ceph/pool"},
