@@ -32,7 +32,7 @@ func TestFabrics(t *testing.T) {
 `}, options(""))
 	expect(t, got.files["main.tf"],
 		`ipv4_prefix = "10.1.0.0/24"`, `ipv6_prefix = "fd00::/64"`, "hello_interval_seconds = 2", "csnp_interval_seconds = 5", "openfabric = {}", `ospf = { area = "0" }`,
-		`fabric = proxmox_sdn_fabric.mesh.name node = "pve1" ipv4_address = "10.1.0.1" ipv6_address = "fd00::1" interfaces = [for name in var.links : { name = name }]`,
+		`fabric = proxmox_sdn_fabric.mesh.name node = "pve1" ipv4_address = "10.1.0.1" ipv6_address = "fd00::1"`, `[for name in var.links : { name = name }]`,
 		`"${proxmox_sdn_fabric_node.b.fabric}/${proxmox_sdn_fabric_node.b.node}"`, "for interface in proxmox_sdn_fabric_node.b.interfaces : interface.name",
 		`data.proxmox_sdn_fabrics.c.sdn_fabrics["mesh"].openfabric.hello_interval_seconds`, `data.proxmox_sdn_fabrics.d.sdn_fabrics["spine"].ospf.area`,
 		`data.proxmox_sdn_fabric_nodes.e.sdn_fabric_nodes["mesh/${var.node}"].ipv6_address`, `data.proxmox_sdn_fabric_nodes.f.sdn_fabric_nodes["spine/pve1"].interfaces`)

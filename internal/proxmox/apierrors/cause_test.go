@@ -83,6 +83,8 @@ func TestOvercommittedThinPoolIsNotFull(t *testing.T) {
 // unrecorded lists the texts that have no recording from a real node. They come from PVE's source,
 // or from other people's nodes.
 var unrecorded = []string{
+	`fabric '[^']*' does not exist in configuration`,
+	`node '[^']*' does not exist in fabric`,
 	`\bFile exists\b`,
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
@@ -101,8 +103,6 @@ var unrecorded = []string{
 	`Agent error: failed to open file '.*': The system cannot find the (file|path) specified`,
 	`^invalid vnet specified`,
 	`no sdn vnet ID specified`,
-	`fabric '[^']*' does not exist in configuration`,
-	`node '[^']*' does not exist in fabric`,
 	`(?i)not enough (free )?space`,
 	`(?i)free space in thin pool \S+ reached threshold`,
 	`^Agent error: (?:The command|Command) (guest-[a-z-]+) has been disabled`,

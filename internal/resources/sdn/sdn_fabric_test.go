@@ -85,7 +85,12 @@ func TestNodeMovesToAnotherFabric(t *testing.T) {
 	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
 	objecttest.Created(t, lab, fabricKind, o{"name": "spine", "ipv4_prefix": "10.2.0.0/24", "ospf": o{"area": "0"}})
 	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
-	objecttest.Settle(t, lab, member, objecttest.With(objecttest.FabricNodeCourse.Config, o{"fabric": "spine", "ipv4_address": "10.2.0.1"}))
+	moved := objecttest.With(objecttest.FabricNodeCourse.Config, o{"fabric": "spine", "ipv4_address": "10.2.0.1"})
+	lab.NextRun(t)
+	if said := member.Save(t, protocol.Step{Config: moved}).Apply(t); len(said) != 0 {
+		t.Fatal(said)
+	}
+	objecttest.WantSettled(t, lab, member, moved)
 	if nodes, _ := objecttest.StoredObject(t, lab, "/cluster/sdn/fabrics/all")["nodes"].([]any); len(nodes) != 1 || !strings.Contains(fmt.Sprint(nodes), "protocol:ospf") {
 		t.Errorf("the nodes of all fabrics are %v", nodes)
 	}

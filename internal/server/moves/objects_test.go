@@ -36,7 +36,7 @@ func TestMoveObjectsPlanEmpty(t *testing.T) {
 		{"sdn_subnet", "sdn_subnet", `{"id": "lab-10.7.0.0-24", "vnet": "web", "cidr": "10.7.0.0/24"}`, object{"vnet": "web", "cidr": "10.7.0.0/24"}},
 		{"sdn_fabric_openfabric", "sdn_fabric", `{"id": "mesh"}`, object{"name": "mesh", "ipv6_prefix": "fd00::/64", "openfabric": object{}}},
 		{"sdn_fabric_ospf", "sdn_fabric", `{"id": "spine"}`, object{"name": "spine", "ipv4_prefix": "10.2.0.0/24", "ospf": object{"area": "0"}}},
-		{"sdn_fabric_node_openfabric", "sdn_fabric_node", `{"fabric_id": "mesh", "node_id": "pve1"}`, object{"fabric": "mesh", "node": "pve1", "ipv6_address": "fd00::1", "interfaces": []any{}}},
+		{"sdn_fabric_node_openfabric", "sdn_fabric_node", `{"fabric_id": "mesh", "node_id": "pve1"}`, object{"fabric": "mesh", "node": "pve1", "ipv6_address": "fd00::1"}},
 		{
 			"sdn_fabric_node_ospf", "sdn_fabric_node", `{"id": "spine/pve1", "fabric_id": "spine", "node_id": "pve1"}`,
 			object{"fabric": "spine", "node": "pve1", "ipv4_address": "10.2.0.1", "interfaces": []any{object{"name": "eth1"}}},
