@@ -52,6 +52,8 @@ type resource struct {
 	// seed, and otherwise plain.
 	snippets      []*resource
 	plain, seeded *mapping.Type
+	// isUnused is set for a snippet that no VM has.
+	isUnused bool
 	// snippetsOf has them by the arguments that name them.
 	snippetsOf map[string][]*resource
 	// seedHasAddresses is set if references can read the addresses from the seed, and seedIsOptional if
@@ -65,10 +67,10 @@ type resource struct {
 	// template is set for a guest that is converted as a template.
 	template      bool
 	addressesRead bool
-	// templateName, aclNames and nodeSettingsName are the names of the blocks that were added beside it.
-	templateName     string
-	aclNames         []string
-	nodeSettingsName string
+	// templateName, aclNames and triggerName are the names of the blocks that were added beside it.
+	templateName string
+	aclNames     []string
+	triggerName  string
 	// localNames has the names of the locals that were added for it, by their arguments.
 	localNames map[string]string
 }
