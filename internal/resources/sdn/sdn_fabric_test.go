@@ -87,7 +87,9 @@ func TestNodeMovesToAnotherFabric(t *testing.T) {
 	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
 	moved := objecttest.With(objecttest.FabricNodeCourse.Config, o{"fabric": "spine", "ipv4_address": "10.2.0.1"})
 	lab.NextRun(t)
-	if said := member.Save(t, protocol.Step{Config: moved}).Apply(t); len(said) != 0 {
+	saved := member.Save(t, protocol.Step{Config: moved})
+	lab.Elsewhere(t)
+	if said := saved.Apply(t); len(said) != 0 {
 		t.Fatal(said)
 	}
 	objecttest.WantSettled(t, lab, member, moved)
