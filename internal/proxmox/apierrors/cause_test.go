@@ -83,6 +83,8 @@ func TestOvercommittedThinPoolIsNotFull(t *testing.T) {
 // unrecorded lists the texts that have no recording from a real node. They come from PVE's source,
 // or from other people's nodes.
 var unrecorded = []string{
+	`fabric '[^']*' does not exist in configuration`,
+	`node '[^']*' does not exist in fabric`,
 	`\bFile exists\b`,
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
