@@ -46,3 +46,15 @@ func TestAccSDNApply_savedPlan(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 	}
 }
+
+// TestAccSDNApply_replace depends on the CLI's order: it destroys the resource, updates the VNet, and creates the resource.
+func TestAccSDNApply_replace(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+objecttest.Examples(t, "", []string{"sdn_apply"})))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30}, nil))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_sdn_apply.networks")
+	acctest.EmptyPlan(t, workspace)
+}

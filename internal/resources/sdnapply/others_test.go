@@ -305,3 +305,12 @@ func TestRevertAfterAFailedActivation(t *testing.T) {
 		}
 	}
 }
+
+// TestDestroyWithAPendingChangeOfItsVNet plans the resource after the VNet, and destroys it before.
+func TestDestroyWithAPendingChangeOfItsVNet(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.settleQuietly(configuration{zone: example()[zone], vnet: example()[vnet], networks: {}})
+	objecttest.Put(t, w.Lab, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30})
+	w.settle(configuration{}).Single(t, "VNet web: tag = 30")
+}

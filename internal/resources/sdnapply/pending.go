@@ -116,7 +116,7 @@ func pendingInterfaces(ctx context.Context, client *proxmox.Client, nodes []stri
 // of all nodes are locked while it is written.
 var activatedEarlier runfacts.Map[struct{}, []change]
 
-// pendingBeforeRun returns the changes of others as the first plan found them, also in the plan that the
+// pendingBeforeRun returns the pending changes as the first plan found them, also in the plan that the
 // apply repeats after other resources have activated them.
 func pendingBeforeRun(ctx context.Context, client *proxmox.Client) ([]change, error) {
 	nodes, err := onlineNodes(ctx, client)
@@ -134,7 +134,7 @@ func pendingBeforeRun(ctx context.Context, client *proxmox.Client) ([]change, er
 		}
 	}
 	earlier, _ := activatedEarlier.Get(client.Facts, struct{}{})
-	return ofOthers(client, slices.Concat(staged, interfaces, earlier)), err
+	return slices.Concat(staged, interfaces, earlier), err
 }
 
 // warnOfOthers names the changes of others that the apply activates.

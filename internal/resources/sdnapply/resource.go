@@ -68,7 +68,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		if r.Ready() && r.MayChange(ctx, req, resp) {
-			r.showPending(ctx, resp)
+			// The destroy may come before the run's own changes, and then activates what those would overwrite.
+			warnOfOthers(r.Data.Client, r.recordPending(ctx, resp), &resp.Diagnostics)
 		}
 		return
 	}
@@ -92,21 +93,22 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	// The repeated plan of a create gets nothing of the first one, but the CLI compares their values.
 	plan.PendingAtCreation = types.ListNull(types.StringType)
-	if others := r.showPending(ctx, resp); len(others) > 0 {
+	if others := ofOthers(client, r.recordPending(ctx, resp)); len(others) > 0 {
+		warnOfOthers(client, others, &resp.Diagnostics)
 		plan.PendingAtCreation, _ = types.ListValueFrom(ctx, types.StringType, textsOf(others)) // Strings always convert.
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
 
-// showPending reads the pending changes of others, warns of them, and lets the apply activate them.
-func (r *Resource) showPending(ctx context.Context, resp *resource.ModifyPlanResponse) []change {
+// recordPending reads the pending changes, and lets the apply activate them. That includes those of objects that the
+// run changes, because the apply of a destroy or replacement begins before it has planned these again.
+func (r *Resource) recordPending(ctx context.Context, resp *resource.ModifyPlanResponse) []change {
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	others, err := pendingBeforeRun(ctx, r.Data.Client)
+	pending, err := pendingBeforeRun(ctx, r.Data.Client)
 	explain.AddError(&resp.Diagnostics, "read the pending SDN changes", err)
-	warnOfOthers(r.Data.Client, others, &resp.Diagnostics)
-	privateShown.SetOrDrop(ctx, resp.Private, others, &resp.Diagnostics)
-	return others
+	privateShown.SetOrDrop(ctx, resp.Private, pending, &resp.Diagnostics)
+	return pending
 }
 
 // expectPendingVNets lets guests that are planned later use the VNets that an earlier run left pending.
