@@ -34,6 +34,9 @@ type connectedCluster struct {
 	// previous is the setting previous_cluster.
 	previous string
 	timeout  time.Duration
+	// destroys is set in a destroy, which takes no cluster for rebuilt. The CLI shows no warning of its refresh,
+	// so a wrong endpoint would empty the state in silence.
+	destroys bool
 
 	mu     sync.Mutex
 	status proxmox.ClusterStatus
@@ -68,7 +71,7 @@ func (c *connectedCluster) Check(ctx context.Context, recorded clusters.Identity
 		return c.checkName(recorded, effort)
 	case recorded.CA == c.ca() && !c.isOffshoot(recorded):
 		return clusters.Verdict{Current: c.identity(recorded), Relation: handover.ClusterConfirmed}
-	case recorded.CA != c.ca() && c.looksRebuilt(ctx, recorded):
+	case recorded.CA != c.ca() && !c.destroys && c.looksRebuilt(ctx, recorded):
 		return clusters.Verdict{Current: c.identity(recorded), Relation: handover.ClusterRebuilt, Refusal: c.refusal(recorded,
 			"\n\nThe connected cluster has no guests, so a plan with a refresh takes it for rebuilt, and creates what is missing. "+
 				"If it already has this object and that is somebody else's, remove the resource with terraform state rm, "+

@@ -149,7 +149,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
-	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read}
+	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read, destroys: data.Command.Destroys}
 	cluster.status, cluster.statusErr = client.StatusAtLogin(ctx)
 	cluster.fingerprint, cluster.caErr = client.CAFingerprintAtLogin(ctx)
 	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {

@@ -205,6 +205,23 @@ func TestRebuiltClusterGetsEverythingAgain(t *testing.T) {
 	}
 }
 
+func TestDestroyInAnEmptyClusterKeepsTheState(t *testing.T) {
+	t.Parallel()
+	old, empty := newLab(t, pvelab.Options{}), newLab(t, pvelab.Options{})
+	vm := quietly(t, old.Manage(t, "proxmox_vm"), guest)
+	empty.Destroys = true
+	empty.Restart(t)
+	vm.HandTo(empty.Server)
+	refused := vm.Run(t, protocol.Step{}).Planning
+	if refused.Single(t, refusal); vm.State == nil {
+		t.Fatal("the VM has left the state")
+	}
+	setPrevious(t, empty, advice.FindStringSubmatch(refused[0].Detail)[1])
+	if failed := vm.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) > 0 || vm.State != nil {
+		t.Errorf("the destroy with previous_cluster has not emptied the state: %s", failed)
+	}
+}
+
 func TestNamesakesInARebuiltCluster(t *testing.T) {
 	t.Parallel()
 	firewall := protocol.Step{Config: protocol.Object{
