@@ -157,7 +157,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		known := state
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
-		r.Kind.noteForeignChanges(ctx, known, state, resp.Private, &resp.Diagnostics)
+		r.Kind.noteForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
 			r.Kind.Inspect(ctx, &Change{Client: client, State: state, Diags: &resp.Diagnostics, kind: r.Kind, found: found})

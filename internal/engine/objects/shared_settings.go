@@ -70,9 +70,16 @@ func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
 	})
 }
 
+// managedSettings has the settings that the run has found in a state. The CLI plans a tainted resource without its own.
+var managedSettings runfacts.Set[string]
+
+func (k *Kind) settingName(d settings.Document, at path.Path) string {
+	return k.describe(d) + " " + at.String()
+}
+
 // noteForeignChanges records what a refresh has found changed. It warns of a value that has come back
 // after an apply, because a single change is ordinary drift.
-func (k *Kind) noteForeignChanges(ctx context.Context, before, now settings.Document, private privateState, diags *diag.Diagnostics) {
+func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private privateState, diags *diag.Diagnostics) {
 	if k.Sections == nil {
 		return
 	}
@@ -80,6 +87,7 @@ func (k *Kind) noteForeignChanges(ctx context.Context, before, now settings.Docu
 	var contested []string
 	k.eachSet(before, now, func(s *settings.Setting, at path.Path, known, actual attr.Value) {
 		if settings.IsSame(known, actual) {
+			managedSettings.Add(facts, k.settingName(before, at))
 			return
 		}
 		last, isRecorded := foreign[at.String()]
@@ -109,7 +117,7 @@ func (r *Resource) warnOfSecondResource(c *Change) {
 		if !settings.IsFullyKnown(planned) {
 			return
 		}
-		if first, _ := plannedSettings.Claim(r.Data.Facts, r.Kind.describe(c.Plan)+" "+at.String(), planned); !s.Form.Same(first, planned) {
+		if first, _ := plannedSettings.Claim(r.Data.Facts, r.Kind.settingName(c.Plan, at), planned); !s.Form.Same(first, planned) {
 			c.Diags.AddAttributeWarning(at, "Two resources give a setting different values",
 				fmt.Sprintf("Another resource also sets %s in the %s, so each apply undoes one of them. Set it in one resource only.", at, r.Kind.describe(c.Plan)))
 		}
@@ -171,7 +179,8 @@ func (k *Kind) warnOfTakeovers(ctx context.Context, c *Change, foreign foreignVa
 	now := k.read(c.Plan, k.withoutPresets(found), false, new(diag.Diagnostics)) // The apply overwrites what cannot be parsed.
 	var taken []string
 	k.eachSet(c.Plan, now, func(s *settings.Setting, at path.Path, planned, actual attr.Value) {
-		if !first.Contains(at) || isReplacement || isUnset(s, actual) {
+		isOwn := isReplacement || managedSettings.Has(c.data.Facts, k.settingName(c.Plan, at))
+		if !first.Contains(at) || isOwn || isUnset(s, actual) {
 			return
 		}
 		foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: true}

@@ -82,6 +82,10 @@ func TestOneStateIsNotWarnedOfItsOwnOptions(t *testing.T) {
 	config := protocol.Object{"keyboard": "de", "mac_prefix": "02:00", "description": "Ours", "registered_tags": []any{"prod"}, "migration": protocol.Object{"network": "10.9.0.0/24"}}
 	run(t, options, protocol.Step{Config: config})
 	run(t, options, protocol.Step{Config: config.With(t, "migration.type", "insecure")})
+	options.Refresh(t) // The CLI refreshes a tainted resource, and then plans it without its state.
+	if _, said := lab.Manage(t, "proxmox_cluster_options").Plan(t, config); len(said) > 0 {
+		t.Errorf("the plan of a tainted resource: %s", said)
+	}
 	set(byhand.Params{"keyboard": "fr"})
 	run(t, options, protocol.Step{Config: config})
 	run(t, options, protocol.Step{})

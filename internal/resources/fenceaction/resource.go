@@ -201,7 +201,7 @@ func warn(fence fencing.Request, proof fencing.Proof, diags *diag.Diagnostics) {
 	case fencing.Unknown:
 		diags.AddWarning("Cannot verify that the fence is in effect", reasons)
 	case fencing.Lapsed:
-		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. To repeat the fence, change a value in triggers or set refence = true.")
+		diags.AddWarning("The fence has lapsed", reasons+"\n\nA fenced guest is running or connected again. With refence = true, the next apply repeats the fence. Otherwise change a value in triggers to repeat it.")
 	case fencing.Attested:
 		diags.AddWarning(fenceconfig.AttestedSummary, reasons)
 	case fencing.Fenced:
