@@ -97,7 +97,9 @@ func (r *resource) prefix() string {
 
 func (r *resource) address() string { return r.prefix() + r.block.Labels[0] + "." + r.block.Labels[1] }
 
-func (r *resource) newAddress() string { return r.prefix() + r.leader.typ.To + "." + r.leader.name }
+func (r *resource) newAddress() string {
+	return r.leader.prefix() + r.leader.typ.To + "." + r.leader.name
+}
 
 // stored returns the attributes of the resource's instances in the state.
 func (r *resource) stored() []stateObject {
@@ -226,8 +228,11 @@ func (m *module) classify() error {
 			res.stays = res.typ.Stays
 		case res.role() == mapping.Guest && res.isTemplate():
 			res.stays = res.asTemplate()
+		case res.typ.From == mapping.MappingLists["pci"].From:
+			res.stays = res.asMappingList()
 		}
 	}
+	m.joinRepositories()
 	return nil
 }
 

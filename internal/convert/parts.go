@@ -20,7 +20,7 @@ func (c *config) groupParts() {
 		guests := m.guestsByVMID()
 		for _, res := range m.resources {
 			switch {
-			case !res.converts():
+			case !res.converts() || res.leader != res:
 			case res.role() == mapping.GuestPart:
 				res.stays = res.attachToGuest(guests)
 			case res.role() == mapping.FirewallPart:

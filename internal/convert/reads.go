@@ -100,13 +100,15 @@ func (s scope) read(node hclsyntax.Expression, res *resource, base expr.Expr, re
 		res.addressesRead, s.run.again = true, true
 	}
 	text := form.Fill(expr.Facts{}, func(placeholder string) expr.Expr {
-		switch argument := res.block.Body.Attributes[placeholder]; {
+		switch argument := res.argumentAt(placeholder); {
 		case placeholder == "":
 			return base
 		case placeholder == "has_agent":
 			return res.hasAgent(base)
 		case argument != nil && s.canInline(res, base, argument):
 			return s.inline(res, argument)
+		case argument == nil && read.Optional:
+			return expr.Null
 		}
 		s.unreadable(node, res, name+" of "+res.address()+" depends on its "+placeholder+": rewrite the reference")
 		return expr.Null
@@ -181,12 +183,12 @@ func (s scope) listOf(node hclsyntax.Expression, res *resource, read mapping.Rea
 		case i < 0:
 			s.unreadable(node, res, read.From+"."+name+" of "+res.address()+" has no counterpart: rewrite the reference")
 		case selects && len(rest) == 2 && rest[0].splat:
-			return "[" + read.To + " : " + read.Fields[i].Form + "]", nil
+			return "[" + read.To + " : " + read.Fields[i].Form + res.filterOf(read) + "]", nil
 		default:
 			items = append(items, name+" = "+string(read.Fields[i].Form))
 		}
 	}
-	return "[" + read.To + " : { " + expr.Form(strings.Join(items, ", ")) + " }]", rest
+	return "[" + read.To + " : { " + expr.Form(strings.Join(items, ", ")) + " }" + res.filterOf(read) + "]", rest
 }
 
 // attributesRead returns the attributes that a for expression reads from its elements, or nil if it

@@ -154,7 +154,8 @@ func (t translation) reportLeftovers() {
 // isAllOrNothing reports whether a resource stays with its provider if anything in it cannot be
 // converted: a firewall rule without one of its conditions would let more through.
 func (r *resource) isAllOrNothing() bool {
-	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.template || r.typ.To == "proxmox_image"
+	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.template ||
+		r.typ.To == "proxmox_image" || r.typ.To == "proxmox_apt_repository"
 }
 
 // convertResource returns the new text of a resource and of the parts that it absorbs.

@@ -109,6 +109,19 @@ var pages = map[string]page{
 		{Path: "/nodes/{node}", Privilege: "Sys.Audit", Why: "see name servers and time zone"},
 		{Path: "/", Privilege: "Sys.Audit", Why: "see hosts and options"},
 	}},
+	"data-sources/proxmox_acme_accounts": {reads: []privileges.Need{
+		{Path: "/", Privilege: "Sys.Modify", Why: "see more than the names of the accounts, logged in as `root@pam`"},
+	}},
+	"data-sources/proxmox_directory_mappings": {reads: []privileges.Need{
+		{Path: "/mapping/dir", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"},
+	}},
+	"data-sources/proxmox_acme_plugins":    {reads: []privileges.Need{{Path: "/", Privilege: "Sys.Modify", Why: "see the plugins"}}},
+	"data-sources/proxmox_backup_jobs":     {reads: []privileges.Need{{Path: "/", Privilege: "Sys.Audit", Why: "see the jobs"}}},
+	"data-sources/proxmox_ha_groups":       {reads: []privileges.Need{readsHA}},
+	"data-sources/proxmox_metric_servers":  {reads: []privileges.Need{{Path: "/", Privilege: "Sys.Audit", Why: "see the servers"}}},
+	"data-sources/proxmox_sdn_controllers": {reads: []privileges.Need{{Path: "/sdn/controllers", Privilege: "SDN.Audit", Why: "see the controllers"}}},
+	"data-sources/proxmox_sdn_subnets":     {reads: []privileges.Need{{Path: "/sdn/zones", Privilege: "SDN.Audit", Why: "see the subnets"}}},
+
 	"data-sources/proxmox_pci_devices":  {reads: []privileges.Need{{Path: "/", Privilege: "Sys.Audit", Why: "see the devices"}}},
 	"data-sources/proxmox_pci_mappings": {reads: []privileges.Need{{Path: "/mapping/pci", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},
 	"data-sources/proxmox_usb_mappings": {reads: []privileges.Need{{Path: "/mapping/usb", Privilege: "Mapping.Audit", Why: "see the mappings (Mapping.Use also works)"}}},

@@ -17,7 +17,7 @@ var bpg = Provider{
 		dropped("random_vm_ids|random_vm_id_start|random_vm_id_end", "new guests get the next free VMID of `vmid_range`"),
 		manual("auth_ticket|csrf_prevention_token|otp", "use a token, or `username` and `password`"),
 	)),
-	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgCluster, bpgStorageData, bpgData),
+	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgCluster, bpgNodes, bpgStorageData, bpgData, bpgLookups),
 }
 
 const neverOverwritten = "a file that the resource did not create is never overwritten"
@@ -44,8 +44,9 @@ var bpgFiles = []Type{
 			},
 			to("path", "download_by").as(`can(regex("^https?://", $)) ? "provider" : null`), imageName("path"),
 			to("checksum", "checksum").unset(empty).as(`"sha256:${$}"`), to("insecure", "verify_certificates").as(`$ ? false : null`),
-			dropped("min_tls", "TLS 1.2 and newer are accepted"),
+			dropped("min_tls", "TLS 1.2 and newer are accepted"), dropped("changed", "the provider notices a changed file by itself"),
 		)),
+		dropped("file_mode|upload_mode", "it applies only to an upload by SSH"),
 		manual("source_raw", "the API cannot upload snippets: the file stays with bpg, or its text goes into a VM's `seed`"),
 		to("timeout_upload", "timeouts.create").as(seconds), dropped("overwrite", neverOverwritten),
 	))},
@@ -107,10 +108,11 @@ var bpgAccess = []Type{
 	},
 	{From: "realm_ldap", To: "proxmox_realm", Reads: reads("id:name"), Rows: rows(same("realm:name comment default"), below("ldap",
 		same("base_dn server1:server server2:fallback_server bind_dn case_sensitive filter group_filter mode port sync_attributes verify"),
-		password("bind_password", "bind_password_wo"), each(to("user_attr", "user_attr").or(`"uid"`))))},
+		password("bind_password", "bind_password_wo"), each(to("user_attr", "user_attr").or(`"uid"`))),
+		each(unmanaged("ca_path|cert_key_path|cert_path|ssl_version"), manual("secure", "set `ldap.mode = \"ldaps\"`").unset(expr.False)))},
 	{From: "realm_openid", To: "proxmox_realm", Reads: reads("id:name"), Rows: rows(same("realm:name comment default"), below("openid",
 		same("client_id issuer_url autocreate client_key_wo client_key_wo_version groups_autocreate groups_claim groups_overwrite query_userinfo scopes username_claim"),
-		password("client_key", "client_key_wo")))},
+		password("client_key", "client_key_wo")), each(unmanaged("acr_values|audiences|prompt")))},
 }
 
 // below returns rows that write into an object.

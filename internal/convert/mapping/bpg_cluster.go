@@ -15,6 +15,8 @@ func storage(kind, object string, own ...[]Row) Type {
 	))}
 }
 
+var createsMountPoint = each(unmanaged("create_base_path").unset(expr.True))
+
 var bpgStorages = []Type{
 	{From: "ceph_pool", To: "proxmox_ceph_pool", SameState: true, Rows: rows(
 		same("name application size min_size crush_rule pg_num pg_num_min pg_autoscale_mode target_size_ratio"), each(
@@ -24,8 +26,8 @@ var bpgStorages = []Type{
 			dropped("force_destroy|remove_ecprofile|remove_storages", "a pool with data is never destroyed, and its storages are resources of their own"),
 		))},
 	storage("directory", "dir", same("path create_base_path:create_path")),
-	storage("nfs", "nfs", same("server export options snapshot_as_volume_chain")),
-	storage("cifs", "cifs", same("server share username domain options subdirectory:folder snapshot_as_volume_chain"), password("password", "password_wo")),
+	storage("nfs", "nfs", same("server export options snapshot_as_volume_chain"), createsMountPoint),
+	storage("cifs", "cifs", same("server share username domain options subdirectory:folder snapshot_as_volume_chain"), password("password", "password_wo"), createsMountPoint),
 	storage("lvm", "lvm", same("volume_group wipe_removed_volumes:wipe_removed")),
 	storage("lvmthin", "lvmthin", same("volume_group thin_pool")),
 	storage("zfspool", "zfspool", same("zfs_pool:pool blocksize:block_size thin_provision:thin")),
@@ -42,9 +44,9 @@ func linuxInterface(kind string, own ...[]Row) Type {
 	), below(kind, own...)), Reads: []Read{read("id", `"${$.node}:${$.name}"`)}}
 }
 
-func zone(kind string, own string) Type {
+func zone(kind, own string, others ...Row) Type {
 	return Type{From: "sdn_zone_" + kind, To: "proxmox_sdn_zone", Rows: rows(
-		same("id:name dns dns_zone ipam mtu nodes reverse_dns"), each(fixed(kind, "{}")), below(kind, same(own)))}
+		same("id:name dns dns_zone ipam mtu nodes reverse_dns"), each(fixed(kind, "{}")), below(kind, same(own)), others)}
 }
 
 var bpgNetworks = []Type{
@@ -54,12 +56,23 @@ var bpgNetworks = []Type{
 		to("interface", "interface").as(`$ == null ? split(".", $name)[0] : $`), to("vlan", "id").as(`$ == null ? tonumber(split(".", $name)[1]) : $`),
 	)),
 	zone("simple", "dhcp"), zone("vlan", "bridge"), zone("vxlan", "peers"), zone("qinq", "bridge service_vlan:tag service_vlan_protocol:protocol"),
-	zone("evpn", "controller vrf_vxlan exit_nodes primary_exit_node"),
+	zone("evpn", "controller vrf_vxlan exit_nodes primary_exit_node",
+		unmanaged("advertise_subnets|disable_arp_nd_suppression|exit_nodes_local_routing|rt_import").unset(expr.False)),
 	{From: "sdn_vnet", To: "proxmox_sdn_vnet", ImportID: `$id`, Rows: same("id:name zone alias isolate_ports tag vlan_aware")},
 	{From: "sdn_subnet", To: "proxmox_sdn_subnet", SameState: true, Rows: rows(same("cidr vnet dhcp_dns_server dns_zone_prefix gateway snat"),
 		each(to("dhcp_range", "dhcp_ranges").as(`[{ first = $.start_address, last = $.end_address }]`)))},
 	{From: "sdn_controller_evpn", To: "proxmox_sdn_controller", Rows: same("id:name asn:evpn.asn peers:evpn.peers")},
-	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated},
+	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated, Rows: each(alwaysApplies("on_create"), alwaysApplies("on_destroy"))},
+}
+
+func alwaysApplies(from string) Row {
+	const always = "proxmox_sdn_apply applies the pending changes both when it is created and when it is destroyed"
+	return Row{From: from, Doc: always, Func: func(s Source) expr.Expr {
+		if s.Fill(`$ == false`) != expr.False {
+			s.Differs(always)
+		}
+		return ""
+	}}
 }
 
 func hardware(kind, typ string, own ...[]Row) Type {
@@ -80,7 +93,10 @@ var bpgCluster = []Type{
 		each(to("resources", "guests").as(guestOfHA), priorities, disable, dropped("type", "`nodes` or `affinity` decides the type")))},
 	{From: "backup_job", To: "proxmox_backup_job", SameState: true, Rows: rows(
 		same("id schedule storage all compress enabled fleecing mode node notes_template pool protected repeat_missed vmid:guests"),
-		each(to("prune_backups", "retention").as(`{ for name, n in $ : replace(name, "-", "_") => name == "keep-all" ? tostring(n == "1") : n }`)))},
+		each(to("prune_backups", "retention").as(`{ for name, n in $ : replace(name, "-", "_") => name == "keep-all" ? tostring(n == "1") : n }`),
+			manual("mailto|mailnotification", "the job keeps its value; write a proxmox_notification_matcher for a new one"),
+			manual("maxfiles", "set `retention.keep_last`"), manual("starttime", "put the time into `schedule`"),
+			unmanaged("bwlimit|exclude_path|ionice|lockwait|pbs_change_detection_mode|performance|pigz|remove|script|stdexcludes|stopwait|tmpdir|zstd")))},
 	hardware("dir", "proxmox_directory_mapping", same("map:directories")),
 	hardware("pci", "proxmox_pci_mapping", same("map:devices mediated_devices:mediated")),
 	hardware("usb", "proxmox_usb_mapping", same("map:devices")),
@@ -92,19 +108,14 @@ var bpgCluster = []Type{
 		Row{From: "data", To: "dns.data_wo", Form: pluginData, Differs: "a new value takes effect only if you also change data_wo_version", Comment: "A new value also needs a new data_wo_version."},
 		to("data_wo_version", "dns.data_wo_version").or("1"),
 	))},
-	{From: "dns|hosts|time|node_config", Stays: "one proxmox_node_settings for each node replaces it, and needs no import"},
-	{From: "apt_repository|apt_standard_repository", Stays: "proxmox_apt_repository replaces it, and needs no import"},
-	{From: "cluster_options", Stays: "proxmox_cluster_options replaces it, under another resource name, and needs no import"},
 	{From: "acme_certificate", To: "proxmox_certificate", Role: Recreated, ImportID: `$node_name`, Reads: reads("id:node fingerprint"), Rows: rows(
 		same("node_name:node account:acme.account"), each(
 			to("domains", "acme.domains").as(`$`), // It becomes a set, so a reference needs the argument itself.
 			dropped("force", "the node renews the certificate, and `-replace` orders a new one"),
 		))},
-	{From: "certificate", Stays: "proxmox_certificate replaces it; import it by the node's name"},
 	{From: "replication", Role: GuestPart, Owner: "id", Rows: rows(
 		below("replication.{target}", optional(empty, "schedule comment"), optional(zero, "rate:rate_mbps"), each(disable)),
 		each(fixed("replication.{target}", "{}"), dropped("type", "it is always local")))},
-	{From: "metrics_server", Stays: "proxmox_metric_server replaces it, with a moved block"},
 }
 
 var priorities = to("nodes", "nodes").as(`{ for node, priority in $ : node => priority == null ? 0 : priority }`)
@@ -124,7 +135,9 @@ func guestList(from, kind string) Type {
 	}
 }
 
-var anyNode = each(to("vm_id", "vmid"), dropped("node_name", "the guest is found on any node"))
+var onAnyNode = dropped("node_name", "the guest is found on any node")
+
+var anyNode = each(to("vm_id", "vmid"), onAnyNode, dropped("status|template", "it never selected the guest"))
 
 var bpgData = append([]Type{
 	{From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Data, Rows: anyNode, Reads: reads("node_name:node name status tags", read("id", `tostring($.vmid)`))},
@@ -134,11 +147,14 @@ var bpgData = append([]Type{
 	{From: "nodes", To: "proxmox_nodes", Role: Data, Reads: []Read{
 		read("names", `keys($.nodes)`), read("online", `[for node in $.nodes : node.status == "online"]`),
 		read("cpu_count", `[for node in $.nodes : node.cpus]`), read("memory_used", `[for node in $.nodes : node.memory_used_bytes]`),
-		read("ssl_fingerprints", `[for node in $.nodes : node.tls_fingerprint]`),
+		read("memory_available", `[for node in $.nodes : node.memory_bytes]`), read("ssl_fingerprints", `[for node in $.nodes : node.tls_fingerprint]`),
 	}},
-	{From: "version", To: "proxmox_nodes", Role: Data, Reads: []Read{read("version", `$.nodes[$.online[0]].version`)}},
+	{From: "version", To: "proxmox_nodes", Role: Data, Reads: []Read{
+		read("version", `$.nodes[$.online[0]].version`), read("release", `regex("^[0-9]+[.][0-9]+", $.nodes[$.online[0]].version)`),
+	}},
 	{From: "pools", To: "proxmox_pools", Role: Data, Reads: []Read{read("pool_ids", `keys($.pools)`)}},
-	{From: "users", To: "proxmox_users", Role: Data, Reads: []Read{read("user_ids", `keys($.users)`)}},
-	{From: "groups", To: "proxmox_groups", Role: Data, Reads: []Read{read("group_ids", `keys($.groups)`)}},
-	{From: "roles", To: "proxmox_roles", Role: Data, Reads: []Read{read("role_ids", `keys($.roles)`)}},
+	{From: "users", To: "proxmox_users", Role: Data, Reads: columns("users", "user_ids", "enabled groups",
+		"comments:comment emails:email first_names:first_name last_names:last_name")},
+	{From: "groups", To: "proxmox_groups", Role: Data, Reads: columns("groups", "group_ids", "", "comments:comment")},
+	{From: "roles", To: "proxmox_roles", Role: Data, Reads: columns("roles", "role_ids", "privileges", "")},
 }, bpgObjectData...)

@@ -231,7 +231,9 @@ var bpgNewVM = Type{
 	Rows: bpgNewVMEdits.rows(same("name id:vmid node_name:node description tags timeouts"), bpgDestroy, each(
 		to("started", "power").as(power), to("stop_on_destroy", "stop.shutdown_timeout").as(`$ ? "0s" : null`), notTemplate,
 		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool bandwidth_limit:bandwidth_kib"),
-			each(to("full", "linked_clone").as(negated), dropped("source_node_name|retries", foundItself))),
+			each(to("full", "linked_clone").as(negated), dropped("source_node_name|retries", foundItself),
+				manual("snapshot_name", "make a template of the snapshot, and clone that"), manual("target_format", "set `format` of each disk"))),
+		manual("delete", "`drop_inherited` removes the template's devices that are not configured"),
 		block("cpu", "", same("affinity:cpu.affinity architecture cores:cpu.cores flags:cpu.flags limit:cpu.limit numa:cpu.numa "+
 			"sockets:cpu.sockets type:cpu.type units:cpu.units vcpus:cpu.vcpus")),
 		block("memory", "memory", same("size:mib balloon:balloon_mib shares hugepages keep_hugepages")),
@@ -241,7 +243,7 @@ var bpgNewVM = Type{
 		block("network", "", each(block("net#", "network.@", same("bridge firewall link_down mac_address model mtu queues rate_limit:rate_mbps tag:vlan trunks")))),
 		block("disk", "", each(block("ide#|sata#|scsi#|virtio#", "disks.@",
 			same("aio backup cache datastore_id:storage format import_from iothread replicate serial size_gb:size_gib ssd"),
-			each(to("discard", "discard").as(`$ == "on"`))))),
+			each(to("discard", "discard").as(`$ == "on"`), manual("file", otherVolume), manual("media", "a CD-ROM drive is an entry of `cdrom`").unset(`"disk"`))))),
 	)),
 	Reads: reads("id:vmid node_name:node name"),
 }

@@ -57,6 +57,11 @@ func dropped(from, why string) Row { return Row{From: from, Dropped: why} }
 
 func manual(from, advice string) Row { return Row{From: from, Manual: advice} }
 
+// unmanaged is a row for options of an object that this provider neither sets nor removes.
+func unmanaged(from string) Row {
+	return manual(from, "this provider lacks the option: an existing object keeps its value, and a new one needs it set in Proxmox VE")
+}
+
 // fixed is a row that writes a value which the old type implies.
 func fixed(path string, value expr.Expr) Row { return Row{To: path, Default: value} }
 

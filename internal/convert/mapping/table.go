@@ -85,12 +85,17 @@ type Read struct {
 	// Fields, if set, are the attributes of the objects in a list. To is then the start of a for
 	// expression, and the list gets the attributes that are read.
 	Fields []Field
+	// Where has the conditions for an element of that list. Each applies if the arguments that it names
+	// are configured. `$a__b` is the attribute b of the argument a.
+	Where []expr.Form
 	// Lacks names the attributes of the old elements that have no counterpart.
 	Lacks []string
 	// Loopback, if set, is the element for the loopback interface, with which the old list started.
 	Loopback expr.Expr
 	// LoopbackNeedsAgent is set if the old list had that element only with an enabled agent.
 	LoopbackNeedsAgent bool
+	// Optional is set if the arguments that To names may be omitted, and are then null.
+	Optional bool
 	// Fails is set if the old reference is an error where the new one is null.
 	Fails bool
 	// Note is reported with each use.

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -12,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -33,8 +35,12 @@ func NewDataSource(k *Kind) *DataSource {
 
 // Schema describes the data source.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
+	doc := "Lists all " + d.kind.plural() + " that the token can see, including those not managed by Terraform."
+	if until := d.kind.Versions.Until; until > 0 {
+		doc += fmt.Sprintf(" The list is empty after Proxmox VE %d.", until)
+	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Lists all " + d.kind.plural() + " that the token can see, including those not managed by Terraform.",
+		MarkdownDescription: doc,
 		Attributes: map[string]schema.Attribute{d.kind.Plural: schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The " + d.kind.plural() + ", keyed by import id.",
 			NestedObject: schema.NestedAttributeObject{Attributes: d.attributes()},
@@ -68,6 +74,34 @@ func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
 	return d.table.Object(fields), reader.Err()
 }
 
+// list returns the objects, each read by itself if the list of PVE lacks settings. An object that the
+// token may only list keeps what the list has.
+func (d *DataSource) list(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
+	if until := d.kind.Versions.Until; until > 0 {
+		if version, err := client.Cluster.Version(ctx); err != nil || version.Major > until {
+			return nil, err
+		}
+	}
+	entries, err := d.kind.all(ctx, client)
+	if err != nil || d.kind.Lookup != ItemAlways {
+		return entries, err
+	}
+	var all []proxmox.Object
+	for _, entry := range entries {
+		reader := settings.Reader{Values: entry, Purpose: settings.Owning}
+		found, there, err := d.kind.find(ctx, client, settings.Document{Values: settings.Fields(reader.Object(&d.kind.Settings, "", nil))}, true)
+		switch {
+		case apierrors.IsPermission(err):
+			all = append(all, entry)
+		case err != nil:
+			return nil, err
+		case there:
+			all = append(all, found)
+		}
+	}
+	return all, nil
+}
+
 // Read lists the objects.
 func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *datasource.ReadResponse) {
 	client := d.Client(&resp.Diagnostics)
@@ -77,7 +111,7 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 	ctx, cancel := d.WithReadTimeout(ctx)
 	defer cancel()
 
-	all, err := d.kind.all(ctx, client)
+	all, err := d.list(ctx, client)
 	explain.AddError(&resp.Diagnostics, "list the "+d.kind.plural(), err)
 	listed := make(map[string]attr.Value, len(all))
 	for _, each := range all {

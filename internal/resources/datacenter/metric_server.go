@@ -14,7 +14,7 @@ import (
 )
 
 var metricServer = objects.Kind{
-	Name: "metric_server", Noun: "metric server", ID: "{name}",
+	Name: "metric_server", Noun: "metric server", Plural: "metric_servers", ID: "{name}",
 	Doc: "Manages an external metric server, to which all nodes send metrics of nodes and guests.\n\nConfigure exactly one of `graphite`, `influxdb` and `opentelemetry`. " +
 		"Proxmox VE tests the connection at each creation and update, and rejects a server that does not respond. It skips the test for UDP, " +
 		"and for Graphite and InfluxDB with `enabled = false`; an OpenTelemetry collector is always tested.",

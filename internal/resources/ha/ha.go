@@ -64,7 +64,7 @@ var ruleSettings = []settings.Setting{
 }
 
 var haGroup = objects.Kind{
-	Name: "ha_group", Noun: "HA group", ID: "{name}",
+	Name: "ha_group", Noun: "HA group", Plural: "ha_groups", ID: "{name}",
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},

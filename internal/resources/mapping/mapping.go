@@ -59,7 +59,7 @@ var (
 		)},
 	}
 	directoryMapping = objects.Kind{
-		Name: "directory_mapping", Noun: "directory mapping", ID: "{name}",
+		Name: "directory_mapping", Noun: "directory mapping", Plural: "directory_mappings", ID: "{name}",
 		Doc:  "Manages a directory mapping, which gives directories on several nodes one name for virtiofs.\n\nA VM refers to it with `virtiofs = { virtiofs0 = { mapping = … } }`.",
 		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Updates: objects.WithDigest,
 		Check: directoryUse.check, Deletion: objects.Deletion{Affects: directoryUse.warnOfDeletion},

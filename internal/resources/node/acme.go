@@ -23,7 +23,7 @@ import (
 )
 
 var acmeAccount = objects.Kind{
-	Name: "acme_account", Noun: "ACME account", ID: "{name}",
+	Name: "acme_account", Noun: "ACME account", Plural: "acme_accounts", ID: "{name}",
 	Doc: "Manages an account at an ACME certificate authority, such as Let's Encrypt.\n\nDestroying it deactivates the account at the authority. " +
 		"Only `root@pam`, logged in with its password, can manage accounts; an API token cannot.",
 	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Lookup: objects.ItemAlways,
@@ -123,7 +123,7 @@ func checkAccount(_ context.Context, c *objects.Change) {
 }
 
 var acmePlugin = objects.Kind{
-	Name: "acme_plugin", Noun: "ACME plugin", ID: "{name}",
+	Name: "acme_plugin", Noun: "ACME plugin", Plural: "acme_plugins", ID: "{name}",
 	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
 		"A plugin named `standalone` always exists.",
 	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Updates: objects.WithDigest, Types: []string{"dns", "standalone"},

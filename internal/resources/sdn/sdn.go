@@ -67,7 +67,7 @@ var (
 		},
 	}
 	sdnController = objects.Kind{
-		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
+		Name: "sdn_controller", Noun: "SDN controller", Plural: "sdn_controllers", ID: "{name}",
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
 		List: "/cluster/sdn/controllers", Item: "/cluster/sdn/controllers/{controller}", Updates: objects.WithDigest, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"},

@@ -20,7 +20,7 @@ import (
 )
 
 var backupJob = objects.Kind{
-	Name: "backup_job", Noun: "backup job", ID: "{id}",
+	Name: "backup_job", Noun: "backup job", Plural: "backup_jobs", ID: "{id}",
 	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
