@@ -72,7 +72,10 @@ type converted struct {
 func (t translation) blocks(row mapping.Row, out *node) {
 	var count counter
 	var elements elements
-	found := false
+	implied := row.Implied && t.applies(row.Scope) != expr.False
+	if implied && row.Shape != mapping.List {
+		t.imply(row, out)
+	}
 	for _, each := range t.body.items {
 		number, ok := row.Match(each.name)
 		if !ok {
@@ -82,7 +85,6 @@ func (t translation) blocks(row mapping.Row, out *node) {
 		if !ok {
 			continue
 		}
-		found = true
 		each.used = each.used || each.value != nil
 		for _, block := range blocks {
 			inner := t.matching(each.name, number)
@@ -91,18 +93,25 @@ func (t translation) blocks(row mapping.Row, out *node) {
 			}
 		}
 	}
-	implied := row.Implied && t.applies(row.Scope) != expr.False
-	switch {
-	case row.Shape == mapping.List && (len(elements.parts) > 0 || len(elements.literal) > 0 || implied):
+	if row.Shape == mapping.List && (len(elements.parts) > 0 || len(elements.literal) > 0 || implied) {
 		out.at(t.at.End.Byte, t.pathOf(row.To)...).set(elements.render(), false)
-	case !found && implied:
-		block := &item{name: row.From, at: t.at, content: newBody(nil)}
-		inner := t
-		inner.cloned = expr.False
-		result := inner.block(row, block, &count)
-		result.condition, block.at.Start.Byte = t.applies(row.Scope), last
-		t.place(row, block, result, out, nil)
 	}
+}
+
+// imply writes the defaults of a block that is omitted, or is dynamic and so may not occur. If it
+// does, its values replace them.
+func (t translation) imply(row mapping.Row, out *node) {
+	for _, each := range t.body.items {
+		if _, ok := row.Match(each.name); ok && each.over == nil && (each.value == nil || !isNull(each.value)) {
+			return
+		}
+	}
+	block := &item{name: row.From, at: t.at, content: newBody(nil)}
+	inner := t
+	inner.cloned = expr.False
+	result := inner.block(row, block, &counter{})
+	result.condition, block.at.Start.Byte = t.applies(row.Scope), last
+	t.place(row, block, result, out, nil)
 }
 
 // block converts one block, static or dynamic, and counts it.

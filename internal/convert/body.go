@@ -82,12 +82,12 @@ func (f *file) readBody(block *hclsyntax.Block) *body {
 }
 
 // asBlocks returns an item as blocks. An argument qualifies if it is an object with literal keys,
-// or a list of such objects.
+// a list of such objects, or null.
 func (i *item) asBlocks() ([]*item, bool) {
 	if i.value == nil {
 		return []*item{i}, true
 	}
-	if i.blocks != nil {
+	if i.blocks != nil || isNull(i.value) {
 		return i.blocks, true
 	}
 	objects := []hclsyntax.Expression{i.value}
@@ -114,6 +114,11 @@ func (i *item) asBlocks() ([]*item, bool) {
 		blocks[0].comments = i.takeComments()
 	}
 	return blocks, true
+}
+
+func isNull(node hclsyntax.Expression) bool {
+	literal, ok := node.(*hclsyntax.LiteralValueExpr)
+	return ok && literal.Val.IsNull()
 }
 
 // keyOf returns the key of an object's entry, if it is constant.

@@ -79,8 +79,10 @@ func (r *resource) role() mapping.Role { return r.typ.Role }
 
 // isPoolStorage reports whether a resource adds a storage to a pool, and not a guest.
 func (r *resource) isPoolStorage() bool {
-	arguments := r.block.Body.Attributes
-	return r.typ != nil && r.typ.From == mapping.PoolStorage.From && arguments["storage_id"] != nil && arguments["vm_id"] == nil
+	has := func(name string) bool {
+		return r.block.Body.Attributes[name] != nil && !isNull(r.block.Body.Attributes[name].Expr)
+	}
+	return r.typ != nil && r.typ.From == mapping.PoolStorage.From && has("storage_id") && !has("vm_id")
 }
 
 func (r *resource) repeats() bool {
@@ -230,6 +232,8 @@ func (m *module) classify() error {
 			res.stays = res.asTemplate()
 		case res.typ.From == mapping.MappingLists["pci"].From:
 			res.stays = res.asMappingList()
+		case res.typ.To == "proxmox_guests":
+			res.stays = res.checkGuestFilters()
 		}
 	}
 	m.joinRepositories()

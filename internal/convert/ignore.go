@@ -147,8 +147,10 @@ func (g *ignoring) walk(rows []mapping.Row, content *body, path []step, prefix s
 		rest := path[1:]
 		index := 0
 		if len(rest) > 0 && rest[0].index {
-			index, _ = indexOf(rest[0])
-			rest = rest[1:]
+			var isNumber bool
+			if index, isNumber = indexOf(rest[0]); isNumber || row.Shape != mapping.Single { // Otherwise it is a key, as in disk["scsi0"].
+				rest = rest[1:]
+			}
 		}
 		block := nthBlock(content, name, index)
 		switch {
@@ -234,9 +236,9 @@ func (g *ignoring) whole(row mapping.Row, prefix string) {
 	g.add(row, g.targetOf(prefix, to))
 }
 
-// add records a target. A write-only attribute never differs.
+// add records a target. A write-only attribute never differs, nor does a version that the conversion has added.
 func (g *ignoring) add(row mapping.Row, to string) {
-	if row.To != "" && !strings.HasSuffix(to, "_wo") && !strings.HasSuffix(to, "_wo_version") {
+	if row.To != "" && !strings.HasSuffix(to, "_wo") && strings.HasSuffix(to, "_wo_version") == strings.HasSuffix(row.From, "_wo_version") {
 		g.targets = append(g.targets, to)
 	}
 }

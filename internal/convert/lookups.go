@@ -20,9 +20,27 @@ func (r *resource) asMappingList() string {
 	return ""
 }
 
-// argumentAt returns the argument that a placeholder names, or nil. "a__b" is the attribute b of a literal object a.
+// checkGuestFilters returns why the references to a list of guests cannot apply its filters, or "".
+func (r *resource) checkGuestFilters() string {
+	left := slices.Clone(mapping.GuestFilters)
+	for _, block := range r.block.Body.Blocks {
+		if i := slices.Index(left, constantText(block.Body, "name")); i >= 0 {
+			left = slices.Delete(left, i, i+1)
+		} else if !slices.Contains(behaviors, block.Type) {
+			return "a filter is dynamic, or its name is computed or repeated: filter the guests of proxmox_guests with a for expression"
+		}
+	}
+	return ""
+}
+
+// argumentAt returns the argument that a placeholder names, or nil. See [mapping.Read.Where].
 func (r *resource) argumentAt(placeholder string) *hclsyntax.Attribute {
 	name, inner, isNested := strings.Cut(placeholder, "__")
+	for _, block := range r.block.Body.Blocks {
+		if isNested && block.Type == "filter" && constantText(block.Body, "name") == name {
+			return block.Body.Attributes[inner]
+		}
+	}
 	argument := r.block.Body.Attributes[name]
 	if argument == nil || !isNested {
 		return argument
@@ -41,7 +59,7 @@ func (r *resource) argumentAt(placeholder string) *hclsyntax.Attribute {
 func (r *resource) filterOf(read mapping.Read) expr.Form {
 	var conditions []string
 	for _, condition := range read.Where {
-		if !slices.ContainsFunc(condition.Names(), func(name string) bool { return r.argumentAt(name) == nil }) {
+		if slices.ContainsFunc(condition.Names(), func(name string) bool { return r.argumentAt(name) != nil }) {
 			conditions = append(conditions, "("+string(condition)+")")
 		}
 	}

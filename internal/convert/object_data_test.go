@@ -15,7 +15,7 @@ func TestDataSourcesOfObjects(t *testing.T) {
 		data("proxmox_hardware_mapping_pci", "a", `name = var.gpu`) + data("proxmox_sdn_zone_vlan", "a", `id = "lab"`) +
 		data("proxmox_hardware_mapping_usb", "a", `name = "stick"`) +
 		data("proxmox_sdn_vnets", "a", "") + data("proxmox_hardware_pci", "a", `node_name = "pve1"`) +
-		data("proxmox_hardware_pci", "filtered", `node_name = "pve1"; filters = { class = "03" }`) + `output "a" {
+		data("proxmox_hardware_pci", "filtered", `node_name = "pve1"; pci_class_blacklist = ["03"]`) + `output "a" {
   value = [
     data.proxmox_virtual_environment_dns.a.servers,
     data.proxmox_virtual_environment_time.a.time_zone,

@@ -32,7 +32,8 @@ func (r *resource) joinRepository() {
 		r.keep("it names an entry by its position in a file" + repositoryByHand)
 		return
 	}
-	isPair := !standard.settled && standard.leader == standard && len(standard.parts) == 0 && standard.alias == r.alias && !r.hasBehavior() && !standard.hasBehavior()
+	isPair := !standard.settled && standard.leader == standard && len(standard.parts) == 0 && standard.alias == r.alias &&
+		(standard.data || !r.hasBehavior()) && !standard.hasBehavior()
 	switch {
 	case !isPair || r.instancesOf(standard, index) != expr.True || standard.data && r.repetitionText() != standard.repetitionText():
 		r.keep("it is not plainly the one switch of " + standard.address() + repositoryByHand)

@@ -334,9 +334,6 @@ func (s scope) verify(res *resource, tree *node, text string) {
 		s.run.keep(res, "it has an expression that the converter cannot rewrite")
 		return
 	}
-	if name := res.typ.Needs; name != "" && tree.find(name) == nil {
-		s.report.manual(at, res.typ.To+" would list something else, unless "+name+" is set", "")
-	}
 	object := s.run.Schema[res.block.Type+"."+res.typ.To]
 	for _, name := range object.Required() {
 		if tree.find(name) == nil {

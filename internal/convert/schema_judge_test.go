@@ -177,7 +177,9 @@ func (e *effect) addObject(path string, attributes []*tfprotov6.SchemaAttribute,
 		e.faults = append(e.faults, path+" is no object")
 		return
 	}
-	e.settings[path] = "{}"
+	if !withoutEffect.MatchString(path) {
+		e.settings[path] = "{}"
+	}
 	values := object.AsValueMap()
 	for _, attribute := range attributes {
 		value, at := values[attribute.Name], path+"."+attribute.Name
@@ -207,6 +209,9 @@ func (e *effect) addValue(path string, attribute *tfprotov6.SchemaAttribute, val
 			e.faults = append(e.faults, path+": "+err.Error())
 		} else if e.settings[path] = "unknown"; typed.IsWhollyKnown() {
 			e.settings[path] = string(expr.Literal(typed))
+		}
+		if e.settings[path] == "{}" && withoutEffect.MatchString(path) {
+			delete(e.settings, path)
 		}
 	case nested.Nesting == tfprotov6.SchemaObjectNestingModeSingle:
 		e.addObject(path, nested.Attributes, value)
@@ -249,6 +254,9 @@ func (e *effect) disagreement(other *effect) string {
 	}
 	var text strings.Builder
 	for _, path := range e.differences(other) {
+		if strings.HasSuffix(path, ".boot_order") && strings.Contains(other.told, "boot_order") {
+			continue // For computed devices, the report says that the default order is not written out.
+		}
 		fmt.Fprintf(&text, "%s is %q instead of %q; ", path, other.settings[path], e.settings[path])
 	}
 	return text.String()
@@ -266,7 +274,7 @@ func exampleOf(attributes []*tfprotov6.SchemaAttribute) cty.Value {
 			values[attribute.Name] = exampleOf(nested.Attributes)
 		case nested.Nesting == tfprotov6.SchemaObjectNestingModeMap:
 			elements := map[string]cty.Value{}
-			for key := range strings.FieldsSeq("a a/a 104 net0 scsi0 ide2 ide3 mp0 dev0 usb0 serial0 virtiofs0 hostpci0 numa0") {
+			for key := range strings.FieldsSeq("a a/a default 104 net0 scsi0 ide2 ide3 mp0 dev0 usb0 serial0 virtiofs0 hostpci0 numa0") {
 				elements[key] = exampleOf(nested.Attributes)
 			}
 			values[attribute.Name] = cty.MapVal(elements)

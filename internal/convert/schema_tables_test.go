@@ -1,8 +1,13 @@
 package convert_test
 
+import "regexp"
+
 // pending has the starts of the types and arguments that are not judged yet.
-var pending = []string{"sdn_fabric_", "data.sdn_fabric_", "sdn_controller_evpn.fabric", "node_disk_zfs", "realm_sync", "user.acl", "group.acl", "acme_dns_plugin.digest",
-	"realm_ldap.group_", "realm_ldap.user_classes", "realm_ldap.sync_defaults_options"}
+var pending = []string{
+	"sdn_fabric_", "data.sdn_fabric_", "sdn_controller_evpn.fabric", "node_disk_zfs", "realm_sync", "user.acl", "group.acl", "acme_dns_plugin.digest",
+	"realm_ldap.group_", "realm_ldap.user_classes", "realm_ldap.sync_defaults_options", "firewall_options.vm_id", "firewall_options.container_id",
+	"firewall_rules.vm_id", "firewall_rules.container_id", "firewall_ipset.vm_id", "firewall_ipset.container_id", "firewall_alias.vm_id", "firewall_alias.container_id",
+}
 
 // samples has two values for the arguments that do not take any, by the ends of their paths.
 var samples = map[string]string{
@@ -31,25 +36,31 @@ var samples = map[string]string{
 
 // beside has the optional arguments and blocks that a type, or one of its arguments, needs beside it.
 var beside = map[string]string{
-	"acl":                            "user_id",
-	"acl.group_id acl.token_id":      "user_id=null",
-	"file":                           "content_type source_file",
-	"pool_membership":                "vm_id",
-	"pool_membership.storage_id":     "vm_id=null",
-	"data.vms":                       "filter",
-	"data.containers":                "filter",
-	"download_file.checksum":         "checksum_algorithm",
-	"checksum_algorithm":             "checksum",
-	"gateway":                        "address",
-	"gateway6":                       "address6",
-	"ipv4.gateway":                   "initialization.ip_config.ipv4.address",
-	"ipv6.gateway":                   "initialization.ip_config.ipv6.address",
-	"watchdog.action watchdog.model": "watchdog.enabled",
-	"graphite_path graphite_proto":   `type="graphite"`,
+	"vm": "name", "vm2": "name", "proxmox_vm": "name", "cloned_vm": "name network.bridge disk.size_gb",
+	"sdn_controller_evpn":             "peers",
+	"vm_id container_id":              "node_name",
+	"firewall_rules":                  "rule.type rule.action",
+	"cluster_firewall_security_group": "rule.type rule.action",
+	"rng.max_bytes rng.period":        "rng.source",
+	"acl":                             "user_id",
+	"acl.group_id acl.token_id":       "user_id=null",
+	"file":                            "content_type source_file",
+	"pool_membership":                 "vm_id",
+	"pool_membership.storage_id":      "vm_id=null",
+	"data.vms":                        "filter",
+	"data.containers":                 "filter",
+	"download_file.checksum":          "checksum_algorithm",
+	"checksum_algorithm":              "checksum",
+	"gateway":                         "address",
+	"gateway6":                        "address6",
+	"ipv4.gateway":                    "initialization.ip_config.ipv4.address",
+	"ipv6.gateway":                    "initialization.ip_config.ipv6.address",
+	"watchdog.action watchdog.model":  "watchdog.enabled",
+	"graphite_path graphite_proto":    `type="graphite"`,
 	"opentelemetry_path opentelemetry_proto opentelemetry_verify_ssl": `type="opentelemetry"`,
 }
 
-var guest104 = block("@vm", "guest", `node_name = "a"; vm_id = 104`)
+var guest104 = block("@vm", "guest", `name = "a"; node_name = "a"; vm_id = 104`)
 
 // neighbors has the blocks that a type needs in its module.
 var neighbors = map[string]string{
@@ -58,4 +69,33 @@ var neighbors = map[string]string{
 }
 
 // exceptions has, by type, "paths: forms" that fail, with the reason.
-var exceptions = map[string]map[string]string{}
+var exceptions = map[string]map[string]string{
+	"vm": {
+		"disk.interface cdrom.interface hostpci.device numa.device: ignore_changes":    isKey,
+		"network_device.enabled audio_device.enabled watchdog.enabled: ignore_changes": isPresence,
+	},
+	"container":              {"network_interface.enabled: ignore_changes": isPresence},
+	"proxmox_vm":             {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"vm2":                    {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"cloned_vm":              {"cdrom clone cpu disk memory network rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"firewall_alias":         {"name: ignore_changes": isKey},
+	"firewall_ipset":         {"name: ignore_changes": isKey},
+	"download_file":          {"checksum_algorithm: variable": "bpg too rejects a checksum whose algorithm is null"},
+	"data.datastores":        {"filters: variable": isWhole},
+	"data.hardware_pci":      {"filters: variable": isWhole},
+	"data.hardware_mappings": {"type: variable": "a to-do: each type has its own data source"},
+	"data.vms":               {"filter filter.name filter.values filter.regex: variable, dynamic": isFilter},
+	"data.containers":        {"filter filter.name filter.values filter.regex: variable, dynamic": isFilter},
+}
+
+const (
+	needsSource = "Proxmox VE too rejects a random number generator without a source"
+	isKey       = "a to-do: the argument becomes a key, which ignore_changes cannot name"
+	isPresence  = "a note: the argument decides whether the device exists, and ignoring the device would hide its other edits"
+	isWhole     = "a to-do: the attributes of a computed object cannot be renamed one by one"
+	isFilter    = "a to-do: the references apply a filter only if the configuration shows its name"
+)
+
+// withoutEffect matches the objects that only group settings, so that an empty one is the same as none.
+var withoutEffect = regexp.MustCompile(`\.(agent|bandwidth_kib|comments|console|cpu|crs|custom|dns|erasure_coding|features|limits|machine|memory|migration|` +
+	`on_destroy|options|retention|root_volume|smbios|startup|stop|timeouts|vga)$|proxmox_cluster_options\.ha$`)

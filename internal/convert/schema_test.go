@@ -143,10 +143,10 @@ func (c trial) argument(path itemPath) {
 	}
 	first, second := literals[values[0]], literals[values[1]]
 	changed := first.differences(second)
-	if len(changed) == 0 && !strings.Contains(first.told+second.told, path[0].name) && !strings.Contains(first.told+second.told, item.name) {
+	if len(changed) == 0 && !first.isLeft() && !strings.Contains(first.told+second.told, path[0].name) && !strings.Contains(first.told+second.told, item.name) {
 		c.judge(path, "lost", "two values convert alike, and the report is silent", first.convertedFile)
 	}
-	if !item.isRequired() {
+	if !item.isRequired() && !(spelling{typ: c.typ, path: path}).isBeside(path) {
 		literals["null"] = spell("", "", "").with("")
 		null := spell("null", "", "").with("")
 		c.judge(path, "null", literals["null"].disagreement(null), null.convertedFile)

@@ -1,8 +1,6 @@
 package mapping
 
 import (
-	"strconv"
-
 	"terraform-provider-proxmox/internal/convert/expr"
 )
 
@@ -119,21 +117,6 @@ var bpgCluster = []Type{
 }
 
 var priorities = to("nodes", "nodes").as(`{ for node, priority in $ : node => priority == null ? 0 : priority }`)
-
-func guestList(from, kind string) Type {
-	return Type{
-		From: from, To: "proxmox_guests", Role: Data,
-		Rows: rows(same("node_name:node tags"), each(fixed("kind", expr.String(kind)),
-			Row{
-				From: "filter", Shape: Single, Doc: "only a filter on `template`, which is required: this provider lists either guests or templates",
-				When: func(s Source) expr.Expr { return expr.Expr(strconv.FormatBool(s.Get("name") == `"template"`)) }, With: []string{"name"},
-				Rows: each(to("values", "templates").as(`tostring($[0]) == "true"`)),
-			},
-		)),
-		Needs: "templates",
-		Reads: []Read{read(from, `[for guest in $.guests : { name = guest.name, node_name = guest.node, status = guest.status, tags = guest.tags, vm_id = guest.vmid }]`)},
-	}
-}
 
 var onAnyNode = dropped("node_name", "the guest is found on any node")
 

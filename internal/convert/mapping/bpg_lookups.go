@@ -1,6 +1,10 @@
 package mapping
 
-import "terraform-provider-proxmox/internal/convert/expr"
+import (
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
 
 // orEmpty is a text that bpg reads as "" where this provider has null.
 func orEmpty(text string) expr.Form { return expr.Form(text + ` == null ? "" : ` + text) }
@@ -26,6 +30,24 @@ func texts(names string) []Read {
 	return all
 }
 
+// GuestFilters are the names of the filter blocks in bpg's lists of guests.
+var GuestFilters = []string{"name", "node_name", "status", "template"}
+
+func guestList(from, kind string) Type {
+	list := Read{
+		From: from, To: `for guest in $.guests`, Fields: common(fields("guest", "name node_name:node status tags template vm_id:vmid")),
+		Optional: true, Note: "the list is now sorted by VMID, and no longer by node and name",
+	}
+	for i, value := range []string{"guest.name", "guest.node", "guest.status", "tostring(guest.template)"} {
+		list.Where = append(list.Where, expr.Form(strings.NewReplacer("§", "$"+GuestFilters[i]+"__", "VALUE", value).Replace(
+			`§regex == true ? anytrue([for pattern in §values : can(regex(pattern, VALUE))]) : contains([for text in §values : tostring(text)], VALUE)`)))
+	}
+	return Type{From: from, To: "proxmox_guests", Role: Data, Reads: []Read{list}, Rows: rows(same("node_name:node tags"), each(
+		fixed("kind", expr.String(kind)), fixed("include_templates", expr.True),
+		block("filter", "", each(dropped("name|values|regex", filteredInReferences))),
+	))}
+}
+
 func mappingList(list string) *Type {
 	return &Type{From: "hardware_mappings", To: "proxmox_" + list, Role: Data, Reads: []Read{read("ids", expr.Form("toset(keys($."+list+"))"))}, Rows: each(
 		dropped("type", "it must be a constant, and selects the data source of PCI, USB or directory mappings"),
@@ -37,8 +59,9 @@ func mappingList(list string) *Type {
 var MappingLists = map[string]*Type{"pci": mappingList("pci_mappings"), "usb": mappingList("usb_mappings"), "dir": mappingList("directory_mappings")}
 
 const (
-	subnet     = `$.sdn_subnets["${$vnet}/${$cidr}"]`
-	haResource = `$.guests[regex("[0-9]+", $resource_id)]`
+	acmeAccountOf = `$.acme_accounts[$name == null ? "default" : $name]`
+	subnet        = `$.sdn_subnets["${$vnet}/${$cidr}"]`
+	haResource    = `$.guests[regex("[0-9]+", $resource_id)]`
 )
 
 // replicationFields are the attributes of a replication job, which is named job.
@@ -78,7 +101,9 @@ var bpgLookups = []Type{
 		Fields: common(append(fields("job", "id all compress enabled mode node notes_template pool protected schedule storage"),
 			Field{Name: "vmid", Form: `job.guests == null ? null : [for vmid in job.guests : tostring(vmid)]`})),
 	}}},
-	oneOf("acme_account", "acme_accounts", "name", "directory tos:terms_of_service"),
+	{From: "acme_account", To: "proxmox_acme_accounts", Role: Data, Rows: each(dropped("name", namedInReferences)), Reads: []Read{
+		{From: "directory", To: acmeAccountOf + ".directory", Optional: true}, {From: "tos", To: acmeAccountOf + ".terms_of_service", Optional: true},
+	}},
 	{From: "acme_accounts", To: "proxmox_acme_accounts", Role: Data, Reads: []Read{read("accounts", `toset(keys($.acme_accounts))`)}},
 	oneOf("acme_plugin", "acme_plugins", "plugin", "", read("type", `§.dns == null ? "standalone" : "dns"`),
 		read("api", `§.dns == null ? null : §.dns.api`), read("validation_delay", `§.dns == null ? null : §.dns.validation_delay_seconds`)),
@@ -95,7 +120,7 @@ var bpgLookups = []Type{
 	oneOf("hardware_mapping_dir", "directory_mappings", "name", "name comment map:directories"),
 	*MappingLists["pci"],
 	oneOf("sdn_controller_evpn", "sdn_controllers", "id", "asn:evpn.asn peers:evpn.peers"),
-	{From: "sdn_subnet", To: "proxmox_sdn_subnets", Role: Data, Rows: each(dropped("vnet|cidr", namedInReferences)), Reads: []Read{
+	{From: "sdn_subnet", To: "proxmox_sdn_subnets", Role: Data, Rows: each(dropped("vnet|cidr", namedInReferences), dropped("dhcp_range", "it never selected the subnet")), Reads: []Read{
 		read("gateway", subnet+".gateway"), read("snat", subnet+".snat"),
 		read("dhcp_dns_server", subnet+".dhcp_dns_server"), read("dns_zone_prefix", subnet+".dns_zone_prefix"),
 		read("dhcp_range", `try([for span in `+subnet+`.dhcp_ranges : { start_address = span.first, end_address = span.last }][0], null)`),

@@ -8,7 +8,8 @@ import (
 
 // PoolStorage is what a pool_membership becomes if it has a storage_id.
 var PoolStorage = Type{
-	From: "pool_membership", To: "proxmox_pool_storage", ImportID: `"${$pool_id}:${$storage_id}"`, Rows: same("pool_id:pool storage_id:storage"),
+	From: "pool_membership", To: "proxmox_pool_storage", ImportID: `"${$pool_id}:${$storage_id}"`,
+	Rows: rows(same("pool_id:pool storage_id:storage"), each(dropped("vm_id", "it is null"))),
 }
 
 const (

@@ -61,8 +61,6 @@ type Type struct {
 	Reads []Read
 	// Stays, if set, says why the type is not converted, and what replaces it.
 	Stays string
-	// Needs names an optional attribute without which the result would mean something else.
-	Needs string
 	// Inherits has, by attribute, the value with which the old provider left a clone that of its template.
 	Inherits map[string]expr.Expr
 	// SameState is set if this provider reads the old state under the same type name, without a move.
@@ -85,8 +83,8 @@ type Read struct {
 	// Fields, if set, are the attributes of the objects in a list. To is then the start of a for
 	// expression, and the list gets the attributes that are read.
 	Fields []Field
-	// Where has the conditions for an element of that list. Each applies if the arguments that it names
-	// are configured. `$a__b` is the attribute b of the argument a.
+	// Where has the conditions for an element of that list. Each applies if an argument that it names
+	// is configured. `$a__b` is the attribute b of the argument a, or of the filter block with the name a.
 	Where []expr.Form
 	// Lacks names the attributes of the old elements that have no counterpart.
 	Lacks []string

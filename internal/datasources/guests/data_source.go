@@ -135,7 +135,8 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 // matches applies the filters that do not need the guest's configuration.
 func (m *model) matches(r proxmox.Resource) bool {
 	kind := kindWord(r)
-	return bool(r.Template) == m.Templates.ValueBool() && (m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
+	return (bool(r.Template) == m.Templates.ValueBool() || m.IncludeTemplates.ValueBool()) &&
+		(m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
 		(m.Node.IsNull() || m.Node.ValueString() == r.Node) && (m.Pool.IsNull() || m.Pool.ValueString() == r.Pool) && m.hasTags(r)
 }
 

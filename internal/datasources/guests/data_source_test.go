@@ -84,6 +84,7 @@ func filters(t *testing.T, lab *protocol.Lab) {
 		"two tags":          {protocol.Object{"tags": []any{"erp", "prod"}}, []int{101}},
 		"marked":            {protocol.Object{"marked": true}, []int{101}},
 		"not marked":        {protocol.Object{"marked": false}, []int{102, 103}},
+		"also templates":    {protocol.Object{"include_templates": true, "kind": "vm", "node": "pve1"}, []int{101, 9000, 9001}},
 		"templates":         {protocol.Object{"templates": true, "kind": "vm", "node": "pve1"}, []int{9000, 9001}},
 		"none":              {protocol.Object{"node": "pve3"}, []int{}},
 	} {

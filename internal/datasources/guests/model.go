@@ -24,7 +24,8 @@ type model struct {
 	Details types.Bool   `tfsdk:"details"`
 	Guests  []guest      `tfsdk:"guests"`
 	// Templates selects templates instead of guests.
-	Templates types.Bool `tfsdk:"templates"`
+	Templates        types.Bool `tfsdk:"templates"`
+	IncludeTemplates types.Bool `tfsdk:"include_templates"`
 }
 
 // guest is an entry of PVE's guest list. Fields that were not read are nil.
@@ -34,6 +35,7 @@ type guest struct {
 	Node        string         `tfsdk:"node"`
 	Name        string         `tfsdk:"name"`
 	Status      string         `tfsdk:"status"`
+	Template    bool           `tfsdk:"template"`
 	Pool        string         `tfsdk:"pool"`
 	Tags        []string       `tfsdk:"tags"`
 	HAState     string         `tfsdk:"ha_state"`
@@ -59,7 +61,7 @@ func kindWord(r proxmox.Resource) string { return strings.ToLower(guestconfig.Ki
 func newGuest(r proxmox.Resource) *guest {
 	return &guest{
 		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Name: r.Name, Status: r.Status, Pool: r.Pool,
-		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState,
+		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState, Template: bool(r.Template),
 	}
 }
 

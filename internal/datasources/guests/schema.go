@@ -36,6 +36,9 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"templates": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Whether templates are listed instead of guests.",
 			},
+			"include_templates": schema.BoolAttribute{
+				Optional: true, MarkdownDescription: "Whether both guests and templates are listed, whatever `templates` is.",
+			},
 			"marked": schema.BoolAttribute{
 				Optional: true, MarkdownDescription: "Only guests with this provider's ownership marker (`true`), or only those without " +
 					"it (`false`). The marker identifies guests that the provider created or adopted. This filter reads every guest's configuration.",
@@ -61,6 +64,7 @@ func guestAttributes() map[string]schema.Attribute {
 			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
 		"pool":             computed.String("The guest's pool, or empty if it has none."),
 		"tags":             computed.StringList("The guest's tags."),
+		"template":         computed.Bool("Whether it is a template."),
 		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
 		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),
 		"marked":           computed.Bool("Whether the guest has the ownership marker that this provider puts on the guests that it creates or adopts."),
