@@ -68,3 +68,24 @@ func (r *resource) filterOf(read mapping.Read) expr.Form {
 	}
 	return expr.Form(" if " + strings.Join(conditions, " && "))
 }
+
+// lookedUp returns the resources and modules that the dropped arguments of a data source refer to. The
+// data source must still wait for them, or it would list the objects before a new one exists.
+func (r *resource) lookedUp(common *shared) []expr.Expr {
+	var all []expr.Expr
+	for dropped := range common.drops {
+		if !r.data || dropped.value == nil || dropped.name == "node_name" {
+			continue
+		}
+		for _, variable := range dropped.value.Variables() {
+			switch root, steps, other := variable.RootName(), stepsOf(variable[1:]), r.module.resourceOf(variable); {
+			case other != nil && other.converts() && !other.data && other.role() != mapping.Snippet:
+				all = append(all, expr.Expr(other.newAddress()))
+			case other != nil && other.converts() || len(steps) == 0:
+			case root == "module" || strings.Contains(root, "_"):
+				all = append(all, expr.Expr(root+"."+steps[0].name))
+			}
+		}
+	}
+	return all
+}

@@ -83,3 +83,13 @@ func TestRepositoryKeepsWhetherItIsEnabled(t *testing.T) {
 	disabled := stateOf("bpg/proxmox", standard+`.a {"status": 0}`)
 	expect(t, run(t, tree{"main.tf": requiring("bpg/proxmox") + block(standard, "a", one)}, options(disabled)).report, "the converted resource would enable it")
 }
+
+func TestLookupWaitsForWhatItNames(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"@role.new.role_id": "depends_on = [proxmox_role.new]", "module.access.role": "depends_on = [module.access]", "var.role": "!depends_on",
+	} {
+		text := block("@role", "new", `role_id = "a"`) + dataBlock("@role", "a", "role_id = "+name)
+		expect(t, run(t, tree{"main.tf": text}, options("")).files["main.tf"], `data "proxmox_roles" "a"`, want)
+	}
+}

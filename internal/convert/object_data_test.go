@@ -1,15 +1,10 @@
 package convert_test
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestDataSourcesOfObjects(t *testing.T) {
 	t.Parallel()
-	data := func(typ, name, body string) string {
-		return strings.Replace(block(typ, name, body), "resource", "data", 1)
-	}
+	data := dataBlock
 	got := run(t, tree{"main.tf": requiring("bpg/proxmox") +
 		data("@dns", "a", `node_name = "pve1"`) + data("@time", "a", `node_name = "pve1"`) +
 		data("proxmox_hardware_mapping_pci", "a", `name = var.gpu`) + data("proxmox_sdn_zone_vlan", "a", `id = "lab"`) +

@@ -163,7 +163,7 @@ func (s scope) convertResource(res *resource) string {
 	res.after = nil
 	tree, common := s.translate(res)
 	comments := s.file.commentsBetween(res.block.Range().Start.Byte, res.block.Range().End.Byte)
-	dependencies := s.dependencies(res, res)
+	dependencies := append(s.dependencies(res, res), res.lookedUp(common)...)
 	for _, file := range res.snippets {
 		if res.hasSeed() { // A local cannot wait for anything.
 			dependencies = append(dependencies, s.run.scopeOf(file.module, file.file, file.block, s.report).dependencies(file, res)...)

@@ -210,7 +210,7 @@ func (e *effect) addValue(path string, attribute *tfprotov6.SchemaAttribute, val
 		} else if e.settings[path] = "unknown"; typed.IsWhollyKnown() {
 			e.settings[path] = string(expr.Literal(typed))
 		}
-		if e.settings[path] == "{}" && withoutEffect.MatchString(path) {
+		if e.settings[path] == "{}" && withoutEffect.MatchString(path) || e.settings[path] == "false" && attribute.Name == "foreign" {
 			delete(e.settings, path)
 		}
 	case nested.Nesting == tfprotov6.SchemaObjectNestingModeSingle:

@@ -26,6 +26,14 @@ func Run(t *testing.T, kinds []*objects.Kind) {
 		}
 		chosen = append(chosen, own...)
 	}
+	for _, kind := range kinds {
+		if kind.Plural != "" {
+			t.Run("Listed", func(t *testing.T) {
+				t.Parallel()
+				checkListed(t, kind, chosen)
+			})
+		}
+	}
 	for name, check := range map[string]func(*testing.T, []Course){
 		"Course":          checkCourse,
 		"Unmanaged":       checkUnmanaged,

@@ -29,7 +29,7 @@ var (
 	RepositorySwitch   = Type{From: "apt_repository", Role: GuestPart, Owner: "index", Rows: repositorySwitch}
 	// FoundRepository enables a repository that its [RepositoryLookup] has found.
 	FoundRepository = Type{From: "apt_repository", To: "proxmox_apt_repository", Role: Recreated, Owner: "index", Rows: rows(repositorySwitch, each(Row{
-		From: "index", Dropped: "it must be that of an `apt_standard_repository`, which becomes part of the same resource",
+		From: "index", Dropped: "the `apt_standard_repository` that it comes from becomes part of the same resource",
 	}))}
 	RepositoryLookup = Type{From: "apt_standard_repository", Role: GuestPart, Rows: repositoryHandle}
 )
@@ -42,7 +42,8 @@ var bpgNodes = []Type{
 	StandardRepository, FoundRepository,
 	{From: "certificate", To: "proxmox_certificate", Role: Recreated, ImportID: `$node_name`, Reads: reads("ssl_fingerprint:fingerprint"), Rows: rows(
 		same("node_name:node"), below("uploaded", password("private_key", "private_key_wo")), each(
-			to("certificate", "uploaded.certificate").as(`$certificate_chain == null || $certificate_chain == "" ? $ : join("\n", [trimspace($), $certificate_chain])`),
+			to("certificate", "uploaded.certificate").as(`$certificate_chain == null || $certificate_chain == "" ? $ : join("\n", [trimspace($), $certificate_chain])`).
+				doc("the switch uploads it once more, which restarts the node's API"),
 			dropped("overwrite", "import a certificate that the node already has"),
 		))},
 	{From: "cluster_options", To: "proxmox_cluster_options", Role: Recreated, Rows: rows(

@@ -18,7 +18,7 @@ const (
 )
 
 // oneOf maps a data source of one object to the list of all. The argument names the object.
-// In the other reads, § is the object.
+// In the other reads, "§" is the object.
 func oneOf(from, list, argument, attributes string, others ...Read) Type {
 	all := []Read{read("id", expr.Form("$"+argument))}
 	for _, other := range others {
