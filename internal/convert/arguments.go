@@ -33,6 +33,8 @@ type translation struct {
 	position, slot expr.Expr
 	// cloned is the condition under which a guest is a clone.
 	cloned expr.Expr
+	// replacing is a dynamic block whose arguments replace the defaults at hand, and so explain other values in the state.
+	replacing *body
 	// optional is set inside a dynamic block.
 	optional bool
 	// own is the argument that the current row converts, or nil.
@@ -394,7 +396,7 @@ func (t translation) hasDefault(row mapping.Row) bool {
 		return false
 	case t.applies(row.Scope) == expr.False:
 		return false
-	case row.Func != nil || len(row.Others()) > 0 || t.own != nil:
+	case row.Func != nil || len(row.Others()) > 0 || t.own != nil || t.replacing != nil && t.replacing.arguments[row.From] != nil:
 		return true
 	}
 	for _, stored := range t.stored {

@@ -102,8 +102,12 @@ func (t translation) blocks(row mapping.Row, out *node) {
 // does, its values replace them.
 func (t translation) imply(row mapping.Row, out *node) {
 	for _, each := range t.body.items {
-		if _, ok := row.Match(each.name); ok && each.over == nil && (each.value == nil || !isNull(each.value)) {
+		switch _, ok := row.Match(each.name); {
+		case !ok || isNull(each.value):
+		case each.over == nil:
 			return
+		default:
+			t.replacing = each.content
 		}
 	}
 	block := &item{name: row.From, at: t.at, content: newBody(nil)}

@@ -17,7 +17,7 @@ func (m *module) joinRepositories() {
 		}
 	}
 	for _, res := range m.resources {
-		isDisabled := func(stored stateObject) bool { return stored.get("status") == "0" }
+		isDisabled := func(stored stateObject) bool { return scalar(stored["status"]) == "0" }
 		if res.converts() && res.typ.From == mapping.StandardRepository.From && res.leader == res && len(res.parts) == 0 && slices.ContainsFunc(res.stored(), isDisabled) {
 			res.keep("the repository is disabled, and the converted resource would enable it" + repositoryByHand)
 		}

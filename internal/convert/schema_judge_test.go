@@ -48,6 +48,7 @@ var ourSchema = sync.OnceValue(func() map[string][]*tfprotov6.SchemaAttribute {
 var moreFunctions = func() map[string]function.Function {
 	all := maps.Clone(terraform)
 	all["keys"], all["trimspace"], all["sort"], all["setintersection"] = stdlib.KeysFunc, stdlib.TrimSpaceFunc, stdlib.SortFunc, stdlib.SetIntersectionFunc
+	all["anytrue"] = withElements(func(all []cty.Value) cty.Value { return cty.BoolVal(slices.ContainsFunc(all, cty.True.RawEquals)) })
 	all["sensitive"] = stdlib.MakeToFunc(cty.DynamicPseudoType)
 	all["startswith"] = function.New(&function.Spec{
 		Params: []function.Parameter{{Type: cty.String}, {Type: cty.String}}, Type: function.StaticReturnType(cty.Bool),

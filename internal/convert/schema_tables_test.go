@@ -76,6 +76,7 @@ var exceptions = map[string]map[string]string{
 	"proxmox_vm":             {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
 	"vm2":                    {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
 	"cloned_vm":              {"cdrom clone cpu disk memory network rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"pool_membership":        {"storage_id: variable": "bpg too rejects a membership with neither a guest nor a storage"},
 	"firewall_alias":         {"name: ignore_changes": isKey},
 	"firewall_ipset":         {"name: ignore_changes": isKey},
 	"download_file":          {"checksum_algorithm: variable": "bpg too rejects a checksum whose algorithm is null"},

@@ -89,6 +89,7 @@ func TestValues(t *testing.T) {
 			"null": "null", "{ on = false }": "null", "{ on = true }": `{ model = "i6300esb", action = "none" }`,
 		}},
 		{"@vm", `dynamic "clone" {; for_each = var.x; content { vm_id = clone.value }; }`, "cpu", map[string]string{"[]": `{ type = "qemu64" }`, "[9000]": "null"}},
+		{"@vm", `dynamic "cpu" {; for_each = var.x; content { type = cpu.value }; }`, "cpu", map[string]string{"[]": `{ type = "qemu64" }`, `["host"]`: `{ type = "host" }`}},
 		{"@vm", `dynamic "initialization" {; for_each = var.x; content {}; }; dynamic "initialization" {; for_each = []; content {}; }`, "cloud_init", map[string]string{
 			"[]": "null", "[1]": `{ drive_storage = "local-lvm" }`,
 		}},
