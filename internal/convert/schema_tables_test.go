@@ -5,7 +5,8 @@ import "regexp"
 // pending has the starts of the types and arguments that are not judged yet.
 var pending = []string{
 	"sdn_fabric_", "data.sdn_fabric_", "sdn_controller_evpn.fabric", "node_disk_zfs", "realm_sync", "user.acl", "group.acl", "acme_dns_plugin.digest",
-	"realm_ldap.group_", "realm_ldap.user_classes", "realm_ldap.sync_defaults_options"}
+	"realm_ldap.group_", "realm_ldap.user_classes", "realm_ldap.sync_defaults_options",
+}
 
 // samples has two values for the arguments that do not take any, by the ends of their paths.
 var samples = map[string]string{

@@ -120,7 +120,8 @@ var priorities = to("nodes", "nodes").as(`{ for node, priority in $ : node => pr
 
 var onAnyNode = dropped("node_name", "the guest is found on any node")
 
-var anyNode = each(to("vm_id", "vmid"), onAnyNode, dropped("status|template", "it never selected the guest"))
+var anyNode = each(to("vm_id", "vmid"), onAnyNode, dropped("status", "it never selected the guest"),
+	manual("template", "the data source proxmox_template finds a template").unset(expr.False))
 
 var bpgData = append([]Type{
 	{From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Data, Rows: anyNode, Reads: reads("node_name:node name status tags", read("id", `tostring($.vmid)`))},
