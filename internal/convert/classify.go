@@ -81,8 +81,10 @@ func (r *resource) role() mapping.Role { return r.typ.Role }
 
 // isPoolStorage reports whether a resource adds a storage to a pool, and not a guest.
 func (r *resource) isPoolStorage() bool {
-	arguments := r.block.Body.Attributes
-	return r.typ != nil && r.typ.From == mapping.PoolStorage.From && arguments["storage_id"] != nil && arguments["vm_id"] == nil
+	has := func(name string) bool {
+		return r.block.Body.Attributes[name] != nil && !isNull(r.block.Body.Attributes[name].Expr)
+	}
+	return r.typ != nil && r.typ.From == mapping.PoolStorage.From && has("storage_id") && !has("vm_id")
 }
 
 func (r *resource) repeats() bool {
@@ -99,7 +101,9 @@ func (r *resource) prefix() string {
 
 func (r *resource) address() string { return r.prefix() + r.block.Labels[0] + "." + r.block.Labels[1] }
 
-func (r *resource) newAddress() string { return r.prefix() + r.leader.typ.To + "." + r.leader.name }
+func (r *resource) newAddress() string {
+	return r.leader.prefix() + r.leader.typ.To + "." + r.leader.name
+}
 
 // stored returns the attributes of the resource's instances in the state.
 func (r *resource) stored() []stateObject {
@@ -228,8 +232,13 @@ func (m *module) classify() error {
 			res.stays = res.typ.Stays
 		case res.role() == mapping.Guest && res.isTemplate():
 			res.stays = res.asTemplate()
+		case res.typ.From == mapping.MappingLists["pci"].From:
+			res.stays = res.asMappingList()
+		case res.typ.To == "proxmox_guests":
+			res.stays = res.checkGuestFilters()
 		}
 	}
+	m.joinRepositories()
 	return nil
 }
 

@@ -155,7 +155,8 @@ func (t translation) reportLeftovers() {
 // isAllOrNothing reports whether a resource stays with its provider if anything in it cannot be
 // converted: a firewall rule without one of its conditions would let more through.
 func (r *resource) isAllOrNothing() bool {
-	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.template || r.typ.To == "proxmox_image"
+	return r.role() == mapping.FirewallPart || r.role() == mapping.GuestPart || r.data || r.template ||
+		r.typ.To == "proxmox_image" || r.typ.To == "proxmox_apt_repository"
 }
 
 // convertResource returns the new text of a resource and of the parts that it absorbs.
@@ -163,7 +164,7 @@ func (s scope) convertResource(res *resource) string {
 	res.after = nil
 	tree, common := s.translate(res)
 	comments := s.file.commentsBetween(res.block.Range().Start.Byte, res.block.Range().End.Byte)
-	dependencies := s.dependencies(res, res)
+	dependencies := append(s.dependencies(res, res), res.lookedUp(common)...)
 	for _, file := range res.snippets {
 		if res.hasSeed() { // A local cannot wait for anything.
 			dependencies = append(dependencies, s.run.scopeOf(file.module, file.file, file.block, s.report).dependencies(file, res)...)
@@ -337,9 +338,6 @@ func (s scope) verify(res *resource, tree *node, text string) {
 	if err != nil {
 		s.run.keep(res, "it has an expression that the converter cannot rewrite")
 		return
-	}
-	if name := res.typ.Needs; name != "" && tree.find(name) == nil {
-		s.report.manual(at, res.typ.To+" would list something else, unless "+name+" is set", "")
 	}
 	object := s.run.Schema[res.block.Type+"."+res.typ.To]
 	for _, name := range object.Required() {

@@ -61,8 +61,6 @@ type Type struct {
 	Reads []Read
 	// Stays, if set, says why the type is not converted, and what replaces it.
 	Stays string
-	// Needs names an optional attribute without which the result would mean something else.
-	Needs string
 	// Inherits has, by attribute, the value with which the old provider left a clone that of its template.
 	Inherits map[string]expr.Expr
 	// SameState is set if this provider reads the old state under the same type name, without a move.
@@ -85,6 +83,9 @@ type Read struct {
 	// Fields, if set, are the attributes of the objects in a list. To is then the start of a for
 	// expression, and the list gets the attributes that are read.
 	Fields []Field
+	// Where has the conditions for an element of that list. Each applies if an argument that it names
+	// is configured. `$a__b` is the attribute b of the argument a, or of the filter block with the name a.
+	Where []expr.Form
 	// Lacks names the attributes of the old elements that have no counterpart.
 	Lacks []string
 	// Loopback, if set, is the element for the loopback interface, with which the old list started.
@@ -93,6 +94,8 @@ type Read struct {
 	LoopbackNeedsAgent bool
 	// Unordered is set if To has lost the order of a list, so that the argument itself is better.
 	Unordered bool
+	// Optional is set if the arguments that To names may be omitted, and are then null.
+	Optional bool
 	// Fails is set if the old reference is an error where the new one is null.
 	Fails bool
 	// Note is reported with each use.

@@ -69,7 +69,7 @@ var (
 		},
 	}
 	sdnController = objects.Kind{
-		Name: "sdn_controller", Noun: "SDN controller", ID: "{name}",
+		Name: "sdn_controller", Noun: "SDN controller", Plural: "sdn_controllers", ID: "{name}",
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
 		List: controllersPath, Item: controllersPath + "/{controller}", Updates: objects.WithDigest, Staged: true, Deletion: controllerDeletion,
 		Types: []string{"evpn", "bgp", "isis"}, Validate: peersOrFabric("evpn"),
