@@ -14,10 +14,12 @@ type accessState struct {
 	pools map[string]*pool
 	// secondFactor is the set of users whose password alone yields only a partial ticket.
 	secondFactor map[string]bool
+	// directories are the LDAP servers, by realm.
+	directories map[string]Directory
 }
 
 func (l *Lab) initAccess() {
-	l.pools, l.secondFactor = map[string]*pool{}, map[string]bool{}
+	l.pools, l.secondFactor, l.directories = map[string]*pool{}, map[string]bool{}, map[string]Directory{}
 	l.objects = map[string]*objectFile{realmFile: builtinRealms()}
 }
 

@@ -67,6 +67,7 @@ func (l *Lab) routeRealms() {
 	l.handle("GET", item, realmKind.readOne)
 	l.handle("PUT", item, func(c *call) (any, error) { return nil, realmKind.prefixError(c, changeRealm(c)) })
 	l.handle("DELETE", item, deleteRealm)
+	l.handle("POST", item+"/sync", syncRealm)
 }
 
 // realmType returns the type of a realm, or "" if the realm does not exist.

@@ -35,6 +35,9 @@ type node struct {
 	links []string
 	// addedPCI are the PCI devices in addition to those that every node has.
 	addedPCI []PCIDevice
+	// disks are the physical disks, and zpools the ZFS pools on them.
+	disks  []*physicalDisk
+	zpools map[string]*zfsPool
 	// certificate is the node's custom certificate, or nil.
 	certificate *customCertificate
 	// repositories are the node's package sources.

@@ -89,6 +89,7 @@ func (l *Lab) routes() {
 	l.routeFirewall()
 	l.routeStorage()
 	l.routeCeph()
+	l.routeDisks()
 	l.routeQemu()
 	l.routeLXC()
 	l.routeHA()

@@ -12,6 +12,8 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
 	"resources/proxmox_volume":               "creating a lost holder VM again",
 	"resources/proxmox_storage":              "`encryption_key_wo`, `snapshot_as_volume_chain`, and the checks of iSCSI LUNs",
+	"resources/proxmox_zfs_pool":             thisResource,
+	"resources/proxmox_realm_sync":           thisResource,
 	"resources/proxmox_firewall":             "traffic through the firewall of a VNet",
 	"resources/proxmox_ha_rule":              "failback, negative node rules, and the plan's check of a new rule",
 	"resources/proxmox_cluster_options":      "HA's automatic balancing",

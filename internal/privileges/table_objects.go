@@ -122,6 +122,14 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/access/realm", Privilege: "Realm.Allocate", Why: "create, change and delete realms"}},
 	},
 	{
+		Name: "realm_sync", Doc: "Synchronize the users and groups of realms: `proxmox_realm_sync`",
+		Needs: []Need{
+			{Path: "/access/realm/{realm}", Privilege: "Realm.AllocateUser", Why: "create and delete users of the realm"},
+			{Path: "/access/groups", Privilege: "User.Modify", Why: "see and change users"},
+			{Path: "/access", Privilege: "Sys.Audit", Why: "see the realm's sync options, and the permissions that a sync removes"},
+		},
+	},
+	{
 		Name: "replication_job", Doc: "Create, change and remove replication jobs of unmanaged guests: `proxmox_replication_job`",
 		Needs: []Need{
 			needReplicate, {Path: guestPath, Privilege: "VM.Audit", Why: "read the guest, its jobs and its ownership marker"},
@@ -169,6 +177,15 @@ var objects = []Capability{
 	{
 		Name: "user_token", Doc: "Create, change and delete API tokens: `proxmox_user_token`",
 		Needs: []Need{{Path: "/access/groups", Privilege: "User.Modify", Why: "see and change users"}},
+	},
+	{
+		Name: "zfs_pool", Doc: "Create and destroy ZFS pools on the disks of nodes: `proxmox_zfs_pool`",
+		Needs: []Need{
+			{Path: rootPath, Privilege: "Sys.Modify", Why: "create and destroy ZFS pools"},
+			{Path: rootPath, Privilege: "Sys.Audit", Why: "see disks and ZFS pools"},
+			{Path: "/storage", Privilege: "Datastore.Audit", Why: "see the storages on a pool"},
+			{Path: "/storage", Privilege: "Datastore.Allocate", Why: "see all volumes on a pool"},
+		},
 	},
 }
 

@@ -3,10 +3,12 @@ package proxmox
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // NodeTask is a request that starts a task on a node, whose result shows nowhere but in the task.
@@ -80,4 +82,24 @@ func (s *ObjectService) awaitEach(ctx context.Context, tasks []Task) error {
 		}
 	}
 	return nil
+}
+
+// LogOf starts a task whose result is its log, such as a dry run, and returns that log.
+func (s *ObjectService) LogOf(ctx context.Context, path ObjectPath, names map[string]string, params url.Values) (TaskLog, error) {
+	route, _, err := path.route(names)
+	if err != nil {
+		return nil, err
+	}
+	var response string
+	if err := s.c.call(ctx, http.MethodPost, route, params, &response); err != nil {
+		return nil, err
+	}
+	upid, err := codec.ParseUPID(response)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.c.Tasks.Wait(ctx, upid, WaitOptions{}); err != nil {
+		return nil, err
+	}
+	return s.c.Tasks.ReadLog(ctx, upid)
 }

@@ -43,6 +43,8 @@ type Course struct {
 	// alwaysExists is set for an object that always exists, so it is never created and cannot conflict
 	// with an unmanaged one.
 	alwaysExists bool
+	// importable is set if such an object has an import all the same.
+	importable bool
 	// root is set if PVE accepts the calls only from root@pam.
 	root bool
 	// NotImported lists the attributes that an import cannot recover.
@@ -90,6 +92,7 @@ var Courses = []Course{
 	nodeCourse, RepositoryCourse, AccountCourse, pluginCourse, CertificateCourse,
 	PCICourse, USBCourse, DirectoryMappingCourse,
 	optionsCourse, matcherCourse, metricCourse, targetCourse,
+	zfsPoolCourse, realmSyncCourse,
 }
 
 // each runs a test for each kind on each version that has it.

@@ -66,7 +66,7 @@ func checkCourse(t *testing.T, chosen []Course) {
 			Settle(t, lab, object, c.Config)
 		}
 		for id, identity := range map[string]protocol.Object{c.ID: nil, "": object.Identity(t)} {
-			if c.alwaysExists {
+			if c.alwaysExists && !c.importable {
 				_, diagnostics := lab.Import(t, c.Kind, id, identity)
 				diagnostics.Single(t, "There is nothing to import")
 				continue
@@ -169,6 +169,9 @@ func checkKilled(t *testing.T, chosen []Course) {
 		}
 		if c.NotImported == nil {
 			WantSettled(t, lab, imported, c.Config)
+		}
+		if slices.Contains(c.NotImported, "on_destroy") {
+			Settle(t, lab, imported, c.Config)
 		}
 		Settle(t, lab, imported, nil)
 	})

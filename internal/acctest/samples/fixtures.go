@@ -163,6 +163,7 @@ func exampleFixtures(t *testing.T) map[string]Fixture {
 		}},
 		"resources/proxmox_pci_mapping":     {prepare: addGPUs},
 		"resources/proxmox_replication_job": {Requests: runningVM("pve1", "110", "name=legacy")},
+		"resources/proxmox_zfs_pool":        {prepare: addDisks},
 		"resources/proxmox_template":        {Requests: bootstrapped},
 		"resources/proxmox_vm": {Requests: []Request{
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=windows-11.iso&url=https://images.example.com/windows-11.iso"),

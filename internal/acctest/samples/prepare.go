@@ -54,6 +54,14 @@ func runPostgreSQL(_ *testing.T, target *acctest.Target, _ string) {
 	target.Lab.Faults().SetService(20007, "postgresql", "active")
 }
 
+func addDisks(t *testing.T, target *acctest.Target, _ string) {
+	t.Helper()
+
+	for device, serial := range map[string]string{"/dev/sdb": "ZL2A0001", "/dev/sdc": "ZL2A0002"} {
+		acctest.Must(t, target.Lab.Faults().SetDisk("pve1", pvelab.Disk{Device: device, Serial: serial}))
+	}
+}
+
 func addGPUs(t *testing.T, target *acctest.Target, _ string) {
 	t.Helper()
 

@@ -88,6 +88,7 @@ func imageName(source string) Row {
 var ACL = each(to("path", "path"), to("role_id", "role"), to("propagate", "propagate").or("false"))
 
 var bpgAccess = []Type{
+	bpgRealmSync,
 	{From: "pool", To: "proxmox_pool", ImportID: `$pool_id`, Rows: same("pool_id:name comment"), Reads: reads("id:name")},
 	{From: "role", To: "proxmox_role", ImportID: `$role_id`, Rows: same("role_id:name privileges"), Reads: reads("id:name")},
 	{From: "group", To: "proxmox_group", ImportID: `$group_id`, Principal: `"@${$.name}"`, Rows: same("group_id:name comment"), Reads: reads("id:name")},

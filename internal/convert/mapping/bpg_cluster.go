@@ -16,6 +16,7 @@ func storage(kind, object string, own ...[]Row) Type {
 }
 
 var bpgStorages = []Type{
+	bpgZFSPool,
 	{From: "ceph_pool", To: "proxmox_ceph_pool", SameState: true, Rows: rows(
 		same("name application size min_size crush_rule pg_num pg_num_min pg_autoscale_mode target_size_ratio"), each(
 			to("target_size", "target_size_gib").by(gib), dropped("node_name", "a pool belongs to the cluster"),

@@ -13,6 +13,8 @@ import (
 type Calls struct {
 	// AlwaysExists is set if the object always exists, and only its settings change.
 	AlwaysExists bool
+	// Importable lets such an object be imported, because creating its resource runs a command.
+	Importable bool
 	// Read lists objects, each with its identifying keys. With nil names it returns all; otherwise
 	// at least the named one. With refresh set it may use responses cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
@@ -24,7 +26,7 @@ type Calls struct {
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
 }
 
-// AlwaysExists reports whether the object always exists, so that it is neither created nor imported.
+// AlwaysExists reports whether the object always exists, so that it is not created, and usually not imported.
 func (k *Kind) AlwaysExists() bool {
 	return k.Sections != nil || k.Calls != nil && k.Calls.AlwaysExists
 }

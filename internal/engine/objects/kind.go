@@ -99,8 +99,8 @@ type Kind struct {
 
 	// Validate checks a configuration without the cluster.
 	Validate func(config settings.Document, diags *diag.Diagnostics)
-	// Adjust corrects the plan of an existing object where that needs the cluster. Unlike Check, it
-	// also runs in a plan without changes.
+	// Adjust corrects the plan of a new or existing object where that needs the cluster. Unlike Check,
+	// it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
 	// Check reports what would fail at apply.
 	Check func(context.Context, *Change)

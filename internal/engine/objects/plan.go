@@ -50,7 +50,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	var mayKeep path.Paths
 	planner := settings.Planner{Applied: r.Kind.owned(change.State), MayKeep: &mayKeep}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
-	if r.Kind.Adjust != nil && change.State.Exists() && r.Ready() {
+	if r.Kind.Adjust != nil && r.Ready() {
 		change.Client = r.Client(change.Diags)
 		r.Kind.Adjust(ctx, &change)
 	}

@@ -273,7 +273,7 @@ const privateImported tfbase.PrivateKey[bool] = "imported"
 
 // ImportState imports an existing object by id or by identity.
 func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
-	if r.Kind.AlwaysExists() {
+	if r.Kind.AlwaysExists() && (r.Kind.Calls == nil || !r.Kind.Calls.Importable) {
 		resp.Diagnostics.AddError("There is nothing to import for proxmox_"+r.Kind.Name, "These settings always exist. Apply the resource instead: it takes over the configured settings, and no others.")
 		return
 	}

@@ -12,6 +12,7 @@ func Kinds() []*objects.Kind {
 		&pool,
 		&poolStorage,
 		&realm,
+		&realmSync,
 		&role,
 		&user,
 		&userToken,

@@ -18,8 +18,8 @@ var realm = objects.Kind{
 	Name: "realm", Noun: "realm", ID: "{name}",
 	Doc: "Manages an authentication realm: OpenID Connect, LDAP or Active Directory.\n\n" +
 		"Destroying it keeps its users, who can then no longer log in.",
-	List: "/access/domains", Item: "/access/domains/{realm}", Lookup: objects.ItemAlways, Updates: objects.WithDigest,
-	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"},
+	List: realmsPath, Item: realmPath, Lookup: objects.ItemAlways, Updates: objects.WithDigest,
+	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"}, Check: announceRealm,
 	HideInQuery: func(realm proxmox.Object) bool { return realm["type"] == "pam" || realm["type"] == "pve" },
 	Deletion: objects.Deletion{
 		Warn:    checkRealmDeletion,

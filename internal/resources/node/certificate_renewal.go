@@ -15,7 +15,7 @@ import (
 // warnOfFailingRenewal warns of an account or a plugin that the certificate's renewal needs, and that was deleted.
 // PVE allows that while nodes use them. It does not check whether a plugin is disabled or meant for other nodes.
 func warnOfFailingRenewal(ctx context.Context, c *objects.Change) {
-	if settings.IsNull(c.Plan.Values["acme"]) || ordersCertificate(c.Plan) {
+	if !c.State.Exists() || settings.IsNull(c.Plan.Values["acme"]) || ordersCertificate(c.Plan) {
 		return
 	}
 	planned := orderOf(c.Plan.Values["acme"])

@@ -1,4 +1,4 @@
-// Package storage has the resources for storages, Ceph pools, backup jobs and replication jobs. Each is an
+// Package storage has the resources for storages, Ceph and ZFS pools, backup jobs and replication jobs. Each is an
 // [objects.Kind].
 package storage
 
@@ -11,5 +11,6 @@ func Kinds() []*objects.Kind {
 		&cephPool,
 		&replicationJob,
 		&storage,
+		&zfsPool,
 	}
 }

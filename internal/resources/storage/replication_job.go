@@ -56,7 +56,7 @@ var replicationJob = objects.Kind{
 // configured node has a copy as long as the guest is on it, or one of the jobs targets it.
 func keepTarget(ctx context.Context, c *objects.Change) {
 	wanted, guest := c.Plan.Text("target"), guestOfReplication(c.State)
-	if wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
+	if !c.State.Exists() || wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
 		return
 	}
 	jobs, err := c.Client.View.ReplicationJobs(ctx)

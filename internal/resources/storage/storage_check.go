@@ -143,6 +143,9 @@ func encodeStorage(_ context.Context, req objects.Request) error {
 
 // adjustStorage runs in each plan of an existing storage, also in one without changes.
 func adjustStorage(ctx context.Context, c *objects.Change) {
+	if !c.State.Exists() {
+		return
+	}
 	adoptCurrent(ctx, c, "base", func(found proxmox.Object) attr.Value { return types.StringValue(found["base"]) })
 	adoptCurrent(ctx, c, volumeChainsName, func(found proxmox.Object) attr.Value { return types.BoolValue(found[volumeChainsKey] == "1") })
 	warnOfUnsentKey(ctx, c)

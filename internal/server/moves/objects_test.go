@@ -105,7 +105,7 @@ func TestMoveNamesTheBlocksToWrite(t *testing.T) {
 		{bpg + "vm", "proxmox_vm", `{"id": null, "name": "web"}`, []string{"does not identify", "import {"}},
 		{bpg + "vm", "proxmox_vm", `[`, []string{"does not identify"}},
 		{bpg + "file", "proxmox_image", `{"id": "local:snippets/a.yaml", "node_name": "pve1"}`, []string{"snippets", "removed {", "forgets all instances"}},
-		{"proxmox_node_disk_zfs", "proxmox_storage", `{}`, []string{"removed {", "to = proxmox_storage."}},
+		{"proxmox_node_disk_lvm", "proxmox_storage", `{}`, []string{"removed {", "to = proxmox_storage."}},
 		{"other_vm", "proxmox_vm", bpgVM, []string{"cannot read the state"}},
 		{bpg + "group", "proxmox_group", `{"group_id": "ops", "acl": [{"path": "/", "role_id": "Look"}]}`, []string{"WARNING", `id = "@ops:Look:/"`}},
 	} {

@@ -90,6 +90,11 @@ type stubState struct {
 	VerifyCertificates *bool  `json:"verify_certificates,omitempty"`
 	SourceFile         string `json:"source_file,omitempty"`
 	OCIReference       string `json:"oci_reference,omitempty"`
+
+	Scope          string `json:"scope,omitempty"`
+	RemoveVanished string `json:"remove_vanished,omitempty"`
+	EnableNew      *bool  `json:"enable_new,omitempty"`
+	DryRun         *bool  `json:"dry_run,omitempty"`
 }
 
 func (s *server) moveTo(

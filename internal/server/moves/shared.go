@@ -32,6 +32,7 @@ var sharedTypes = map[string]sharedType{
 	"proxmox_container":       {key: "vmid", id: "adopt:<vmid>"},
 	"proxmox_group":           {key: "name", id: "<name>"},
 	"proxmox_pool":            {key: "name", id: "<name>"},
+	"proxmox_realm_sync":      {key: "triggers", compatible: true},
 	"proxmox_role":            {key: "name", id: "<name>"},
 	"proxmox_sdn_subnet":      {key: "dhcp_ranges", compatible: true},
 	"proxmox_sdn_vnet":        {key: "name", id: "<name>"},

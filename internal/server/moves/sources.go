@@ -70,6 +70,9 @@ var sources = map[string]source{
 	"user_token": {to: "proxmox_user_token", id: tokenID, carried: tokenSecret},
 	"acl":        {to: "proxmox_acl", id: aclID},
 	"realm_ldap": bpgRealm, "realm_openid": bpgRealm,
+	"realm_sync": {to: "proxmox_realm_sync", id: joined("realm"), carried: syncOptions},
+
+	"node_disk_zfs": {to: "proxmox_zfs_pool", id: joined("node_name", "name")},
 
 	"network_linux_bridge": bpgInterface, "network_linux_vlan": bpgInterface, "network_linux_bond": bpgInterface,
 
@@ -195,6 +198,17 @@ func imageSource(old oldState) stubState {
 		stub.VerifyCertificates = new(false)
 	}
 	return stub
+}
+
+// syncOptions returns the options of a realm's sync. With them, the move plans no update, which would run the sync.
+func syncOptions(old oldState) stubState {
+	flag := func(name string) *bool {
+		if !old.isTrue(name) && !old.is(name, false) {
+			return nil
+		}
+		return new(old.isTrue(name))
+	}
+	return stubState{Scope: old.text("scope"), RemoveVanished: old.text("remove_vanished"), EnableNew: flag("enable_new"), DryRun: flag("dry_run")}
 }
 
 func tokenID(old oldState) string { return join("!", old.text("user_id"), old.text("token_name")) }

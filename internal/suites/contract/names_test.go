@@ -21,7 +21,8 @@ var wideNames = map[string]o{
 	"user": {"user_id": `Ö..u+r%41#?&=\'"!x@y@pve`}, "user_token": {"user_id": oddUser, "name": "Our..Token."},
 	"acl":     {"principal": oddUser, "role": "-Odd..Role.", "path": "/storage/" + oddStorage},
 	"storage": {"name": "Our..Store_-9"}, "backup_job": {"id": wideID}, "ceph_pool": {"name": "_Our..Pool."},
-	"ha_rule": {"name": wideID}, "ha_group": {"name": wideID}, "metric_server": {"name": wideID}, "notification_target": {"name": wideID},
+	"zfs_pool": {"name": "Our..Pool_-9"},
+	"ha_rule":  {"name": wideID}, "ha_group": {"name": wideID}, "metric_server": {"name": wideID}, "notification_target": {"name": wideID},
 	"notification_matcher": {"name": wideID}, "pci_mapping": {"name": wideID}, "usb_mapping": {"name": wideID}, "directory_mapping": {"name": wideID},
 	"sdn_zone": {"name": "OurZone9"}, "sdn_vnet": {"name": "OurVNet9"}, "sdn_controller": {"name": "Our_Ctl-9"},
 }

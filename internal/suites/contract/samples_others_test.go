@@ -174,6 +174,14 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"acme.domains": {vary: "domain"}, "acme.account": of("default"), "domains.domain domains.alias": of("one.example.com", "two.example.com"), "domains.plugin": of("standalone"),
 		"uploaded.certificate": of(chain).and(o{"private_key_wo": key}).needed(), "private_key_wo": of(key).and(o{"certificate": chain}),
 
+		"zfs_pool.node": of("pve1", "pve2"), "zfs_pool.raid_level": of("mirror", "raidz").and(o{"disks": []any{"S1", "S2", "S3"}}).needed(),
+		"zfs_pool.disks":        of([]any{"S1", "S2"}, []any{"S1", "S2", "S3"}).needed(),
+		"zfs_pool.on_destroy":   of("wipe", "destroy"),
+		"zfs_pool.draid_data":   of(1, 2).and(o{"raid_level": "draid", "disks": []any{"S1", "S2", "S3"}}),
+		"zfs_pool.draid_spares": of(0, 1).and(o{"raid_level": "draid", "disks": []any{"S1", "S2", "S3"}, "draid_data": 1}),
+		"realm_sync.realm":      of("corp", "other").after(post("/access/domains", "realm=other", "type=ad", "server1=dc.example.com", "domain=example.com")),
+		"remove_vanished":       of("acl", "entry;properties"),
+
 		"ceph_pool.name": of("one", "two"), "crush_rule": of("replicated_rule"), "ceph_pool.size": of(4, 5), "ceph_pool.min_size": of(1, 3), "pg_num": of(16, 64),
 		"pg_num_min": of(4, 8), "target_size_gib": of(1, 2.5), "target_size_ratio": of(0.25, 0.5), "erasure_coding": {content: o{"k": 2, "m": 1}},
 		"erasure_coding.k": of(2, 3).needed(), "erasure_coding.m": of(1, 2).needed(), "failure_domain": of("osd", "rack"), "device_class": of("ssd", "hdd"),

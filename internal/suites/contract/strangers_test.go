@@ -45,6 +45,10 @@ var strangeStorages = all(
 	post("/storage", "storage=qemu", "type=dir", "path=/mnt/off", "disable=1", "nodes=pve3"),
 	put("/pools", "poolid="+oddPool, "storage="+oddStorage),
 	post("/nodes/pve1/ceph/pool", "name=Odd+pool@1"),
+	func(t testing.TB, lab *protocol.Lab) {
+		protocol.Must(t, lab.Faults().SetDisk("pve1", pvelab.Disk{Device: "/dev/nvme10n1"}))
+	},
+	post("/nodes/pve1/disks/zfs", "name=Odd.Pool_-9", "raidlevel=single", "devices=/dev/nvme10n1"),
 )
 
 var strangeGuests = all(

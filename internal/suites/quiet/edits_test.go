@@ -44,6 +44,7 @@ var typeEdits = map[string]assignment{
 	"proxmox_pool":                 commented,
 	"proxmox_pool_storage":         {"storage", `"local-zfs"`},
 	"proxmox_realm":                commented,
+	"proxmox_realm_sync":           {"triggers", `{ run = "2" }`},
 	"proxmox_replication_job":      commented,
 	"proxmox_sdn_subnet":           {"dhcp_dns_server", `"10.7.0.53"`},
 	"proxmox_sdn_vnet":             {"alias", `"Edited"`},

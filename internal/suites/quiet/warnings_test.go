@@ -45,6 +45,9 @@ var needed = map[string]map[warning]string{
 		{edit, pending}:      needsReboot,
 		{edit, userDataRuns}: newHostKeys,
 	},
+	"resources/proxmox_zfs_pool/resource.tf": {
+		{destroy, "A ZFS pool stays on its node"}: "The diff shows that the pool goes, but its disks stay in use.",
+	},
 	"resources/proxmox_vm/resource.tf": {{edit, `VM VMID "web-1" will be restarted`}: goesDown},
 
 	"guides/first-vm.md": {{edit, `VM VMID "first" will be restarted`}: goesDown, {edit, userDataRuns}: newHostKeys},

@@ -1,0 +1,3 @@
+list "proxmox_zfs_pool" "all" {
+  provider = proxmox
+}

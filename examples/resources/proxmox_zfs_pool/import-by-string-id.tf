@@ -1,0 +1,4 @@
+import {
+  to = proxmox_zfs_pool.tank
+  id = "pve1/tank"
+}

@@ -1,0 +1,117 @@
+package access_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+var corpSync = o{"realm": "corp", "remove_vanished": "acl;entry"}
+
+// syncedLab has synchronized ann, bob and the group ops. Since then, bob and ops have left the directory.
+func syncedLab(t *testing.T) (*protocol.Lab, *protocol.Resource) {
+	t.Helper()
+	lab := objecttest.NewLab(t)
+	objecttest.LDAPRealm("corp").Send(t, lab)
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann", "bob"}, Groups: map[string][]string{"ops": {"bob"}}})
+	sync := objecttest.Created(t, lab, "proxmox_realm_sync", corpSync)
+	objecttest.Put(t, lab, "/access/acl", byhand.Params{"path": "/vms", "roles": "PVEAuditor", "users": "ann@corp,bob@corp", "groups": "ops-corp"})
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann"}})
+	return lab, sync
+}
+
+func wantSynced(t *testing.T, lab *protocol.Lab, want string) {
+	t.Helper()
+	var got []string
+	for path, key := range map[string]string{"users": "userid", "groups": "groupid", "acl": "ugid"} {
+		var all []map[string]any
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/access/"+path, nil, &all))
+		for _, each := range all {
+			if id := fmt.Sprint(each[key]); strings.HasSuffix(id, "corp") {
+				got = append(got, path+":"+id[:3])
+			}
+		}
+	}
+	if slices.Sort(got); strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+const allSynced = "acl:ann acl:bob acl:ops groups:ops users:ann users:bob"
+
+func TestRealmSyncNamesWhatItRemoves(t *testing.T) {
+	t.Parallel()
+	const entries = "role PVEAuditor of @ops-corp on /vms, role PVEAuditor of bob@corp on /vms."
+	for _, each := range []struct {
+		change      o
+		shown, left string
+	}{
+		{o{"remove_vanished": "entry"}, "removes group ops-corp, user bob@corp, " + entries, "acl:ann users:ann"},
+		{o{"remove_vanished": "acl"}, "removes " + entries, "acl:ann groups:ops users:ann users:bob"},
+		{o{"remove_vanished": nil, "scope": "users"}, "removes user bob@corp, role PVEAuditor of bob@corp on /vms.", "acl:ann acl:ops groups:ops users:ann"},
+		{o{"remove_vanished": "none", "scope": "users"}, "", allSynced},
+		{o{"dry_run": true}, "", allSynced},
+		{o{"timeouts": o{"update": "9m"}}, "", allSynced},
+	} {
+		lab, sync := syncedLab(t)
+		objecttest.Put(t, lab, "/access/domains/corp", byhand.Params{"sync-defaults-options": "remove-vanished=entry"})
+		objecttest.WantSettled(t, lab, sync, corpSync)
+		step := protocol.Step{Config: objecttest.With(corpSync, each.change)}
+		saved := sync.Save(t, step)
+		if each.shown != "" {
+			saved.Planning.Single(t, "will remove", each.shown)
+		} else if len(saved.Planning) != 0 {
+			t.Errorf("%v: %s", each.change, saved.Planning)
+		}
+		wantSynced(t, lab, allSynced)
+		saved.Apply(t)
+		wantSynced(t, lab, each.left)
+		sync.WantSettled(t, step)
+	}
+}
+
+func TestRealmSyncWithoutADryRun(t *testing.T) {
+	t.Parallel()
+	lab, sync := syncedLab(t)
+	again := protocol.Step{Config: objecttest.With(corpSync, o{"triggers": o{"run": "2"}, "scope": "users"})}
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Down: true})
+	sync.Run(t, again).Planning.Errors().Single(t, "Connection refused")
+
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann"}})
+	realm := objecttest.ImportInNextRun(t, lab, "proxmox_realm", "corp")
+	realm.Save(t, protocol.Step{Config: o{"name": "corp", "ldap": o{"server": "other.example.com", "base_dn": "dc=example", "user_attr": "uid"}}})
+	saved := sync.Save(t, again)
+	saved.Planning.Single(t, "may remove", "user ann@corp, user bob@corp")
+	saved.Apply(t)
+	wantSynced(t, lab, "acl:ann acl:ops groups:ops users:ann")
+	sync.WantSettled(t, again)
+}
+
+func TestRealmSyncWarnsOfGroupsWithPermissions(t *testing.T) {
+	t.Parallel()
+	lab, sync := syncedLab(t)
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann", "bob"}, Groups: map[string][]string{"ops": {"ann"}}})
+	sync.Run(t, protocol.Step{Config: o{"realm": "corp"}}).Planning.Single(t, "may take permissions", "ops-corp")
+}
+
+func TestRealmSyncIsMovedWithoutRunning(t *testing.T) {
+	t.Parallel()
+	lab, _ := syncedLab(t)
+	for _, from := range []string{"proxmox_virtual_environment_realm_sync", "proxmox_realm_sync"} {
+		lab.NextRun(t)
+		sync, diagnostics := lab.Move(t, from, "proxmox_realm_sync", `{"id": "corp", "realm": "corp", "scope": null, "remove_vanished": "acl;entry", "enable_new": false}`)
+		if len(diagnostics) != 0 {
+			t.Fatal(diagnostics)
+		}
+		objecttest.WantSettled(t, lab, sync, objecttest.With(corpSync, o{"enable_new": false}))
+		objecttest.Settle(t, lab, sync, nil)
+	}
+	wantSynced(t, lab, allSynced)
+}

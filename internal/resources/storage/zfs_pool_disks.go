@@ -1,0 +1,149 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+const disksPath proxmox.ObjectPath = "/nodes/{node}/disks/list"
+
+// nodeDisk is a disk of a node, or a partition.
+type nodeDisk struct {
+	device string
+	// serial is the disk's serial number, or else its WWN, or "". A partition has that of its disk.
+	serial string
+	// names are the other names by which a configuration or a pool may refer to it.
+	names []string
+	// use is what it contains, or "" if it is unused.
+	use string
+}
+
+type nodeDisks []nodeDisk
+
+var (
+	partitionNumber = regexp.MustCompile(`\d+$`)
+	partitionLink   = regexp.MustCompile(`-part\d+$`)
+)
+
+// listObjects reads a list, from this run's cache if isCached is set. The result must not be modified.
+func listObjects(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, names map[string]string, query url.Values, isCached bool) ([]proxmox.Object, error) {
+	if isCached {
+		return client.View.List(ctx, at, names, query)
+	}
+	return client.Objects.Read(ctx, at, names, query)
+}
+
+func listDisks(ctx context.Context, client *proxmox.Client, node string, isCached bool) (nodeDisks, error) {
+	entries, err := listObjects(ctx, client, disksPath, map[string]string{"node": node}, url.Values{"include-partitions": {"1"}, "skipsmart": {"1"}}, isCached)
+	byDevice := map[string]proxmox.Object{}
+	for _, entry := range entries {
+		byDevice[entry["devpath"]] = entry
+	}
+	var all nodeDisks
+	for _, device := range slices.Sorted(maps.Keys(byDevice)) {
+		entry := byDevice[device]
+		disk, whole, suffix := nodeDisk{device: device, use: entry["used"]}, entry, ""
+		if entry["parent"] != "" {
+			whole, suffix = byDevice[entry["parent"]], "-part"+partitionNumber.FindString(device)
+		}
+		if wwn := whole["wwn"]; wwn != "" && wwn != "unknown" {
+			disk.serial, disk.names = wwn, []string{"/dev/disk/by-id/wwn-" + wwn + suffix, "/dev/disk/by-id/nvme-" + wwn + suffix}
+		}
+		if serial := whole["serial"]; serial != "" && serial != "unknown" {
+			disk.serial = serial
+		}
+		if link := whole["by_id_link"]; link != "" {
+			disk.names = append(disk.names, link+suffix)
+		}
+		if disk.serial != "" && suffix == "" {
+			disk.names = append(disk.names, disk.serial)
+		}
+		all = append(all, disk)
+	}
+	return all, err
+}
+
+// named returns the disks that have a name. PVE reports only one of a disk's links, and the others end with
+// its serial number too.
+func (all nodeDisks) named(name string) nodeDisks {
+	found := slices.DeleteFunc(slices.Clone(all), func(d nodeDisk) bool { return d.device != name && !slices.Contains(d.names, name) })
+	if len(found) > 0 || !strings.HasPrefix(name, "/dev/disk/by-id/") {
+		return found
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(d nodeDisk) bool {
+		return !slices.Contains(d.names, d.serial) || !strings.HasSuffix(name, "_"+d.serial)
+	})
+}
+
+// serialOf returns the serial number of the disk or partition with a name, or else that name.
+func (all nodeDisks) serialOf(name string) string {
+	for _, each := range []string{name, partitionLink.ReplaceAllString(name, "")} {
+		if found := all.named(each); len(found) > 0 && found[0].serial != "" {
+			return found[0].serial
+		}
+	}
+	return name
+}
+
+// choose returns the disks for a new pool. Each must be unused, or have one of the serial numbers in freed.
+func (all nodeDisks) choose(names, freed []string) (nodeDisks, error) {
+	var chosen nodeDisks
+	for _, name := range names {
+		found := all.named(name)
+		switch {
+		case len(found) == 0:
+			return nil, fmt.Errorf("the node has no disk %q. %s", name, all.offer())
+		case len(found) > 1:
+			return nil, fmt.Errorf("%s is the name of several disks: %s. Use a device name", name, found.devices())
+		case found[0].serial == "":
+			return nil, fmt.Errorf("%s reports neither a serial number nor a WWN, so the apply could not tell it from another disk. "+
+				"Give a virtual disk a serial number, or create the pool in the web interface and import it", name)
+		case found[0].use != "" && !slices.Contains(freed, found[0].serial):
+			return nil, fmt.Errorf("the disk %s (serial number %s) is in use (%s). If its data is not needed, wipe it under Disks in the node's web interface. %s",
+				found[0].device, found[0].serial, found[0].use, all.offer())
+		case slices.ContainsFunc(chosen, func(d nodeDisk) bool { return d.device == found[0].device }):
+			return nil, fmt.Errorf("disks names %s twice. Remove one of the two", found[0].device)
+		}
+		chosen = append(chosen, found[0])
+	}
+	return chosen, nil
+}
+
+// offer returns a sentence, without its period, that names the unused disks.
+func (all nodeDisks) offer() string {
+	var unused []string
+	for _, d := range all {
+		if d.use == "" && d.serial != "" {
+			unused = append(unused, d.serial+" ("+d.device+")")
+		}
+	}
+	if unused == nil {
+		return "The node has no unused disk"
+	}
+	return "These disks are unused: " + objects.JoinNames(unused)
+}
+
+func (all nodeDisks) serials() []string {
+	var serials []string
+	for _, d := range all {
+		serials = append(serials, d.serial)
+	}
+	return serials
+}
+
+// devices returns the device names as PVE's list.
+func (all nodeDisks) devices() string {
+	var devices []string
+	for _, d := range all {
+		devices = append(devices, d.device)
+	}
+	return strings.Join(devices, ",")
+}

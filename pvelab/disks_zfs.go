@@ -1,0 +1,228 @@
+package pvelab
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// zfsPool is a pool that was created on a node's disks. The pools of other storages exist only by name.
+type zfsPool struct {
+	level string
+	disks []*physicalDisk
+}
+
+const (
+	zpoolTime = 2 * time.Second
+	// emptyZpool is the allocated space of a pool without data.
+	emptyZpool = 600 << 10
+)
+
+var leastDisks = map[string]int{"single": 1, "mirror": 2, "raid10": 4, "raidz": 3, "raidz2": 4, "raidz3": 5, "draid": 3, "draid2": 4, "draid3": 5}
+
+func (l *Lab) routeDisks() {
+	const pools = "/nodes/{node}/disks/zfs"
+	l.handle("GET", "/nodes/{node}/disks/list", diskList)
+	l.handle("GET", pools, zpoolList)
+	l.handle("POST", pools, zpoolCreate)
+	l.handle("GET", pools+"/{name}", zpoolStatus)
+	l.handle("DELETE", pools+"/{name}", zpoolDestroy)
+}
+
+// ReplaceZFSDisk simulates `zpool replace`: an unused disk takes the place of the one with a serial number.
+func (f *Faults) ReplaceZFSDisk(name, serial, device string) error {
+	return f.withNode(name, func(_ *Lab, n *node) error {
+		spare, err := n.unusedDisk(device)
+		if err != nil {
+			return err
+		}
+		for _, pool := range n.zpools {
+			if i := slices.IndexFunc(pool.disks, func(d *physicalDisk) bool { return d.Serial == serial }); i >= 0 {
+				pool.disks[i], spare.partitions = spare, zfsPartitions()
+				return nil
+			}
+		}
+		return fmt.Errorf("no pool has the disk %q", serial)
+	})
+}
+
+func zfsPartitions() map[int]string { return map[int]string{1: "ZFS", 9: "ZFS reserved"} }
+
+// storagesOnZpool returns the storages, also deleted ones, that keep their data in a pool.
+func (l *Lab) storagesOnZpool(name string) (found []*storage) {
+	for _, s := range l.lastStorages {
+		if s.kind == typeZFS && strings.HasPrefix(s.config["pool"]+"/", name+"/") || !s.shared && strings.HasPrefix(s.path+"/", "/"+name+"/") {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+func (p *zfsPool) health(n *node) string {
+	if slices.ContainsFunc(p.disks, func(d *physicalDisk) bool { return !slices.Contains(n.disks, d) }) {
+		return "DEGRADED"
+	}
+	return "ONLINE"
+}
+
+func zpoolList(c *call) (any, error) {
+	n, list := c.lab.nodes[c.node], []map[string]any{}
+	for _, name := range sortedKeys(n.zpools) {
+		allocated := int64(emptyZpool)
+		for _, s := range c.lab.storagesOnZpool(name) {
+			for _, v := range s.volumes[c.node] {
+				allocated += v.used
+			}
+		}
+		list = append(list, map[string]any{
+			"name": name, "size": int64(diskSize), "alloc": allocated, "free": diskSize - allocated, "frag": 0, "dedup": 1, "health": n.zpools[name].health(n),
+		})
+	}
+	return list, nil
+}
+
+func vdev(name, state string, children []map[string]any) map[string]any {
+	out := map[string]any{"name": name, "state": state, "read": 0, "write": 0, "cksum": 0, "msg": "", "leaf": 1}
+	if children != nil {
+		out["children"], out["leaf"] = children, 0
+	}
+	return out
+}
+
+func zpoolStatus(c *call) (any, error) {
+	n, name := c.lab.nodes[c.node], c.params.str("name")
+	pool := n.zpools[name]
+	if pool == nil {
+		return nil, fail("command '/sbin/zpool status -P %s' failed: exit code 1", name)
+	}
+	var leaves, top []map[string]any
+	for _, d := range pool.disks {
+		device, state := d.partition(1), "ONLINE"
+		if d.link() != "" {
+			device = d.link() + "-part1"
+		}
+		if !slices.Contains(n.disks, d) {
+			state = "REMOVED"
+		}
+		leaves = append(leaves, vdev(device, state, nil))
+	}
+	health := pool.health(n)
+	switch pool.level {
+	case "single":
+		top = leaves
+	case "raid10":
+		for pair := range slices.Chunk(leaves, 2) {
+			top = append(top, vdev(fmt.Sprint("mirror-", len(top)), health, pair))
+		}
+	case "raidz", "draid":
+		top = append(top, vdev(pool.level+"1-0", health, leaves))
+	default:
+		top = append(top, vdev(pool.level+"-0", health, leaves))
+	}
+	return map[string]any{"name": name, "state": health, "errors": "No known data errors", "leaf": 0, "children": []map[string]any{vdev(name, health, top)}}, nil
+}
+
+// newZpool checks the parameters of a new pool.
+func (c *call) newZpool() (*zfsPool, error) {
+	n, pool := c.lab.nodes[c.node], &zfsPool{level: c.params.str("raidlevel")}
+	least := leastDisks[pool.level]
+	if c.params.has("draid-config") && !strings.HasPrefix(pool.level, "draid") {
+		return nil, fail("draid-config set without using dRAID level")
+	}
+	for _, device := range c.params.list("devices") {
+		disk, err := n.unusedDisk(device)
+		if err != nil {
+			return nil, err
+		}
+		pool.disks = append(pool.disks, disk)
+	}
+	var data, spares int
+	layout := parsePairs(c.params.str("draid-config"))
+	_, _ = fmt.Sscan(layout["data"]+" "+layout["spares"], &data, &spares) // The schema has checked both.
+	switch count := len(pool.disks); {
+	case n.zpools[c.params.str("name")] != nil:
+		return nil, fail("pool '%s' already exists on node '%s'", c.params.str("name"), c.node)
+	case pool.level == "raid10" && count%2 != 0:
+		return nil, fail("raid10 needs an even number of disks")
+	case pool.level == "single" && count > 1:
+		return nil, fail("please give only one disk for single disk mode")
+	case count < least:
+		return nil, fail("%s needs at least %d disks", pool.level, least)
+	case count < least-2+data+spares:
+		return nil, fail("At least %d disks needed for current dRAID config", least-2+data+spares)
+	}
+	return pool, nil
+}
+
+// startDiskTask starts a task that changes a node's disks in one step.
+func (c *call) startDiskTask(kind string, change func(n *node, name string) error) string {
+	return c.lab.startTask(c, c.node, kind, c.params.str("name"), func(t *task) error {
+		err := t.sleep(zpoolTime)
+		if err == nil {
+			c.lab.locked(func() { err = change(c.lab.nodes[c.node], c.params.str("name")) })
+		}
+		return err
+	})
+}
+
+func zpoolCreate(c *call) (any, error) {
+	if _, err := c.newZpool(); err != nil {
+		return nil, err
+	}
+	if c.params.boolean("add_storage") {
+		if err := c.require("/storage", "Datastore.Allocate"); err != nil {
+			return nil, err
+		}
+	}
+	return c.startDiskTask("zfscreate", func(n *node, name string) error {
+		pool, err := c.newZpool()
+		if err != nil {
+			return err
+		}
+		for _, d := range pool.disks {
+			d.partitions = zfsPartitions()
+		}
+		if n.zpools == nil {
+			n.zpools = map[string]*zfsPool{}
+		}
+		n.zpools[name] = pool
+		if c.params.boolean("add_storage") && c.lab.storages[name] == nil {
+			c.lab.addStorage(name, typeZFS, diskSize, map[string]string{"pool": name, "mountpoint": "/" + name, "content": "rootdir,images", "nodes": n.name})
+		}
+		return nil
+	}), nil
+}
+
+// zpoolDestroy destroys a pool whatever it contains. Of an NVMe disk, PVE wipes only the data partition, because it
+// looks for the reserved one under a name without the "p".
+func zpoolDestroy(c *call) (any, error) {
+	if c.params.boolean("cleanup-config") {
+		if err := c.require("/storage", "Datastore.Allocate"); err != nil {
+			return nil, err
+		}
+	}
+	return c.startDiskTask("zfsremove", func(n *node, name string) error {
+		pool := n.zpools[name]
+		if pool == nil {
+			return fail("command 'zpool destroy %s' failed: exit code 1", name)
+		}
+		delete(n.zpools, name)
+		for _, s := range c.lab.storagesOnZpool(name) {
+			delete(s.volumes, n.name)
+			if c.params.boolean("cleanup-config") && s.config["pool"] == name && s.config["nodes"] == n.name {
+				delete(c.lab.storages, s.id)
+			}
+		}
+		for _, d := range pool.disks {
+			switch {
+			case !c.params.boolean("cleanup-disks"):
+			case d.isNVMe():
+				d.partitions[1] = ""
+			default:
+				d.partitions = nil
+			}
+		}
+		return nil
+	}), nil
+}
