@@ -11,6 +11,8 @@ import (
 type zfsPool struct {
 	level string
 	disks []*physicalDisk
+	// written is set by [Faults.WriteToZFSPool].
+	written int64
 }
 
 const (
@@ -47,6 +49,17 @@ func (f *Faults) ReplaceZFSDisk(name, serial, device string) error {
 	})
 }
 
+// WriteToZFSPool sets how many bytes a pool has in addition to the empty volumes of its storages.
+func (f *Faults) WriteToZFSPool(name, pool string, bytes int64) error {
+	return f.withNode(name, func(_ *Lab, n *node) error {
+		if n.zpools[pool] == nil {
+			return fmt.Errorf("no ZFS pool %q", pool)
+		}
+		n.zpools[pool].written = bytes
+		return nil
+	})
+}
+
 func zfsPartitions() map[int]string { return map[int]string{1: "ZFS", 9: "ZFS reserved"} }
 
 // storagesOnZpool returns the storages, also deleted ones, that keep their data in a pool.
@@ -69,7 +82,7 @@ func (p *zfsPool) health(n *node) string {
 func zpoolList(c *call) (any, error) {
 	n, list := c.lab.nodes[c.node], []map[string]any{}
 	for _, name := range sortedKeys(n.zpools) {
-		allocated := int64(emptyZpool)
+		allocated := emptyZpool + n.zpools[name].written
 		for _, s := range c.lab.storagesOnZpool(name) {
 			for _, v := range s.volumes[c.node] {
 				allocated += v.used

@@ -13,7 +13,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-const disksPath proxmox.ObjectPath = "/nodes/{node}/disks/list"
+const (
+	disksPath proxmox.ObjectPath = "/nodes/{node}/disks/list"
+
+	usedByZFS = "ZFS"
+)
 
 // nodeDisk is a disk of a node, or a partition.
 type nodeDisk struct {
@@ -67,6 +71,9 @@ func listDisks(ctx context.Context, client *proxmox.Client, node string, isCache
 			disk.names = append(disk.names, disk.serial)
 		}
 		all = append(all, disk)
+		if i := slices.IndexFunc(all, func(d nodeDisk) bool { return d.device == entry["parent"] }); i >= 0 && disk.use == usedByZFS {
+			all[i].use = usedByZFS // PVE reports only that the disk has partitions.
+		}
 	}
 	return all, err
 }
@@ -106,6 +113,9 @@ func (all nodeDisks) choose(names, freed []string) (nodeDisks, error) {
 		case found[0].serial == "":
 			return nil, fmt.Errorf("%s reports neither a serial number nor a WWN, so the apply could not tell it from another disk. "+
 				"Give a virtual disk a serial number, or create the pool in the web interface and import it", name)
+		case found[0].use == usedByZFS && !slices.Contains(freed, found[0].serial):
+			return nil, fmt.Errorf("the disk %s (serial number %s) has a ZFS pool, which may be exported or destroyed. To keep that pool, use its name and import it: "+
+				"the API cannot rename one. Otherwise destroy it first, and wipe the disk under Disks in the node's web interface. %s", found[0].device, found[0].serial, all.offer())
 		case found[0].use != "" && !slices.Contains(freed, found[0].serial):
 			return nil, fmt.Errorf("the disk %s (serial number %s) is in use (%s). If its data is not needed, wipe it under Disks in the node's web interface. %s",
 				found[0].device, found[0].serial, found[0].use, all.offer())

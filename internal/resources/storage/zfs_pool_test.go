@@ -106,7 +106,7 @@ func TestZFSPoolStaysUnlessConfiguredOtherwise(t *testing.T) {
 	objecttest.Settle(t, lab, pool, objecttest.With(tank, o{"on_destroy": "destroy"}))
 	objecttest.Settle(t, lab, pool, nil)
 	wantZpools(t, lab, "[]")
-	objecttest.PlanOf(t, lab, pool, tank).Single(t, "is in use (partitions)")
+	objecttest.PlanOf(t, lab, pool, tank).Single(t, "has a ZFS pool")
 }
 
 func TestZFSPoolWithVolumesIsNotDestroyed(t *testing.T) {
@@ -140,14 +140,19 @@ func TestZFSPoolWithVolumesIsNotDestroyed(t *testing.T) {
 	}
 }
 
-func TestZFSPoolWithVolumesOfADeletedStorageIsNotDestroyed(t *testing.T) {
+func TestZFSPoolWithUnlistedDataIsNotDestroyed(t *testing.T) {
 	t.Parallel()
-	lab := diskLab(t)
-	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
-	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "data", "type": "zfspool", "pool": "tank"})
-	objecttest.Post(t, lab, "/nodes/pve1/qemu/9000/clone", byhand.Params{"newid": 110, "full": 1, "storage": "data"})
-	objecttest.Call{Method: http.MethodDelete, Path: "/storage/data"}.Send(t, lab)
-	pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "that no storage lists")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := diskLab(t)
+		pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+		saved := pool.Save(t, protocol.Step{})
+		protocol.Must(t, lab.Faults().WriteToZFSPool("pve1", "tank", 2<<30))
+		saved.Apply(t).Errors().Single(t, "2.0 GiB of data that no storage lists")
+		pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "that no storage lists")
+		protocol.Must(t, lab.Faults().WriteToZFSPool("pve1", "tank", 0))
+		objecttest.Settle(t, lab, pool, nil)
+		wantZpools(t, lab, "[]")
+	})
 }
 
 func TestZFSPoolIsDestroyedWithItsGuests(t *testing.T) {
@@ -179,6 +184,16 @@ func TestZFSPoolThatWasRecreatedIsLeftAlone(t *testing.T) {
 		pool.Run(t, protocol.Step{}).Planning.WantContains(t, "another has its name")
 		wantZpools(t, lab, "[{tank}]")
 	}
+}
+
+func TestZFSPoolIsNotDestroyedForAReplacementThatWouldFail(t *testing.T) {
+	t.Parallel()
+	lab, config := diskLab(t), objecttest.With(tank, o{"disks": []any{"S1", "N1"}})
+	protocol.Must(t, lab.Faults().SetDisk("pve1", pvelab.Disk{Device: "/dev/nvme0n1", Serial: "N1"}))
+	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", config)
+	pool.Run(t, protocol.Step{Config: config, Replace: true}).Planning.Errors().Single(t, "/dev/nvme0n1, which would keep its partitions")
+	pool.Run(t, protocol.Step{Config: objecttest.With(config, o{"name": "other"})}).Planning.Errors().Single(t, "cannot rename")
+	objecttest.WantSettled(t, lab, pool, config)
 }
 
 func TestZFSPoolIsNotReplacedForADifference(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 )
@@ -49,6 +50,19 @@ func TestMoveObjectsPlanEmpty(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestMoveKeepsAZFSPool(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	objecttest.AddDisks(t, lab)
+	objecttest.Post(t, lab, "/nodes/pve1/disks/zfs", byhand.Params{"name": "tank", "raidlevel": "single", "devices": "/dev/sdb"})
+	r := moved(t, lab, "proxmox_node_disk_zfs", "proxmox_zfs_pool", `{"id": "pve1/tank", "node_name": "pve1", "name": "tank"}`)
+	config := object{"node": "pve1", "name": "tank", "raid_level": "single", "disks": []any{"/dev/sdb"}, "ashift": 13}
+	if saved := r.Run(t, protocol.Step{Config: config}); saved.Verb != protocol.Update || len(saved.Diagnostics()) != 0 {
+		t.Errorf("got %s, want a silent update: %s", saved.Verb, saved.Diagnostics())
+	}
+	r.WantEmpty(t, config)
 }
 
 func TestMoveKeepsFiles(t *testing.T) {

@@ -15,7 +15,7 @@ var (
 	// recreatable are the kinds whose thing may be destroyed at one address and created at another.
 	recreatable = []string{"acl", "image", "snapshot", "user_token"}
 	// overwritten are the kinds whose create succeeds although their thing exists.
-	overwritten = []string{"firewall", "fence_action", "cluster_options", "node_settings", "apt_repository"}
+	overwritten = []string{"firewall", "fence_action", "cluster_options", "node_settings", "apt_repository", "realm_sync"}
 )
 
 // TestAddresses gives the thing of each resource type a second address in each way, and runs its state

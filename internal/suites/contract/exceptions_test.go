@@ -103,6 +103,10 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"Ceph cannot change it, and a replacement would not keep the pool's data.",
 	},
 	{
+		`zfs_pool/name/.*`, `^the (plan|apply) refuses.*the API cannot rename one`,
+		"A new pool needs disks that are unused in the plan, and the samples keep those of the old one.",
+	},
+	{
 		`vm/seed\.slot/.*`, `^the plan did not show cdrom`,
 		"The seed's old drive stays, empty, since a running VM cannot lose one. The plan shows it in devices.",
 	},

@@ -175,7 +175,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"uploaded.certificate": of(chain).and(o{"private_key_wo": key}).needed(), "private_key_wo": of(key).and(o{"certificate": chain}),
 
 		"zfs_pool.node": of("pve1", "pve2"), "zfs_pool.raid_level": of("mirror", "raidz").and(o{"disks": []any{"S1", "S2", "S3"}}).needed(),
-		"zfs_pool.disks":        of([]any{"S1", "S2"}, []any{"S1", "S2", "S3"}).needed(),
+		"zfs_pool.disks":        of("S1", "S2").and(o{"raid_level": "single"}).needed(),
 		"zfs_pool.on_destroy":   of("wipe", "destroy"),
 		"zfs_pool.draid_data":   of(1, 2).and(o{"raid_level": "draid", "disks": []any{"S1", "S2", "S3"}}),
 		"zfs_pool.draid_spares": of(0, 1).and(o{"raid_level": "draid", "disks": []any{"S1", "S2", "S3"}, "draid_data": 1}),

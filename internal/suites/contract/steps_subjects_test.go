@@ -70,6 +70,7 @@ func sequences(t *testing.T) []*sequence {
 			subject: with("firewall+group", o{"rules": plainRules[:1]}), several: "create update0 destroy", undoes: true, again: partly,
 			changes: []o{{"rules": plainRules, "comment": "Web"}}, byHand: call(http.MethodDelete, "/cluster/firewall/groups/web"),
 		},
+		{subject: with("realm_sync", nil), several: "create update0 update1"}, // The others are the dry runs of the plans.
 		{subject: with("image", o{"url": nil, "source_file": filepath.Join(f.dir, "one.iso")})},
 		{subject: with("seed_iso", nil), changes: []o{{"hostname": "other"}}},
 		{subject: with("snapshot", nil), changes: []o{{"description": "Other"}}},
