@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -75,6 +76,26 @@ func TestRealmSyncNamesWhatItRemoves(t *testing.T) {
 		wantSynced(t, lab, each.left)
 		sync.WantSettled(t, step)
 	}
+}
+
+func TestAccRealmSyncSavedPlanRemovesNoOtherUser(t *testing.T) {
+	target := acctest.OnlyLab(t, "needs a directory")
+	realm := objecttest.LDAPRealm("corp")
+	acctest.Must(t, target.Hand.Call(t.Context(), realm.Method, realm.Path, realm.Params, nil))
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/access/users", byhand.Params{"userid": "ann@corp"}, nil))
+	target.Lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann"}})
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_realm_sync" "it" {
+  realm           = "corp"
+  remove_vanished = "entry"
+}`))
+	acctest.MustRun(t, workspace, "plan", "-out=saved")
+	target.Lab.Faults().SetDirectory("corp", pvelab.Directory{})
+	if _, err := workspace.Run(t.Context(), "apply", "saved"); err == nil {
+		t.Fatal("the apply has removed a user that the plan did not show")
+	}
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "user ann@corp")
+	acctest.EmptyPlan(t, workspace)
 }
 
 func TestRealmSyncWithoutADryRun(t *testing.T) {
