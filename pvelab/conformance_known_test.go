@@ -44,7 +44,6 @@ func omit(endpoint, why string) omission {
 // The first matching omission applies.
 var omissions = []omission{
 	omit(`/(cluster/backup|.*/prunebackups$)`, "backup previews, which the provider does not use"),
-	omit(`/access/domains/{realm}/sync$`, "the lab does not connect to LDAP servers"),
 	omit(`.*/import-metadata$`, "the lab does not parse appliances"),
 	omit(`.*/(vncproxy|monitor|sendkey|vncwebsocket|spiceproxy|termproxy)$`, "the lab's guests have no console"),
 	omit(`.*/rrddata$`, "the lab keeps no performance history"),
