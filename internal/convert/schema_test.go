@@ -19,10 +19,6 @@ func (r *recordedType) mapping(name string) *mapping.Type {
 	return mapping.BPG.Find(name, r.kind == "data")
 }
 
-func isPending(name string) bool {
-	return slices.ContainsFunc(pending, func(each string) bool { return strings.HasPrefix(name, each) })
-}
-
 // TestEveryTypeOfBPGConvertsOrIsListed checks the table and the guide against the recorded schema.
 func TestEveryTypeOfBPGConvertsOrIsListed(t *testing.T) {
 	t.Parallel()
@@ -33,7 +29,6 @@ func TestEveryTypeOfBPGConvertsOrIsListed(t *testing.T) {
 	for _, typ := range recordedSchema(t)[1:] {
 		for _, name := range typ.names {
 			switch found := typ.mapping(name); {
-			case isPending(typ.title()):
 			case found == nil:
 				t.Errorf("the converter does not know the %s %s", typ.kind, name)
 			case found.Stays != "":
@@ -63,7 +58,7 @@ type trial struct {
 func TestEveryArgumentOfBPGInEveryForm(t *testing.T) {
 	t.Parallel()
 	for _, typ := range recordedSchema(t) {
-		if found := typ.mapping(typ.names[0]); isPending(typ.title()) || typ.kind != "provider" && (found == nil || found.Stays != "") {
+		if found := typ.mapping(typ.names[0]); typ.kind != "provider" && (found == nil || found.Stays != "") {
 			continue
 		}
 		t.Run(typ.title(), func(t *testing.T) {
@@ -92,7 +87,7 @@ func TestEveryArgumentOfBPGInEveryForm(t *testing.T) {
 // judge reports a fault of a form, unless it is "" or excused.
 func (c trial) judge(path itemPath, form, fault string, got *convertedFile) {
 	c.t.Helper()
-	if fault == "" || isPending(c.typ.title()+"."+path.String()) {
+	if fault == "" {
 		return
 	}
 	for key := range exceptions[c.typ.title()] {

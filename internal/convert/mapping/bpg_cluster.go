@@ -16,6 +16,7 @@ func storage(kind, object string, own ...[]Row) Type {
 var createsMountPoint = each(unmanaged("create_base_path").unset(expr.True))
 
 var bpgStorages = []Type{
+	bpgZFSPool,
 	{From: "ceph_pool", To: "proxmox_ceph_pool", SameState: true, Rows: rows(
 		same("name application size min_size crush_rule pg_num pg_num_min pg_autoscale_mode target_size_ratio"), each(
 			to("target_size", "target_size_gib").by(gib), dropped("node_name", "a pool belongs to the cluster"),
@@ -59,7 +60,7 @@ var bpgNetworks = []Type{
 	{From: "sdn_vnet", To: "proxmox_sdn_vnet", ImportID: `$id`, Rows: same("id:name zone alias isolate_ports tag vlan_aware")},
 	{From: "sdn_subnet", To: "proxmox_sdn_subnet", SameState: true, Rows: rows(same("cidr vnet dhcp_dns_server dns_zone_prefix gateway snat"),
 		each(to("dhcp_range", "dhcp_ranges").as(`[{ first = $.start_address, last = $.end_address }]`)))},
-	{From: "sdn_controller_evpn", To: "proxmox_sdn_controller", Rows: same("id:name asn:evpn.asn peers:evpn.peers")},
+	{From: "sdn_controller_evpn", To: "proxmox_sdn_controller", Rows: same("id:name asn:evpn.asn peers:evpn.peers fabric:evpn.fabric")},
 	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated, Rows: each(alwaysApplies("on_create"), alwaysApplies("on_destroy"))},
 }
 

@@ -119,7 +119,7 @@ var bpgLookups = []Type{
 		read("type", `§.graphite != null ? "graphite" : §.influxdb != null ? "influxdb" : "opentelemetry"`)),
 	oneOf("hardware_mapping_dir", "directory_mappings", "name", "name comment map:directories"),
 	*MappingLists["pci"],
-	oneOf("sdn_controller_evpn", "sdn_controllers", "id", "asn:evpn.asn peers:evpn.peers"),
+	oneOf("sdn_controller_evpn", "sdn_controllers", "id", "asn:evpn.asn peers:evpn.peers fabric:evpn.fabric"),
 	{From: "sdn_subnet", To: "proxmox_sdn_subnets", Role: Data, Rows: each(dropped("vnet|cidr", namedInReferences), dropped("dhcp_range", "it never selected the subnet")), Reads: []Read{
 		read("gateway", subnet+".gateway"), read("snat", subnet+".snat"),
 		read("dhcp_dns_server", subnet+".dhcp_dns_server"), read("dns_zone_prefix", subnet+".dns_zone_prefix"),
