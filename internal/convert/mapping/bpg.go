@@ -110,7 +110,7 @@ var bpgAccess = []Type{
 	{From: "realm_ldap", To: "proxmox_realm", Reads: reads("id:name"), Rows: rows(same("realm:name comment default"), below("ldap",
 		same("base_dn server1:server server2:fallback_server bind_dn case_sensitive filter group_filter mode port sync_attributes verify"),
 		password("bind_password", "bind_password_wo"), each(to("user_attr", "user_attr").or(`"uid"`))),
-		each(unmanaged("ca_path|cert_key_path|cert_path|ssl_version"), manual("secure", "set `ldap.mode = \"ldaps\"`").unset(expr.False)))},
+		each(unmanaged("ca_path|cert_key_path|cert_path|ssl_version|group_classes|group_dn|group_name_attr|user_classes|sync_defaults_options"), manual("secure", "set `ldap.mode = \"ldaps\"`").unset(expr.False)))},
 	{From: "realm_openid", To: "proxmox_realm", Reads: reads("id:name"), Rows: rows(same("realm:name comment default"), below("openid",
 		same("client_id issuer_url autocreate client_key_wo client_key_wo_version groups_autocreate groups_claim groups_overwrite query_userinfo scopes username_claim"),
 		password("client_key", "client_key_wo")), each(unmanaged("acr_values|audiences|prompt")))},
