@@ -15,12 +15,12 @@ import (
 var subcategories = []struct{ name, pattern string }{
 	{"Virtual machines and containers", `vm|container|template|guests|guest_.*|migrate|(vm|container)_power`},
 	{"Storage and images", `storage|ceph_pool|zfs_pool|volume|image|seed_iso`},
-	{"Backups and snapshots", `backups?|backup_job|snapshot|rollback`},
+	{"Backups and snapshots", `backups?|backup_jobs?|snapshot|rollback`},
 	{"High availability and fencing", `ha|ha_.*|failover|replication.*|fence.*`},
 	{"Network and firewall", `network_.*|sdn_.*|firewall.*`},
 	{"Access control", `acl|groups?|pools?|pool_storage|realm|realm_sync|roles?|users?|user_token|ticket`},
 	{"Certificates", `certificate|acme_.*`},
-	{"Notifications and metrics", `notification_.*|metric_server`},
+	{"Notifications and metrics", `notification_.*|metric_servers?`},
 	{"Cluster and nodes", `connection|cluster_options|nodes?|node_settings|apt_repository|.*_mappings?|pci_devices`},
 }
 
