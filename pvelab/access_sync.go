@@ -3,6 +3,7 @@ package pvelab
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -11,15 +12,24 @@ import (
 // Directory is what the LDAP server of a realm returns.
 type Directory struct {
 	// Users are names without the realm, and Groups has the members of each group.
-	Users  []string
-	Groups map[string][]string
+	Users  []string            `json:"users,omitempty"`
+	Groups map[string][]string `json:"groups,omitempty"`
 	// Down is set while the server refuses connections.
-	Down bool
+	Down bool `json:"down,omitempty"`
 }
 
 // SetDirectory sets what a realm synchronizes. Until then its directory is empty.
 func (f *Faults) SetDirectory(realm string, directory Directory) {
 	f.lab.locked(func() { f.lab.directories[realm] = directory })
+}
+
+func (a *admin) setDirectory(w http.ResponseWriter, r *http.Request) {
+	var directory Directory
+	err := decodeStrict(r, &directory)
+	if err == nil {
+		a.lab.faults.SetDirectory(r.PathValue("realm"), directory)
+	}
+	reply(w, directory, err)
 }
 
 // realmSync is one synchronization. A dry run only writes the log.
@@ -87,9 +97,9 @@ func (s *realmSync) vanish(kind, id string) bool {
 	if purges {
 		s.log("purge %ss '%s' ACL entries", kind, id)
 	}
-	if !s.isDry && (deletes || purges) { // PVE ignores the entries of what does not exist.
+	if !s.isDry { // PVE keeps the entries of a missing user or group, but not those of a missing token.
 		s.lab.dropACL(func(e aclEntry) bool {
-			return e.kind == kind && e.id == id || deletes && e.kind == "token" && strings.HasPrefix(e.id, id+"!")
+			return purges && e.kind == kind && e.id == id || deletes && e.kind == "token" && strings.HasPrefix(e.id, id+"!")
 		})
 	}
 	return deletes && !s.isDry

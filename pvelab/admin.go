@@ -37,6 +37,8 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("DELETE /nodes/{node}", a.onNode((*Faults).RemoveNode))
 	mux.HandleFunc("DELETE /nodes/{node}/directory", a.onNode((*Faults).DeleteNodeDirectory))
 	mux.HandleFunc("PUT /nodes/{node}/directory/{id}", a.moveGuestConfig)
+	mux.HandleFunc("POST /nodes/{node}/disks", a.setDisk)
+	mux.HandleFunc("PUT /directories/{realm}", a.setDirectory)
 	mux.HandleFunc("PUT /storages/{storage}", a.setStorage)
 	mux.HandleFunc("PUT /guests/{id}", a.setGuest)
 	mux.HandleFunc("PUT /replication/{id}", a.setReplication)

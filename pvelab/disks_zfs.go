@@ -9,10 +9,38 @@ import (
 
 // zfsPool is a pool that was created on a node's disks. The pools of other storages exist only by name.
 type zfsPool struct {
-	level string
-	disks []*physicalDisk
+	level   string
+	members []zfsMember
 	// written is set by [Faults.WriteToZFSPool].
 	written int64
+}
+
+// zfsMember is a partition in a pool, with the path under which it was added.
+type zfsMember struct {
+	blockDevice
+	path string
+}
+
+// format gives a device to ZFS, which partitions a whole disk.
+func (b blockDevice) format() zfsMember {
+	if b.number == 0 {
+		b.number, b.disk.partitions = 1, map[int]string{9: "ZFS reserved"}
+	}
+	b.disk.partitions[b.number] = "ZFS"
+	if link := b.disk.link(); link != "" {
+		return zfsMember{b, fmt.Sprint(link, "-part", b.number)}
+	}
+	return zfsMember{b, b.disk.partition(b.number)}
+}
+
+// wipe clears the partition, or the whole disk if its only other partition is the reserved one. PVE does not
+// find that on an NVMe disk, because it looks under a name without the "p".
+func (m zfsMember) wipe() {
+	if d := m.disk; len(d.partitions) == 2 && d.partitions[9] == "ZFS reserved" && !d.isNVMe() {
+		d.partitions = nil
+	} else if d.partitions != nil {
+		d.partitions[m.number] = ""
+	}
 }
 
 const (
@@ -35,13 +63,13 @@ func (l *Lab) routeDisks() {
 // ReplaceZFSDisk simulates `zpool replace`: an unused disk takes the place of the one with a serial number.
 func (f *Faults) ReplaceZFSDisk(name, serial, device string) error {
 	return f.withNode(name, func(_ *Lab, n *node) error {
-		spare, err := n.unusedDisk(device)
+		spare, err := n.unusedDevice(device)
 		if err != nil {
 			return err
 		}
 		for _, pool := range n.zpools {
-			if i := slices.IndexFunc(pool.disks, func(d *physicalDisk) bool { return d.Serial == serial }); i >= 0 {
-				pool.disks[i], spare.partitions = spare, zfsPartitions()
+			if i := slices.IndexFunc(pool.members, func(m zfsMember) bool { return m.disk.Serial == serial }); i >= 0 {
+				pool.members[i] = spare.format()
 				return nil
 			}
 		}
@@ -60,8 +88,6 @@ func (f *Faults) WriteToZFSPool(name, pool string, bytes int64) error {
 	})
 }
 
-func zfsPartitions() map[int]string { return map[int]string{1: "ZFS", 9: "ZFS reserved"} }
-
 // storagesOnZpool returns the storages, also deleted ones, that keep their data in a pool.
 func (l *Lab) storagesOnZpool(name string) (found []*storage) {
 	for _, s := range l.lastStorages {
@@ -73,7 +99,7 @@ func (l *Lab) storagesOnZpool(name string) (found []*storage) {
 }
 
 func (p *zfsPool) health(n *node) string {
-	if slices.ContainsFunc(p.disks, func(d *physicalDisk) bool { return !slices.Contains(n.disks, d) }) {
+	if slices.ContainsFunc(p.members, func(m zfsMember) bool { return !slices.Contains(n.disks, m.disk) }) {
 		return "DEGRADED"
 	}
 	return "ONLINE"
@@ -110,15 +136,12 @@ func zpoolStatus(c *call) (any, error) {
 		return nil, fail("command '/sbin/zpool status -P %s' failed: exit code 1", name)
 	}
 	var leaves, top []map[string]any
-	for _, d := range pool.disks {
-		device, state := d.partition(1), "ONLINE"
-		if d.link() != "" {
-			device = d.link() + "-part1"
-		}
-		if !slices.Contains(n.disks, d) {
+	for _, m := range pool.members {
+		state := "ONLINE"
+		if !slices.Contains(n.disks, m.disk) {
 			state = "REMOVED"
 		}
-		leaves = append(leaves, vdev(device, state, nil))
+		leaves = append(leaves, vdev(m.path, state, nil))
 	}
 	health := pool.health(n)
 	switch pool.level {
@@ -144,16 +167,16 @@ func (c *call) newZpool() (*zfsPool, error) {
 		return nil, fail("draid-config set without using dRAID level")
 	}
 	for _, device := range c.params.list("devices") {
-		disk, err := n.unusedDisk(device)
+		found, err := n.unusedDevice(device)
 		if err != nil {
 			return nil, err
 		}
-		pool.disks = append(pool.disks, disk)
+		pool.members = append(pool.members, zfsMember{blockDevice: found})
 	}
 	var data, spares int
 	layout := parsePairs(c.params.str("draid-config"))
 	_, _ = fmt.Sscan(layout["data"]+" "+layout["spares"], &data, &spares) // The schema has checked both.
-	switch count := len(pool.disks); {
+	switch count := len(pool.members); {
 	case n.zpools[c.params.str("name")] != nil:
 		return nil, fail("pool '%s' already exists on node '%s'", c.params.str("name"), c.node)
 	case pool.level == "raid10" && count%2 != 0:
@@ -193,8 +216,8 @@ func zpoolCreate(c *call) (any, error) {
 		if err != nil {
 			return err
 		}
-		for _, d := range pool.disks {
-			d.partitions = zfsPartitions()
+		for i, m := range pool.members {
+			pool.members[i] = m.format()
 		}
 		if n.zpools == nil {
 			n.zpools = map[string]*zfsPool{}
@@ -207,8 +230,7 @@ func zpoolCreate(c *call) (any, error) {
 	}), nil
 }
 
-// zpoolDestroy destroys a pool whatever it contains. Of an NVMe disk, PVE wipes only the data partition, because it
-// looks for the reserved one under a name without the "p".
+// zpoolDestroy destroys a pool whatever it contains.
 func zpoolDestroy(c *call) (any, error) {
 	if c.params.boolean("cleanup-config") {
 		if err := c.require("/storage", "Datastore.Allocate"); err != nil {
@@ -227,13 +249,9 @@ func zpoolDestroy(c *call) (any, error) {
 				delete(c.lab.storages, s.id)
 			}
 		}
-		for _, d := range pool.disks {
-			switch {
-			case !c.params.boolean("cleanup-disks"):
-			case d.isNVMe():
-				d.partitions[1] = ""
-			default:
-				d.partitions = nil
+		if c.params.boolean("cleanup-disks") {
+			for _, m := range pool.members {
+				m.wipe()
 			}
 		}
 		return nil
