@@ -164,6 +164,14 @@ func (l *Lab) LoginAsRoot(t testing.TB) {
 	l.NextRun(t)
 }
 
+// LoginWithToken makes the provider use a token, in this run and the next ones.
+func (l *Lab) LoginWithToken(t testing.TB, id, secret string) {
+	t.Helper()
+
+	l.config["token_id"], l.config["token_secret"] = id, secret
+	l.NextRun(t)
+}
+
 // Restrict switches the provider to the token of a new user who has only the given privileges by
 // path, such as "VM.Audit VM.PowerMgmt" on "/vms".
 func (l *Lab) Restrict(t *testing.T, rights map[string]string) {

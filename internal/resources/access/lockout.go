@@ -108,14 +108,21 @@ func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 
 // rejectLockout rejects a change that would take from the provider the privilege it needs to revert it.
 func rejectLockout(ctx context.Context, c *objects.Change, at, privilege string, change func(me *caller)) {
-	me, known := callerOf(ctx, c.Client)
+	if why := lostBy(ctx, c.Client, at, privilege, change); why != "" {
+		addLockout(c, why)
+	}
+}
+
+// lostBy returns a sentence if a change would take a privilege from the provider, or else "".
+func lostBy(ctx context.Context, client *proxmox.Client, at, privilege string, change func(me *caller)) string {
+	me, known := callerOf(ctx, client)
 	if !known || !me.hasPrivilege(at, privilege) {
-		return
+		return ""
 	}
-	change(me)
-	if !me.hasPrivilege(at, privilege) {
-		addLockout(c, fmt.Sprintf("The provider would lose %s on %s, and could not revert the change.", privilege, at))
+	if change(me); me.hasPrivilege(at, privilege) {
+		return ""
 	}
+	return fmt.Sprintf("The provider would lose %s on %s, and could not revert the change.", privilege, at)
 }
 
 func addLockout(c *objects.Change, why string) {

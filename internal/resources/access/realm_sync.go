@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -53,7 +54,7 @@ var realmSync = objects.Kind{
 		{
 			Name: "remove_vanished", Source: settings.Local,
 			Form: settings.Text{Formats: []settings.Format{settings.Matching(`none|((acl|entry|properties);)*(acl|entry|properties)`, `"none", or a list such as "acl;entry;properties"`)}},
-			Doc: "What to remove if the directory lacks it, separated by semicolons: `entry` deletes users and groups, `acl` their permissions, and `properties` " +
+			Doc: "What to remove if the directory lacks it, separated by semicolons: `entry` deletes users, with their tokens, and groups, `acl` their permissions, and `properties` " +
 				"the properties of the others, such as a comment. Defaults to the realm's sync options, or else to `none`.",
 		},
 		{Name: "enable_new", Source: settings.Local, Form: settings.Boolean{}, Doc: "Whether new users are enabled. Defaults to the realm's sync options, or else to `true`."},
@@ -121,6 +122,15 @@ func runSync(ctx context.Context, client *proxmox.Client, plan settings.Document
 	params, err := syncParams(ctx, client, plan)
 	if err != nil {
 		return err
+	}
+	if !settings.IsKnown(plan.Values[removesName]) && !settings.IsTrue(plan.Values["dry_run"]) { // The plan could not make a dry run.
+		preview := &syncPreview{realm: plan.Text("realm"), params: maps.Clone(params), isCertain: true}
+		if err := preview.read(ctx, client); err != nil {
+			return err
+		}
+		if why := preview.lockout(ctx, client); why != "" {
+			return errors.New("the sync would lock the provider out, and was not run. " + why)
+		}
 	}
 	return resending(func() error {
 		_, err := client.Objects.Change(ctx, http.MethodPost, syncPath, map[string]string{"realm": plan.Text("realm")}, params)

@@ -1,8 +1,10 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,6 +20,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+const mayRemove = "A realm sync may remove users, groups or permissions"
+
 // changedRealms has the realms that this run creates or changes. A dry run would use their old settings.
 var changedRealms runfacts.Set[string]
 
@@ -27,17 +31,19 @@ func announceRealm(_ context.Context, c *objects.Change) {
 	}
 }
 
-// vanishedLine matches the lines of a sync's log about a user or group that the directory lacks.
-var vanishedLine = regexp.MustCompile(`^(?:remove|purge) (user|group)s? '(.*)'(?: ACL entries)?$`)
+// syncLine matches the lines of a sync's log about a user or group.
+var syncLine = regexp.MustCompile(`^(remove|purge|adding|updating|overwriting) (user|group)s? '(.*)'(?: ACL entries)?$`)
 
 // syncPreview has what a sync concerns. Users and groups are written as the principals of ACL entries.
 type syncPreview struct {
+	realm  string
 	params url.Values
-	// vanished are those that the directory lacks or, unless isCertain is set, all of the realm.
-	vanished  []string
-	isCertain bool
-	// filled are the realm's groups that have members.
-	filled  []string
+	// vanished are those that are deleted or lose their entries, and listed those that the directory has.
+	// Unless isCertain is set, both have all of the realm.
+	vanished, listed map[string]bool
+	isCertain        bool
+	// members has the members of the realm's groups.
+	members map[string][]string
 	entries []proxmox.Object
 }
 
@@ -51,6 +57,9 @@ func planSync(ctx context.Context, c *objects.Change) {
 	c.Plan.SetUnknown(removesName)
 	name := c.Plan.Text("realm")
 	if name == "" {
+		if c.Plan.Text("remove_vanished") != "none" && !settings.IsTrue(c.Plan.Values["dry_run"]) {
+			c.Diags.AddWarning(mayRemove, "The realm is unknown in the plan, so no dry run is possible. To see what the sync removes, refer to the realm's name.")
+		}
 		return
 	}
 	preview, err := previewSync(ctx, c)
@@ -65,20 +74,22 @@ func planSync(ctx context.Context, c *objects.Change) {
 	if settings.IsTrue(c.Plan.Values["dry_run"]) {
 		return
 	}
-	switch me, _ := c.Client.Caller(); {
+	if why := preview.lockout(ctx, c.Client); why != "" {
+		c.Diags.AddError("The sync of realm "+name+" would lock the provider out", why)
+		return
+	}
+	switch {
 	case len(removed) == 0:
 	case !preview.isCertain:
-		c.Diags.AddWarning("A realm sync may remove users, groups or permissions", "The sync of realm "+name+" removes those of these that the directory lacks: "+
+		c.Diags.AddWarning(mayRemove, "The sync of realm "+name+" removes those of these that the directory lacks: "+
 			objects.JoinNames(removed)+". To see which, apply the realm first with -target, and use values that are known in the plan.")
-	case slices.Contains(preview.vanished, me):
-		addLockout(c, "The directory lacks the provider's own user, so the sync would remove it or its permissions.")
 	default:
 		c.Diags.AddWarning("A realm sync will remove users, groups or permissions", "The sync of realm "+name+" removes "+objects.JoinNames(removed)+
 			". To keep them, add them to the directory, or set remove_vanished = \"none\".")
 	}
-	if groups := preview.refilled(); len(groups) > 0 {
+	if groups, leaving := preview.refilled(); len(groups) > 0 {
 		c.Diags.AddWarning("A realm sync may take permissions from members of groups", "Members that the directory does not list leave these groups, which have permissions: "+
-			objects.JoinNames(groups)+". A dry run does not name them. To keep all members, set scope = \"users\".")
+			objects.JoinNames(groups)+". A dry run does not name them. "+leaving+"To keep all members, set scope = \"users\".")
 	}
 }
 
@@ -88,23 +99,32 @@ func previewSync(ctx context.Context, c *objects.Change) (*syncPreview, error) {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return nil, err
 	}
-	p := &syncPreview{params: params, isCertain: err == nil && !changedRealms.Has(c.Client.Facts, name)}
+	p := &syncPreview{realm: name, params: params, isCertain: err == nil && !changedRealms.Has(c.Client.Facts, name)}
 	for key, widest := range map[string]string{"scope": "both", "remove-vanished": "acl;entry"} {
 		if rows.IsUnknown(c.Plan.Values[strings.ReplaceAll(key, "-", "_")]) {
 			params.Set(key, widest)
 			p.isCertain = false
 		}
 	}
-	if err := p.readRealm(ctx, c.Client, name); err != nil || !p.isCertain {
-		return p, err
+	return p, p.read(ctx, c.Client)
+}
+
+// read reads what the sync concerns, with a dry run if isCertain is set.
+func (p *syncPreview) read(ctx context.Context, client *proxmox.Client) error {
+	if err := p.readRealm(ctx, client); err != nil || !p.isCertain {
+		return err
 	}
-	params.Set("dry-run", "1")
-	return p, resending(func() error {
-		log, err := c.Client.Objects.LogOf(ctx, syncPath, map[string]string{"realm": name}, params)
-		p.vanished = nil
+	p.params.Set("dry-run", "1")
+	return resending(func() error {
+		log, err := client.Objects.LogOf(ctx, syncPath, map[string]string{"realm": p.realm}, p.params)
+		p.vanished, p.listed = map[string]bool{}, map[string]bool{}
 		for _, line := range log {
-			if found := vanishedLine.FindStringSubmatch(line); found != nil {
-				p.vanished = append(p.vanished, map[string]string{"group": "@"}[found[1]]+found[2])
+			if found := syncLine.FindStringSubmatch(line); found != nil {
+				set := p.listed
+				if found[1] == "remove" || found[1] == "purge" {
+					set = p.vanished
+				}
+				set[map[string]string{"group": "@"}[found[2]]+found[3]] = true
 			}
 		}
 		return err
@@ -112,7 +132,7 @@ func previewSync(ctx context.Context, c *objects.Change) (*syncPreview, error) {
 }
 
 // readRealm reads the users, groups and ACL entries within the sync's scope.
-func (p *syncPreview) readRealm(ctx context.Context, client *proxmox.Client, name string) error {
+func (p *syncPreview) readRealm(ctx context.Context, client *proxmox.Client) error {
 	var failed [3]error
 	var users, groups []proxmox.Object
 	if p.params.Get("scope") != "groups" {
@@ -121,61 +141,104 @@ func (p *syncPreview) readRealm(ctx context.Context, client *proxmox.Client, nam
 	if p.params.Get("scope") != "users" {
 		groups, failed[1] = client.View.List(ctx, "/access/groups", nil, nil)
 	}
+	all := map[string]bool{}
+	p.vanished, p.listed, p.members = all, all, map[string][]string{}
 	for _, user := range users {
-		if strings.HasSuffix(user["userid"], "@"+name) {
-			p.vanished = append(p.vanished, user["userid"])
+		if p.isOfRealm(user["userid"]) {
+			all[user["userid"]] = true
 		}
 	}
 	for _, group := range groups {
-		if !strings.HasSuffix(group["groupid"], "-"+name) {
-			continue
-		}
-		if p.vanished = append(p.vanished, "@"+group["groupid"]); group["users"] != "" {
-			p.filled = append(p.filled, "@"+group["groupid"])
+		if id := "@" + group["groupid"]; strings.HasSuffix(id, "-"+p.realm) {
+			all[id], p.members[id] = true, strings.FieldsFunc(group["users"], func(r rune) bool { return r == ',' })
 		}
 	}
 	p.entries, failed[2] = inuse.ACLEntries(ctx, client)
 	return errors.Join(failed[:]...)
 }
 
-// removed returns the users and groups that are deleted, and then the ACL entries. A deleted user loses its
-// entries and tokens even without the option acl.
+func (p *syncPreview) isOfRealm(user string) bool { return strings.HasSuffix(user, "@"+p.realm) }
+
+func (p *syncPreview) deletes(principal string) bool {
+	return p.vanished[principal] && strings.Contains(p.params.Get("remove-vanished"), "entry")
+}
+
+// drops reports whether an ACL entry goes. Without the option acl, PVE keeps those of a deleted user or group,
+// but not those of the user's tokens.
+func (p *syncPreview) drops(entry proxmox.Object) bool {
+	principal := entry["principal"]
+	if at := strings.LastIndex(principal, "!"); at > strings.LastIndex(principal, "@") {
+		return p.deletes(principal[:at])
+	}
+	return p.vanished[principal] && strings.Contains(p.params.Get("remove-vanished"), "acl")
+}
+
+// leaves reports whether a member is known to leave a group. Only a sync of users logs those that the directory has.
+func (p *syncPreview) leaves(user, group string) bool {
+	return p.listed[group] && (!p.isOfRealm(user) || p.params.Get("scope") == "both" && !p.listed[user])
+}
+
+// removed returns the users and groups that are deleted, and then the ACL entries.
 func (p *syncPreview) removed() []string {
-	options := p.params.Get("remove-vanished")
-	deletes, purges := strings.Contains(options, "entry"), strings.Contains(options, "acl")
 	var principals, entries []string
-	isVanished := map[string]bool{}
-	for _, principal := range p.vanished {
-		isVanished[principal] = true
-		if group, isGroup := strings.CutPrefix(principal, "@"); deletes && isGroup {
+	for principal := range p.vanished {
+		switch group, isGroup := strings.CutPrefix(principal, "@"); {
+		case !p.deletes(principal):
+		case isGroup:
 			principals = append(principals, "group "+group)
-		} else if deletes {
+		default:
 			principals = append(principals, "user "+principal)
 		}
 	}
 	for _, entry := range p.entries {
-		owner := entry["principal"]
-		if at := strings.LastIndex(owner, "!"); deletes && at > strings.LastIndex(owner, "@") {
-			owner = owner[:at]
-		}
-		if (deletes || purges) && isVanished[owner] {
+		if p.drops(entry) {
 			entries = append(entries, "role "+entry["role"]+" of "+entry["principal"]+" on "+entry["path"])
 		}
 	}
 	slices.Sort(principals)
 	slices.Sort(entries)
-	return append(slices.Compact(principals), entries...)
+	return append(principals, entries...)
 }
 
-// refilled returns the groups with members and permissions whose members the sync replaces.
-func (p *syncPreview) refilled() []string {
-	var groups []string
-	for _, group := range p.filled {
+// refilled returns the groups with members and permissions whose members the sync replaces, and a sentence
+// on the members that are known to leave, or "".
+func (p *syncPreview) refilled() (groups []string, sentence string) {
+	var leaving []string
+	for _, group := range slices.Sorted(maps.Keys(p.members)) {
 		hasEntry := slices.ContainsFunc(p.entries, func(entry proxmox.Object) bool { return entry["principal"] == group })
-		if hasEntry && (!p.isCertain || !slices.Contains(p.vanished, group)) {
-			groups = append(groups, group[1:])
+		if !hasEntry || !p.listed[group] || len(p.members[group]) == 0 {
+			continue
+		}
+		groups = append(groups, group[1:])
+		for _, user := range p.members[group] {
+			if p.isCertain && p.leaves(user, group) {
+				leaving = append(leaving, user+" leaves "+group[1:])
+			}
 		}
 	}
-	slices.Sort(groups)
-	return groups
+	if leaving != nil {
+		sentence = "This much is certain: " + objects.JoinNames(leaving) + ". "
+	}
+	return groups, sentence
+}
+
+// lockout returns why the provider could not run another sync after this one, with the remedy, or "".
+func (p *syncPreview) lockout(ctx context.Context, client *proxmox.Client) string {
+	const remedy = " Correct the directory or the realm's filters, give the provider a user and permissions that the sync leaves, or use other credentials."
+	user, _ := client.Caller()
+	switch {
+	case !p.isCertain:
+		return ""
+	case p.deletes(inuse.UserIDs.Encode(user)):
+		return "The directory lacks the provider's own user, which would be deleted." + remedy
+	}
+	synced := func(me *caller) {
+		me.entries = slices.DeleteFunc(slices.Clone(me.entries), p.drops)
+		me.groups = slices.DeleteFunc(me.groups, func(group string) bool { return p.deletes(group) || p.leaves(me.user, group) })
+	}
+	why := cmp.Or(lostBy(ctx, client, "/access/groups", "User.Modify", synced), lostBy(ctx, client, "/access/realm/"+p.realm, "Realm.AllocateUser", synced))
+	if why == "" {
+		return ""
+	}
+	return why + remedy
 }

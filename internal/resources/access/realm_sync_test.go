@@ -54,10 +54,12 @@ func TestRealmSyncNamesWhatItRemoves(t *testing.T) {
 		change      o
 		shown, left string
 	}{
-		{o{"remove_vanished": "entry"}, "removes group ops-corp, user bob@corp, " + entries, "acl:ann users:ann"},
+		{o{"remove_vanished": "entry"}, "removes group ops-corp, user bob@corp.", "acl:ann acl:bob acl:ops users:ann"},
+		{o{"remove_vanished": "entry;acl"}, "removes group ops-corp, user bob@corp, " + entries, "acl:ann users:ann"},
 		{o{"remove_vanished": "acl"}, "removes " + entries, "acl:ann groups:ops users:ann users:bob"},
-		{o{"remove_vanished": nil, "scope": "users"}, "removes user bob@corp, role PVEAuditor of bob@corp on /vms.", "acl:ann acl:ops groups:ops users:ann"},
+		{o{"remove_vanished": nil, "scope": "users"}, "removes user bob@corp.", "acl:ann acl:bob acl:ops groups:ops users:ann"},
 		{o{"remove_vanished": "none", "scope": "users"}, "", allSynced},
+		{o{"remove_vanished": "none"}, "", allSynced},
 		{o{"dry_run": true}, "", allSynced},
 		{o{"timeouts": o{"update": "9m"}}, "", allSynced},
 	} {
