@@ -390,11 +390,29 @@ func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volu
 // guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
 // VMID.
 func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
+	listed, err := contentOf(ctx, client, storage)
+	return listed.ofGuests(), err
+}
+
+// nodeContent has the volumes and files of a storage by node.
+type nodeContent map[string][]proxmox.Volume
+
+func (all nodeContent) ofGuests() []proxmox.Volume {
+	var found []proxmox.Volume
+	for _, node := range slices.Sorted(maps.Keys(all)) {
+		found = append(found, all[node]...)
+	}
+	found = slices.DeleteFunc(found, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })
+	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
+	return found
+}
+
+func contentOf(ctx context.Context, client *proxmox.Client, storage string) (nodeContent, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var found []proxmox.Volume
+	found := nodeContent{}
 	for _, node := range nodes {
 		if !node.Online() {
 			continue
@@ -411,11 +429,10 @@ func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, slices.DeleteFunc(volumes, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })...)
+		found[node.Node] = volumes
 		if status.Shared {
 			break // Every node sees the same.
 		}
 	}
-	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
 	return found, nil
 }

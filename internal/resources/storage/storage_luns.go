@@ -30,7 +30,11 @@ func checkBaseIsFree(ctx context.Context, c *objects.Change) {
 func usedVolumes(ctx context.Context, c *objects.Change) ([]proxmox.Volume, error) {
 	name := c.State.Text("name")
 	if storageTypeOf(c.State) != "iscsi" {
-		return guestVolumesOn(ctx, c.Client, name)
+		listed, err := contentOf(ctx, c.Client, name)
+		if c.Rechecks {
+			rememberContent(c, listed)
+		}
+		return listed.ofGuests(), err
 	}
 	uses, err := c.Client.View.LUNUses(ctx, func(volid string) bool { return codec.Disk{Volume: volid}.Storage() == name })
 	var volumes []proxmox.Volume

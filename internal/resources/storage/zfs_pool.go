@@ -68,7 +68,7 @@ var zfsPool = objects.Kind{
 		{
 			Name: "disks", Source: settings.Local,
 			Form: settings.TextList{Spelling: diskLines, Validators: []validator.List{listvalidator.SizeAtLeast(1), listvalidator.NoNullValues()}},
-			Doc: "The disks or partitions of a new pool, each as a serial number, a link in `/dev/disk/by-id`, or a device name such as `/dev/sdb`. " +
+			Doc: "The disks or partitions of a new pool, each as a serial number, a WWN, a link in `/dev/disk/by-id`, or a device name such as `/dev/sdb`. " +
 				"A device name may belong to another disk after a reboot." + atCreation,
 		},
 		{
@@ -191,7 +191,7 @@ func plannedDisks(ctx context.Context, c *objects.Change) (nodeDisks, error) {
 	}
 	var freed []string
 	if len(namesakes) > 0 {
-		freed = strings.Split(namesakes[0][serialsName], "\n")
+		freed = all.takenBy(strings.Split(namesakes[0][membersKey], "\n"))
 	}
 	return all.choose(c.Plan.List("disks"), freed)
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
@@ -20,6 +18,8 @@ const (
 
 	// emptyZpoolBytes is more than the metadata that remains in a pool without data.
 	emptyZpoolBytes = 1 << 30
+	// newZpoolBytes is more than the metadata of a pool that was hardly used.
+	newZpoolBytes = 32 << 20
 
 	forgetInstead = "To stop managing the pool instead, use a removed block with destroy = false"
 )
@@ -69,7 +69,7 @@ func checkZpoolReplacement(ctx context.Context, c *objects.Change) error {
 	}
 	chosen, _ := plannedDisks(ctx, c) // The check of the new pool reports an error.
 	for _, disk := range chosen {
-		if disk.use != "" && (onDestroy(c.Plan) != wipePool || strings.HasPrefix(disk.device, "/dev/nvme")) {
+		if disk.use != "" && (onDestroy(c.Plan) != wipePool || disk.isNVMe() && disk.parent == "") {
 			return fmt.Errorf("the new pool needs %s, which would keep its partitions: only on_destroy = %q removes them, and not from an NVMe disk. "+
 				"Destroy the pool first, and wipe the disk under Disks in the node's web interface", disk.device, wipePool)
 		}
@@ -106,33 +106,14 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 	reads := 0
 	return c.Client.Retry(ctx, func() (again bool, err error) {
 		bytes, err := allocatedIn(ctx, c.Client, at)
+		if !c.Rechecks && bytes >= newZpoolBytes && bytes < emptyZpoolBytes {
+			c.Diags.AddWarning("A ZFS pool that is destroyed may not be empty", fmt.Sprintf("ZFS pool %s on %s has %d MiB that no storage lists. That may be metadata, "+
+				"or files or volumes that are lost with it. Check with `zfs list -r %[1]s` on the node.", at["name"], at["node"], bytes>>20))
+		}
 		if reads++; err != nil || bytes < emptyZpoolBytes {
 			return false, err
 		}
 		return c.Rechecks && reads < usageReads, fmt.Errorf("it has %.1f GiB of data that no storage lists, such as the volumes of a deleted storage. "+
 			"Delete the data first (`zfs list -r %s` shows it), or destroy the pool in the web interface. %s", float64(bytes)/(1<<30), at["name"], forgetInstead)
 	})
-}
-
-// volumesOnZpool returns the volumes and files of the storages on a pool: those on one of its datasets, and
-// directories below its usual mount point. With isLenient it skips a storage that cannot be listed.
-func volumesOnZpool(ctx context.Context, client *proxmox.Client, at map[string]string, isLenient bool) ([]proxmox.Volume, error) {
-	storages, err := client.Objects.Read(ctx, storagesPath, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	var found []proxmox.Volume
-	for _, s := range storages {
-		isOnPool := s["type"] == "zfspool" && strings.HasPrefix(s["pool"]+"/", at["name"]+"/") || s["type"] == "dir" && strings.HasPrefix(s["path"]+"/", "/"+at["name"]+"/")
-		if !isOnPool || s["nodes"] != "" && !slices.Contains(strings.Split(s["nodes"], ","), at["node"]) {
-			continue
-		}
-		volumes, err := client.Storage.Content(ctx, at["node"], s["storage"], "")
-		if err != nil && !isLenient {
-			return nil, fmt.Errorf("storage %s is on it, and may have volumes. Enable or delete that storage first. Listing its volumes failed: %w", s["storage"], err)
-		}
-		found = append(found, volumes...)
-	}
-	slices.SortFunc(found, func(a, b proxmox.Volume) int { return strings.Compare(a.VolID, b.VolID) })
-	return found, nil
 }

@@ -18,6 +18,9 @@ import (
 // noCreationTask stands for the task of a pool that was created in a shell, or so long ago that the node has dropped it.
 const noCreationTask = "none"
 
+// membersKey has the paths of a pool's devices, one in each line.
+const membersKey = "members"
+
 func zpoolAt(pool settings.Document) map[string]string {
 	return map[string]string{"node": pool.Text("node"), "name": pool.Text("name")}
 }
@@ -50,14 +53,14 @@ func addZpoolDetails(ctx context.Context, client *proxmox.Client, at map[string]
 	if err != nil {
 		return err
 	}
-	var serials []string
+	var members, serials []string
 	for _, each := range status {
-		pool["errors"] = each["errors"]
-		for _, device := range leavesOf(each) {
-			serials = append(serials, disks.serialOf(device))
-		}
+		pool["errors"], members = each["errors"], leavesOf(each)
 	}
-	pool[serialsName], pool[creationName] = diskLines.Join(serials), noCreationTask
+	for _, device := range members {
+		serials = append(serials, disks.serialOf(device))
+	}
+	pool[membersKey], pool[serialsName], pool[creationName] = diskLines.Join(members), diskLines.Join(serials), noCreationTask
 	query := url.Values{"typefilter": {createZpoolTask}, "source": {"all"}, "limit": {"500"}}
 	tasks, err := listObjects(ctx, client, "/nodes/{node}/tasks", at, query, refresh)
 	var latest codec.UPID

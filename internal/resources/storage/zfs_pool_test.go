@@ -129,7 +129,7 @@ func TestZFSPoolWithVolumesIsNotDestroyed(t *testing.T) {
 				pool.Run(t, step).Planning.Errors().Single(t, "vm-110-disk-0")
 			}
 			objecttest.Put(t, lab, "/storage/data", byhand.Params{"disable": 1})
-			pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "Enable or delete that storage")
+			pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "enable that storage first")
 			wantZpools(t, lab, "[{tank}]")
 			objecttest.Put(t, lab, "/storage/data", byhand.Params{"disable": 0})
 			objecttest.Call{Method: http.MethodDelete, Path: "/nodes/pve1/qemu/110"}.Send(t, lab)
@@ -211,4 +211,55 @@ func TestZFSPoolIsNotReplacedForADifference(t *testing.T) {
 	if saved.Planning.WantContains(t, "only records ashift and disks"); saved.Verb != protocol.Update {
 		t.Errorf("got %s, want an update", saved.Verb)
 	}
+}
+
+// The CLI deletes a storage before the pool that it refers to.
+func TestZFSPoolWithVolumesOfAStorageOfTheSameDestroyStays(t *testing.T) {
+	t.Parallel()
+	for _, isUsed := range []bool{true, false} {
+		lab := diskLab(t)
+		pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+		storage := objecttest.Created(t, lab, "proxmox_storage", o{"name": "data", "zfspool": o{"pool": "tank"}})
+		_, planning := pool.Plan(t, nil)
+		if isUsed {
+			objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "data:0.1"})
+		}
+		if failed := append(planning, storage.Apply(t, nil)...).Errors(); len(failed) != 0 {
+			t.Fatal(failed)
+		}
+		if failed := pool.DestroyUnplanned(t).Errors(); isUsed {
+			failed.Single(t, "data:vm-110-disk-0")
+		}
+		wantZpools(t, lab, map[bool]string{true: "[{tank}]", false: "[]"}[isUsed])
+	}
+}
+
+func TestZFSPoolWithAnotherMountPointIsNotDestroyed(t *testing.T) {
+	t.Parallel()
+	lab := diskLab(t)
+	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "data", "type": "zfspool", "pool": "tank", "mountpoint": "/mnt/big"})
+	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "files", "type": "dir", "path": "/mnt/big/files", "content": "images"})
+	objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "files:1"})
+	pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "vm-110-disk-0")
+}
+
+func TestZFSPoolWithHiddenVolumesIsNotDestroyed(t *testing.T) {
+	t.Parallel()
+	lab := diskLab(t)
+	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "data", "type": "zfspool", "pool": "tank"})
+	objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "data:0.1"})
+	lab.Restrict(t, map[string]string{"/": "Sys.Audit Sys.Modify Datastore.Audit Datastore.Allocate", "/storage/data": "Datastore.Audit Datastore.AllocateSpace"})
+	_, planning := pool.Plan(t, nil)
+	planning.Errors().Single(t, "Datastore.Allocate on /storage/data")
+}
+
+func TestZFSPoolWarnsOfALittleUnlistedData(t *testing.T) {
+	t.Parallel()
+	lab := diskLab(t)
+	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+	protocol.Must(t, lab.Faults().WriteToZFSPool("pve1", "tank", 400<<20))
+	pool.Run(t, protocol.Step{}).Diagnostics().Single(t, "400 MiB")
+	wantZpools(t, lab, "[]")
 }
