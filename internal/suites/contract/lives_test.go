@@ -121,7 +121,7 @@ func (s stand) end(t *testing.T, in *subject, from origin, e ending) verdict {
 		from.make(rec, w)
 		w.look(rec)
 		before := w.facts
-		if len(before.since(empty)) == 0 && !in.storesNothing {
+		if len(before.since(empty)) == 0 && !in.storesNothing && in.kind != "realm_sync" { // Its directory is empty, because a destroy undoes no sync.
 			return []string{"the object does not show in the API paths that the subject reads"}
 		}
 		if e.taint {
