@@ -11,8 +11,16 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
+func (b *body) hasACLs() bool {
+	return slices.ContainsFunc(b.items, func(each *item) bool { return each.name == "acl" && each.content != nil })
+}
+
 // extractACLs turns the acl blocks of a user or group into resources.
 func (t translation) extractACLs(res *resource) {
+	if t.body.hasACLs() && res.ignoresACLs() {
+		t.report.add(res.lifecycleArgument("ignore_changes").SrcRange, Differs, "ignore_changes no longer covers the acl blocks, which have become proxmox_acl: "+
+			"an edit now changes the permissions, and an entry that was removed by hand is granted again")
+	}
 	if slices.ContainsFunc(t.body.items, func(each *item) bool { return each.name == "acl" && each.over != nil }) {
 		t.collectACLs(res)
 		return

@@ -96,7 +96,9 @@ func (s scope) ignoreChanges(res *resource) ignoreList {
 		g.targets = slices.DeleteFunc(g.targets, func(target string) bool { return top.isDecidedByOthers(old, target, res.typ.Rows, content) })
 		ignored.old, ignored.converted = append(ignored.old, old), append(ignored.converted, g.targets...)
 		_, computed := longestRead(res.typ.Reads, steps)
-		s.reportIgnored(each.Range(), source, g, computed > 0 || slices.Contains(computedOnly, steps[0].name))
+		if steps[0].name != "acl" || !content.hasACLs() { // Otherwise extractACLs reports it.
+			s.reportIgnored(each.Range(), source, g, computed > 0 || slices.Contains(computedOnly, steps[0].name))
+		}
 		above := s.file.commentsBetween(from, each.Range().End.Byte)
 		if from = min(s.file.lineEnd(each.Range().End.Byte), list.Range().End.Byte); i+1 < len(list.Exprs) {
 			from = min(from, list.Exprs[i+1].Range().Start.Byte)

@@ -22,7 +22,38 @@ func (t translation) IsInISO() bool {
 			found = true
 		}
 	})
-	return found
+	return found || t.wasImportedFromISO()
+}
+
+// wasImportedFromISO reports whether the state shows that the disk at hand has an image in iso/ which is not downloaded
+// again, such as one of another configuration. An ignored file_id may have another value by now.
+func (t translation) wasImportedFromISO() bool {
+	if t.ignored.hadIgnored("disk.file_id") {
+		return false
+	}
+	disks := t.atPosition
+	if _, isConstant := t.slot.Text(); !isConstant {
+		for _, vm := range t.owner.stored() {
+			disks = append(disks, vm.blocks("disk")...)
+		}
+	}
+	files := map[expr.Expr]bool{}
+	for _, disk := range disks {
+		if file := disk.get("file_id"); strings.Contains(string(file), ":iso/") {
+			files[file] = true
+		}
+	}
+	if len(files) == 0 {
+		return false
+	}
+	for res := range t.module.allResources {
+		if res.diskImage && res.converts() {
+			for _, image := range res.stored() {
+				delete(files, image.get("id"))
+			}
+		}
+	}
+	return len(files) > 0
 }
 
 func cargoOfFile(file *resource, inISO bool) cargo {

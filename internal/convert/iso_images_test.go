@@ -46,3 +46,21 @@ func TestStateShowsWhatAnImageIs(t *testing.T) {
 		"two formats":         {direct, stateOf("bpg/proxmox", qcow2, raw), left},
 	})
 }
+
+func TestStateShowsThatAnotherConfigurationsImageIsInISO(t *testing.T) {
+	const remote = `vm_id = 100; disk {; interface = "scsi0"; file_id = data.terraform_remote_state.a.outputs.image; }`
+	stored := func(file string) string {
+		return `@vm.a {"id": "100", "disk": [{"interface": "scsi0", "file_id": "` + file + `"}]}`
+	}
+	inISO, toDo := stateOf("bpg/proxmox", stored("local:iso/a.img")), []string{"to do: disk.file_id", `disks["scsi0"].import_from,`}
+	checkAll(t, map[string]conversion{
+		"iso":           {block("@vm", "a", remote), inISO, toDo},
+		"computed slot": {block("@vm", "a", `vm_id = 100; disk {; interface = lower(local.slot); file_id = local.image; }`), inISO, toDo},
+		"import":        {block("@vm", "a", remote), stateOf("bpg/proxmox", stored("local:import/a.raw")), []string{"!to do"}},
+		"ignored":       {block("@vm", "a", remote+"; lifecycle { ignore_changes = [disk[0].file_id] }"), inISO, []string{"!to do"}},
+		"downloaded again": {
+			block("@download_file", "a", `content_type = "iso"; url = "a.img"`) + block("@vm", "a", `vm_id = 100; disk {; interface = "scsi0"; file_id = @download_file.a.id; }`),
+			stateOf("bpg/proxmox", stored("local:iso/a.img"), `@download_file.a {"id": "local:iso/a.img", "url": "a.img"}`), []string{"!to do: disk"},
+		},
+	})
+}

@@ -56,8 +56,9 @@ func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
 		}},
 		"ignored acl blocks": {
 			block("@user", "u", `user_id = "u"; lifecycle { ignore_changes = [acl] }; `+grants), stateOf("bpg/proxmox", `@user.u {"acl": [{"path": "/other"}]}`),
-			[]string{"to = proxmox_acl.u[each.key]", "!/other"},
+			[]string{"to = proxmox_acl.u[each.key]", "!/other", "differs: ignore_changes no longer covers the acl blocks", "!nothing here can differ"},
 		},
+		"ignored acl without blocks": {text: block("@user", "u", `user_id = "u"; lifecycle { ignore_changes = [acl] }`), want: []string{"acl is dropped", "!differs: ignore"}},
 		"digest": {
 			"variable \"d\" { default = null }\n" + block("@acme_dns_plugin", "a", `plugin = "a"; digest = var.d`), stateOf("bpg/proxmox", `@acme_dns_plugin.a {"digest": "1f"}`),
 			[]string{"!digest ="},
@@ -132,6 +133,46 @@ func TestWholeGuestsInOutputsAreOneToDo(t *testing.T) {
 			t.Errorf("%s: want one to-do:\n%v", name, result.Findings)
 		}
 	}
+}
+
+func TestReadersOfAWholeResourceAreConverted(t *testing.T) {
+	t.Parallel()
+	got := run(t, tree{
+		"main.tf": requiring("bpg/proxmox") + calling("m", "./m", "") + output("a", `module.m.bridges["a"].node_name`) +
+			output("b", "[for b in module.m.bridges : b.node_name]"),
+		"m/main.tf": block("@network_linux_bridge", "b", `for_each = var.x; node_name = "a"; name = each.key`) +
+			output("bridges", "@network_linux_bridge.b") + output("unread", "@network_linux_bridge.b"),
+	}, options(stateOf("bpg/proxmox", `module.m.@network_linux_bridge.b {"id": "a:vmbr1", "node_name": "a", "name": "vmbr1"}`)))
+	expect(t, got.files["main.tf"], `module.m.bridges["a"].node }`, ": b.node]")
+	expect(t, got.report, "!to do: proxmox", "!to do: check")
+}
+
+func TestPartsFindTheirGuestsAmongTheSameEntries(t *testing.T) {
+	guests := func(name, over string) string {
+		return block("@vm", name, "for_each = "+over+"; name = each.key; vm_id = each.value.id")
+	}
+	ha := func(over string) string {
+		return block("@haresource", "h", "for_each = "+over+`; resource_id = "vm:${each.value.id}"; comment = each.value.why`)
+	}
+	where := func(condition string) string { return "{ for vm in var.vms : vm.name => vm if " + condition + " }" }
+	state := func(haKey string) string {
+		text := stateOf("bpg/proxmox", `@vm.web {"id": "100"}`, `@haresource.h {"id": "vm:100"}`)
+		text = strings.Replace(text, `{"attributes"`, `{"index_key": "a", "attributes"`, 1)
+		return strings.Replace(text, `{"attributes"`, `{"index_key": "`+haKey+`", "attributes"`, 1)
+	}
+	optional := guests("web", where(`var.on && vm.role == "web"`)) + guests("db", where(`var.on && vm.role == "db"`)) + ha(where(`vm.role == "web"`))
+	stays := []string{"haresource.h stays with bpg"}
+	checkAll(t, map[string]conversion{
+		"some guests": {text: guests("web", "var.vms") + ha("{ for k, v in var.vms : k => v if v.ha }"), want: []string{
+			"!stays", "ha = contains([for key, _ in { for k, v in var.vms : k => v if v.ha } : key], each.key) ?",
+		}},
+		"optional guests": {optional, state("a"), []string{"!stays", `vm.role == "web" } : key], each.key) ?`}},
+		"another's guest": {optional, state("b"), stays},
+		"without a state": {text: optional, want: stays},
+		"other keys":      {text: guests("web", "var.vms") + ha("{ for k, v in var.vms : v.name => v if v.ha }"), want: stays},
+		"other entries":   {text: guests("web", where(`vm.role == "a b"`)) + ha(where(`vm.ha && vm.role == "ab"`)), want: stays},
+		"two guests":      {text: guests("web", where("vm.a")) + guests("db", where("vm.b")) + ha(where("vm.a && vm.b")), want: stays},
+	})
 }
 
 func TestImageThatIsDownloadedAgainCanBePlanned(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 )
 
 // convertOutput rewrites an output, and records whether its value has changed. An output may be a
-// whole guest if all of its readers are in this configuration, where they are rewritten.
+// whole resource if all of its readers are in this configuration, where they are rewritten.
 func (s scope) convertOutput(block *hclsyntax.Block) {
 	m, name := s.module, block.Labels[0]
-	if m.isRoot() || m.isOutside() || m.guestOutput(name) == nil {
+	if m.isRoot() || m.isOutside() || m.wholeOutput(name) == nil {
 		s.file.edits = append(s.file.edits, s.outputEdits(block)...)
 	} else {
 		value := block.Body.Attributes["value"]
@@ -27,15 +27,15 @@ func (s scope) convertOutput(block *hclsyntax.Block) {
 		s.report.note(value.SrcRange, "the output's attributes now have other names: its readers in this configuration are converted or listed")
 	}
 	if len(s.report.findings) > 0 {
-		m.changedOutputs[name] = len(s.report.problems()) > 0 || m.guestOutput(name) != nil
+		m.changedOutputs[name] = len(s.report.problems()) > 0 || m.wholeOutput(name) != nil
 	}
 }
 
 // isOutside reports whether a module is outside the root module's directory, so that others may call it.
 func (m *module) isOutside() bool { return strings.HasPrefix(m.dir, "..") }
 
-// guestOutput returns the guest that an output is as a whole, or nil.
-func (m *module) guestOutput(name string) *referent {
+// wholeOutput returns the resource that an output is as a whole, or nil. It must have remained a resource of its own.
+func (m *module) wholeOutput(name string) *referent {
 	key := "output." + name
 	found, known := m.aliases[key]
 	if output, declared := m.outputs[name]; declared && !known {
@@ -46,7 +46,7 @@ func (m *module) guestOutput(name string) *referent {
 		found = scope{module: m}.referentOf(output.node.Body.Attributes["value"].Expr)
 		m.aliases[key] = found
 	}
-	if found == nil || !found.resource.converts() || found.resource.role() != mapping.Guest {
+	if found == nil || !found.resource.converts() || found.resource.role() != mapping.Guest && found.resource.role() != mapping.Moved {
 		return nil
 	}
 	return found
@@ -72,21 +72,21 @@ func (m *module) outputOf(steps []step) (child *module, output string, used int)
 // outputHead is [scope.head] for a reference to a module's output.
 func (s scope) outputHead(steps []step) (*referent, int, expr.Expr) {
 	child, output, used := s.module.outputOf(steps)
-	if child == nil || child.guestOutput(output) == nil || steps[1].splat {
+	if child == nil || child.wholeOutput(output) == nil || steps[1].splat {
 		return nil, 0, ""
 	}
 	text := expr.Expr("")
 	if s.file != nil { // Otherwise only the referent is wanted.
 		text = "module" + s.stepsText(steps[:used])
 	}
-	return child.guestOutput(output), used, text
+	return child.wholeOutput(output), used, text
 }
 
 // reportReaders lists the readers of a module's changed outputs that were not rewritten.
 func (r *run) reportReaders(m *module) {
 	for _, name := range slices.Sorted(maps.Keys(m.changedOutputs)) {
-		guest := m.guestOutput(name)
-		trail := outputTrail{run: r, hasToDo: guest == nil || guest.resource.module.isOutside(), seen: map[outputVisit]bool{}}
+		whole := m.wholeOutput(name)
+		trail := outputTrail{run: r, hasToDo: whole == nil || whole.resource.module.isOutside(), seen: map[outputVisit]bool{}}
 		trail.follow(outputVisit{m, name, m.changedOutputs[name]})
 	}
 }
@@ -116,7 +116,7 @@ func (t *outputTrail) follow(visit outputVisit) {
 		for f, block := range caller.parent.blocks {
 			visitReferences(block.Body, func(at hcl.Range, root string, steps []step) {
 				child, output, _ := caller.parent.outputOf(steps)
-				isRewritten := output == name && m.guestOutput(name) != nil && !steps[1].splat
+				isRewritten := output == name && m.wholeOutput(name) != nil && !steps[1].splat
 				if root != "module" || child != m || steps[0].name != caller.block.Labels[0] || output != "" && output != name || isRewritten {
 					return
 				}

@@ -60,7 +60,11 @@ var (
 
 // vmidKey is equal for resources that are repeated alike and compute a VMID alike, also in "vm:…" and "…-0".
 func (r *resource) vmidKey(vmid hclsyntax.Expression) string {
-	return r.repetitionText() + " " + vmidInID.ReplaceAllString(r.file.source(vmid.Range()), "$1$2")
+	return r.repetitionText() + " " + r.vmidText(vmid)
+}
+
+func (r *resource) vmidText(vmid hclsyntax.Expression) string {
+	return vmidInID.ReplaceAllString(r.file.source(vmid.Range()), "$1$2")
 }
 
 // guestsByVMID returns the converted guests by their vmidKey, which is nil if several share it.
@@ -89,6 +93,9 @@ func (r *resource) attachToGuest(guests map[string]*resource) string {
 	if guest == nil {
 		kind, _ := repetitionOf(r.block.Body)
 		guest, index = guests[r.vmidKey(owner.Expr)], instanceKeys[kind]
+	}
+	if guest == nil {
+		guest = r.guestOfSameEntries(owner.Expr)
 	}
 	if guest == nil || r.hasBehavior() || guest.alias != r.alias {
 		return "it is not plainly part of one converted guest of this module" + byHand

@@ -136,10 +136,29 @@ func (c *convertedFile) with(variables string) *effect {
 	}
 	for _, block := range c.body.Blocks {
 		if len(block.Labels) > 0 && ourSchema()[block.Type+"."+block.Labels[0]] != nil && block.Body.Attributes["provider"] == nil {
-			e.addBlock(block)
+			e.addInstances(block)
 		}
 	}
 	return e
+}
+
+// addInstances adds a block once, or for the one element that its for_each may have.
+func (e *effect) addInstances(block *hclsyntax.Block) {
+	forEach := block.Body.Attributes["for_each"]
+	if forEach == nil {
+		e.addBlock(block)
+		return
+	}
+	entries := e.evaluate(forEach.Expr)
+	if !entries.IsKnown() || entries.IsNull() || !entries.Type().IsObjectType() && !entries.Type().IsMapType() || entries.LengthInt() > 1 {
+		e.faults = append(e.faults, "for_each is no known map with at most one element")
+		return
+	}
+	for key, value := range entries.Elements() {
+		e.ctx.Variables["each"] = cty.ObjectVal(map[string]cty.Value{"key": key, "value": value})
+		e.addBlock(block)
+	}
+	delete(e.ctx.Variables, "each")
 }
 
 func (e *effect) addBlock(block *hclsyntax.Block) {

@@ -71,6 +71,8 @@ var exceptions = map[string]map[string]string{
 	"proxmox_vm":             {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
 	"vm2":                    {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
 	"cloned_vm":              {"cdrom clone cpu disk memory network rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"user":                   {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
+	"group":                  {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"pool_membership":        {"storage_id: variable": "bpg too rejects a membership with neither a guest nor a storage"},
 	"firewall_alias":         {"name: ignore_changes": isKey},
 	"firewall_ipset":         {"name: ignore_changes": isKey},
@@ -85,6 +87,7 @@ var exceptions = map[string]map[string]string{
 const (
 	needsSource = "Proxmox VE too rejects a random number generator without a source"
 	isKey       = "a to-do: the argument becomes a key, which ignore_changes cannot name"
+	isInSet     = "the CLI rejects this with bpg too: the blocks are a set, whose elements have no index"
 	isPresence  = "a note: the argument decides whether the device exists, and ignoring the device would hide its other edits"
 	isWhole     = "a to-do: the attributes of a computed object cannot be renamed one by one"
 	isFilter    = "a to-do: the references apply a filter only if the configuration shows its name"

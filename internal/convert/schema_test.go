@@ -201,8 +201,8 @@ func (c trial) block(path itemPath) {
 
 // ignored checks that ignore_changes names attributes of this provider, which cover the settings that the argument changes.
 func (c trial) ignored(path itemPath, value string, changed []string) {
-	isInSet := slices.ContainsFunc(path[:len(path)-1], func(item *recordedItem) bool { return item.typ == "nested-set" })
-	if c.typ.kind != "resource" || isInSet {
+	isInNestedSet := slices.ContainsFunc(path[:len(path)-1], func(item *recordedItem) bool { return item.typ == "nested-set" })
+	if c.typ.kind != "resource" || isInNestedSet {
 		return
 	}
 	got := c.convert(spelling{c.typ, path, value, ""}.text("lifecycle {\nignore_changes = [" + path.reference() + "]\n}\n"))
