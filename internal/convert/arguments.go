@@ -86,6 +86,9 @@ func (t translation) Get(name string) expr.Expr {
 	}
 	argument.used, argument.read = true, true
 	text := t.text(argument.value)
+	if argument.field != "" {
+		return argument.field.Fill(expr.Facts{}, func(string) expr.Expr { return text })
+	}
 	if vmid, changed := withoutToString(text); changed && t.file.source(argument.value.Range()) != string(text) {
 		text = vmid // An attribute converts it by itself.
 	}

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -83,6 +84,9 @@ func (t translation) blocks(row mapping.Row, out *node) {
 		}
 		blocks, ok := each.asBlocks()
 		if !ok {
+			blocks, ok = t.spread(row, each)
+		}
+		if !ok {
 			continue
 		}
 		each.used = each.used || each.value != nil
@@ -96,6 +100,31 @@ func (t translation) blocks(row mapping.Row, out *node) {
 	if row.Shape == mapping.List && (len(elements.parts) > 0 || len(elements.literal) > 0 || implied) {
 		out.at(t.at.End.Byte, t.pathOf(row.To)...).set(elements.render(), false)
 	}
+}
+
+// spread returns a computed object as a block with an argument for each attribute, if the row only renames them.
+func (t translation) spread(row mapping.Row, object *item) ([]*item, bool) {
+	var names []string
+	for _, inner := range row.Rows {
+		if inner.Shape != mapping.Argument || !inner.Copies() {
+			return nil, false
+		}
+		names = append(names, inner.From)
+	}
+	typ := t.facts().Type(object.value)
+	if row.Shape != mapping.Single || row.When != nil || row.If != "" || typ.IsListType() || typ.IsTupleType() {
+		return nil, false
+	}
+	form := "try($.%s, null)"
+	if typ.IsObjectType() {
+		names, form = slices.Sorted(maps.Keys(typ.AttributeTypes())), "$.%s"
+	}
+	var items []*item
+	for _, name := range names {
+		items = append(items, &item{name: name, at: object.at, value: object.value, field: expr.Form(fmt.Sprintf(form, name))})
+	}
+	object.blocks = []*item{{name: object.name, at: object.at, comments: object.takeComments(), content: newBody(items), whole: object.value}}
+	return object.blocks, true
 }
 
 // imply writes the defaults of a block that is omitted, or is dynamic and so may not occur. If it
@@ -234,6 +263,9 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 		if result.condition = row.When(t); result.condition == expr.False {
 			return result
 		}
+	}
+	if block.whole != nil {
+		result.condition = t.Fill(`$1 != null`, t.text(block.whole))
 	}
 	if row.Scope == mapping.WithSnippet || row.Scope == mapping.WithoutSnippet {
 		result.condition = t.applies(row.Scope)

@@ -30,6 +30,9 @@ type item struct {
 	value hclsyntax.Expression
 	// blocks are what an argument's object, or list of objects, amounts to.
 	blocks []*item
+	// field is set if the argument is an attribute of value, and whole if the block is a computed object.
+	field expr.Form
+	whole hclsyntax.Expression
 
 	// content is that of a block. It is nil once nothing in it needs to be converted.
 	content *body

@@ -59,6 +59,10 @@ func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
 			[]string{"to = proxmox_acl.u[each.key]", "!/other", "differs: ignore_changes no longer covers the acl blocks", "!nothing here can differ"},
 		},
 		"ignored acl without blocks": {text: block("@user", "u", `user_id = "u"; lifecycle { ignore_changes = [acl] }`), want: []string{"acl is dropped", "!differs: ignore"}},
+		"computed object": {
+			text:  "variable \"m\" {\ntype = object({ size = number, balloon = optional(number) })\ndefault = null\n}\n" + block("@cloned_vm", "a", `name = "a"; memory = var.m`),
+			state: stateOf("bpg/proxmox", `@cloned_vm.a {"id": 100}`), want: []string{"memory = var.m != null ? { mib = var.m.size, balloon_mib = var.m.balloon } : null"},
+		},
 		"digest": {
 			"variable \"d\" { default = null }\n" + block("@acme_dns_plugin", "a", `plugin = "a"; digest = var.d`), stateOf("bpg/proxmox", `@acme_dns_plugin.a {"digest": "1f"}`),
 			[]string{"!digest ="},

@@ -34,7 +34,7 @@ var beside = map[string]string{
 	"vm_id container_id":              "node_name",
 	"firewall_rules":                  "rule.type rule.action",
 	"cluster_firewall_security_group": "rule.type rule.action",
-	"rng.max_bytes rng.period":        "rng.source",
+	"rng rng.max_bytes rng.period":    "rng.source",
 	"acl":                             "user_id",
 	"acl.group_id acl.token_id":       "user_id=null",
 	"file":                            "content_type source_file",
@@ -68,9 +68,9 @@ var exceptions = map[string]map[string]string{
 		"network_device.enabled audio_device.enabled watchdog.enabled: ignore_changes": isPresence,
 	},
 	"container":              {"network_interface.enabled: ignore_changes": isPresence},
-	"proxmox_vm":             {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
-	"vm2":                    {"cdrom cpu rng vga: variable": isWhole, "rng.source: variable": needsSource},
-	"cloned_vm":              {"cdrom clone cpu disk memory network rng vga: variable": isWhole, "rng.source: variable": needsSource},
+	"proxmox_vm":             {"cdrom: variable": isWhole, "rng.source: variable": needsSource},
+	"vm2":                    {"cdrom: variable": isWhole, "rng.source: variable": needsSource},
+	"cloned_vm":              {"cdrom clone disk network: variable": isWhole, "rng.source: variable": needsSource},
 	"user":                   {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"group":                  {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"pool_membership":        {"storage_id: variable": "bpg too rejects a membership with neither a guest nor a storage"},
@@ -89,7 +89,7 @@ const (
 	isKey       = "a to-do: the argument becomes a key, which ignore_changes cannot name"
 	isInSet     = "the CLI rejects this with bpg too: the blocks are a set, whose elements have no index"
 	isPresence  = "a note: the argument decides whether the device exists, and ignoring the device would hide its other edits"
-	isWhole     = "a to-do: the attributes of a computed object cannot be renamed one by one"
+	isWhole     = "a to-do: a computed object is converted only if its attributes merely get other names"
 	isFilter    = "a to-do: the references apply a filter only if the configuration shows its name"
 )
 
