@@ -60,7 +60,8 @@ func TestStateShowsThatAnotherConfigurationsImageIsInISO(t *testing.T) {
 		"ignored":       {block("@vm", "a", remote+"; lifecycle { ignore_changes = [disk[0].file_id] }"), inISO, []string{"!to do"}},
 		"downloaded again": {
 			block("@download_file", "a", `content_type = "iso"; url = "a.img"`) + block("@vm", "a", `vm_id = 100; disk {; interface = "scsi0"; file_id = @download_file.a.id; }`),
-			stateOf("bpg/proxmox", stored("local:iso/a.img"), `@download_file.a {"id": "local:iso/a.img", "url": "a.img"}`), []string{"!to do: disk"},
+			stateOf("bpg/proxmox", stored("local:iso/a.img"), `@download_file.a {"id": "local:iso/a.img", "url": "a.img"}`),
+			[]string{"!to do: disk"},
 		},
 	})
 }

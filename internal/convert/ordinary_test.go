@@ -69,7 +69,8 @@ func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
 		},
 		"domains": {
 			block("@acme_certificate", "c", `for_each = var.x; node_name = each.key; domains = each.value`) + output("o", `{ for k, c in @acme_certificate.c : k => c.domains }`),
-			stateOf("bpg/proxmox", `@acme_certificate.c {"node_name": "a"}`), []string{"k => tolist(c.acme.domains)"},
+			stateOf("bpg/proxmox", `@acme_certificate.c {"node_name": "a"}`),
+			[]string{"k => tolist(c.acme.domains)"},
 		},
 		"unused snippet": {text: snippet("u", spare), want: []string{"removed { from = proxmox_virtual_environment_file.u", "differs: no VM has this snippet", "!for the seed"}},
 		"snippet without an instance": {

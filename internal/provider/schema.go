@@ -97,17 +97,6 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "A file that contains the password. It is read again at each login. " +
 					"Environment: `PROXMOX_PASSWORD_FILE`.",
 			},
-			"cluster": schema.StringAttribute{
-				Optional: true,
-				MarkdownDescription: "The expected cluster name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
-					"so a configuration that points at the wrong cluster fails before it changes anything. Requires `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
-			},
-			"previous_cluster": schema.StringAttribute{
-				Optional: true,
-				MarkdownDescription: "The cluster whose resources the connected one takes over, after a new CA, a rebuild or a join: the fingerprint of its CA as the error shows it, " +
-					"its name, or `standalone:<node>`. The state records each resource's cluster, and the provider rejects a resource of another one. " +
-					"Set this for one apply, which records the connected cluster. Environment: `PROXMOX_PREVIOUS_CLUSTER`.",
-			},
 			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. The provider creates, changes and destroys VMs and containers only inside this range. " +
 				"Required by every resource that creates guests. Templates must be outside the range, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
 			"template_range": rangeAttribute("The VMIDs of the templates that the provider manages. The provider creates, changes and destroys templates only inside this range, which must not overlap `vmid_range`. " +
@@ -118,7 +107,25 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			"fence_scope": fenceScopeAttribute(),
 		},
 	}
+	maps.Copy(resp.Schema.Attributes, clusterAttributes())
 	maps.Copy(resp.Schema.Attributes, proxyAttributes())
+}
+
+// clusterAttributes returns the attributes that identify the cluster.
+func clusterAttributes() map[string]schema.Attribute {
+	return map[string]schema.Attribute{
+		"cluster": schema.StringAttribute{
+			Optional: true,
+			MarkdownDescription: "The expected cluster name, or `standalone:<node>` for a node without a cluster. Each endpoint is checked before its first use, " +
+				"so a configuration that points at the wrong cluster fails before it changes anything. Requires `Sys.Audit` on `/`. Environment: `PROXMOX_CLUSTER`.",
+		},
+		"previous_cluster": schema.StringAttribute{
+			Optional: true,
+			MarkdownDescription: "The cluster whose resources the connected one takes over, after a new CA, a rebuild or a join: the fingerprint of its CA as the error shows it, " +
+				"its name, or `standalone:<node>`. The state records each resource's cluster, and the provider rejects a resource of another one. " +
+				"Set this for one apply, which records the connected cluster. Environment: `PROXMOX_PREVIOUS_CLUSTER`.",
+		},
+	}
 }
 
 // proxyAttributes returns the attributes for a reverse proxy in front of the API.

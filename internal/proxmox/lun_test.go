@@ -5,8 +5,10 @@ import "testing"
 func TestNamesOfOneLUN(t *testing.T) {
 	t.Parallel()
 	storages := []StorageConfig{
-		{Storage: "san", Target: "iqn.2003-01.org.example:a"}, {Storage: "again", Target: "iqn.2003-01.org.example:a"},
-		{Storage: "direct", Target: "IQN.2003-01.org.example:A"}, {Storage: "other", Target: "iqn.2003-01.org.example:b"},
+		{Storage: "san", Target: "iqn.2003-01.org.example:a"},
+		{Storage: "again", Target: "iqn.2003-01.org.example:a"},
+		{Storage: "direct", Target: "IQN.2003-01.org.example:A"},
+		{Storage: "other", Target: "iqn.2003-01.org.example:b"},
 	}
 	lun := lunOf("san:0.0.1.scsi-36001405a", storages)
 	for name, want := range map[string]bool{

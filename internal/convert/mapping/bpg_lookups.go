@@ -110,7 +110,8 @@ var bpgLookups = []Type{
 	{From: "acme_plugins", To: "proxmox_acme_plugins", Role: Data, Reads: []Read{{
 		From: "plugins", To: `for plugin in $.acme_plugins`, Lacks: []string{"data", "digest"},
 		Fields: common([]Field{
-			{Name: "plugin", Form: `plugin.name`}, {Name: "type", Form: `plugin.dns == null ? "standalone" : "dns"`},
+			{Name: "plugin", Form: `plugin.name`},
+			{Name: "type", Form: `plugin.dns == null ? "standalone" : "dns"`},
 			{Name: "api", Form: `plugin.dns == null ? null : plugin.dns.api`},
 			{Name: "validation_delay", Form: `plugin.dns == null ? null : plugin.dns.validation_delay_seconds`},
 		}),

@@ -80,6 +80,7 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 // after a concurrent change, because another resource may manage the section's other keys.
 // After an error it restores the sections that it has changed.
 func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, e edit) error {
+	k.forgetPlan(client.Facts, e.plan)
 	written := overwrites{}
 	for lost := 0; ; {
 		err := k.updateSectionsOnce(ctx, client, e, written)

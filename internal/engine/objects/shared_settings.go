@@ -108,6 +108,13 @@ func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, be
 // plannedSettings has the first value that the run plans for each setting of an object with sections.
 var plannedSettings runfacts.Map[string, attr.Value]
 
+// forgetPlan ends the conflicts with a plan that is being applied.
+func (k *Kind) forgetPlan(facts *runfacts.Store, plan settings.Document) {
+	k.eachSet(plan, plan, func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
+		plannedSettings.Delete(facts, k.settingName(plan, at))
+	})
+}
+
 // warnOfSecondResource warns of a setting to which another resource of the run gives another value.
 func (r *Resource) warnOfSecondResource(c *Change) {
 	if r.Kind.Sections == nil || !r.Ready() || r.Kind.id(c.Plan) == "" {

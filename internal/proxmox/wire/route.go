@@ -67,7 +67,7 @@ func misspelled(parent []string, name string) string {
 	case len(parent) == 0 || parent[0] != "nodes":
 	case len(parent) == 1 && !nodeName.MatchString(name):
 		return "a valid node name"
-	case len(parent) == 3 && parent[2] == "storage" && !storageName.MatchString(name):
+	case len(parent) == 3 && parent[len(parent)-1] == "storage" && !storageName.MatchString(name):
 		return "a valid storage name"
 	}
 	return ""

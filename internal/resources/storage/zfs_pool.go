@@ -178,7 +178,7 @@ func createZpool(ctx context.Context, client *proxmox.Client, plan settings.Docu
 // name count as unused: that pool is either in the way, or replaced.
 func plannedDisks(ctx context.Context, c *objects.Change) (nodeDisks, error) {
 	at := zpoolAt(c.Plan)
-	if at["node"] == "" || at["name"] == "" || !settings.IsKnown(c.Plan.Values["disks"]) || !settings.IsFullyKnown(c.Plan.Values["disks"]) {
+	if at["node"] == "" || at["name"] == "" || !settings.IsKnown(c.Plan.Values["disks"]) || !settings.IsFullyKnown(c.Plan.Values["disks"]) { //nolint:contextcheck // It makes no call.
 		return nil, nil
 	}
 	all, err := listDisks(ctx, c.Client, at["node"], true)
@@ -230,7 +230,7 @@ func checkZpool(ctx context.Context, c *objects.Change) {
 // created, and disks may follow a disk that was replaced.
 func warnOfUnchangedZpool(ctx context.Context, c *objects.Change) {
 	var edited []string
-	if names := c.Plan.List("disks"); names != nil && settings.IsFullyKnown(c.Plan.Values["disks"]) && !slices.Equal(names, c.State.List("disks")) {
+	if names := c.Plan.List("disks"); names != nil && settings.IsFullyKnown(c.Plan.Values["disks"]) && !slices.Equal(names, c.State.List("disks")) { //nolint:contextcheck // It makes no call.
 		all, err := listDisks(ctx, c.Client, c.State.Text("node"), true)
 		isForeign := func(name string) bool { return !slices.Contains(c.State.List(serialsName), all.serialOf(name)) }
 		if err == nil && (slices.ContainsFunc(names, isForeign) || len(names) < len(c.State.List("disks"))) {
