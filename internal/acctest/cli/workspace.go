@@ -21,7 +21,6 @@ type Workspace struct {
 	dir        string
 	binary     string
 	env        []string
-	output     func(line []byte)
 	translate  func(string) string
 	attach     string
 	substitute Substitute
@@ -42,8 +41,6 @@ type Options struct {
 	Source string
 	// Env is added to this process's environment.
 	Env []string
-	// Output, if set, receives the CLI's output as it is printed.
-	Output func([]byte)
 	// Translate, if set, transforms configurations before they are written.
 	Translate func(string) string
 	// Attach, if set, is the TF_REATTACH_PROVIDERS value of a provider that is already running. It
@@ -99,7 +96,6 @@ func New(o Options) (*Workspace, error) {
 		travels:    o.SavedPlansTravel,
 		dir:        o.Dir,
 		binary:     o.CLI,
-		output:     o.Output,
 		translate:  o.Translate,
 		attach:     o.Attach,
 		substitute: o.Substitute,
@@ -255,7 +251,7 @@ func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*P
 	cmd.Dir = w.dir
 	cmd.Env = env
 	cmd.WaitDelay = 10 * time.Second
-	output := &recorder{tee: w.output}
+	output := &recorder{}
 	cmd.Stdout, cmd.Stderr = output, output
 	ownGroup(cmd)
 
@@ -307,16 +303,12 @@ func (p *Process) CPU() time.Duration {
 type recorder struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
-	tee func([]byte)
 }
 
 // Write implements io.Writer.
 func (r *recorder) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.tee != nil {
-		r.tee(p)
-	}
 
 	return r.buf.Write(p)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,15 @@ const (
 	example = "examples/demo/main.tf"
 	// speed shortens the lab's clones and boots to a fraction of a second.
 	speed = 20
+)
+
+// The parts of the CLI's output that the demo shows. The error of a failed command has all of it.
+const (
+	results = `^(?:Plan:|No changes\.|Warning:|\S+ complete!|proxmox_\S+: \w+ complete) .*\n`
+	diffs   = `^  # .*\n(?:  .*\n|\n)*?    }\n`
+	outputs = `^\w+ = {\n(?:  .*\n)*}\n`
+	// overrides begins the CLI's warning that the provider comes from bin/, which is the demo's own doing.
+	overrides = "Warning: Provider development overrides"
 )
 
 // demo is one run of the demo: the lab, a client for manual changes, and the CLI.
@@ -44,7 +54,7 @@ func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	}
 	defer func() { _ = lab.Close() }()
 	d := &demo{out: out, lab: lab}
-	d.say("The lab simulates a Proxmox VE cluster of three nodes at %s.", lab.URL())
+	d.say("The lab simulates a Proxmox VE cluster of three nodes at %s. The CLI's output is shortened.", lab.URL())
 	if err := d.prepare(options); err != nil {
 		return err
 	}
@@ -77,11 +87,10 @@ func (d *demo) prepare(options cli.Options) error {
 	if err != nil {
 		return err
 	}
-	options.Output = func(line []byte) { _, _ = d.out.Write(line) }
 	options.Env = []string{
 		"PROXMOX_ENDPOINT=" + d.lab.URL(), "PROXMOX_CA_FILE=" + ca,
 		"PROXMOX_TOKEN_ID=" + id, "PROXMOX_TOKEN_SECRET=" + secret,
-		"PROXMOX_NODE=pve1", "PROXMOX_VMID_RANGE=20000-20999",
+		"PROXMOX_NODE=pve1", "PROXMOX_POOL=terraform", "PROXMOX_VMID_RANGE=20000-20999",
 	}
 	d.workspace, err = cli.New(options)
 	if err != nil {
@@ -93,14 +102,16 @@ func (d *demo) prepare(options cli.Options) error {
 
 func (d *demo) apply(ctx context.Context) error {
 	d.say("Applying %s: cloning three VMs from a template, then resizing, configuring and starting them.", example)
-	_, err := d.workspace.Apply(ctx)
+	output, err := d.workspace.Apply(ctx)
+	d.show(output, results, outputs)
 
 	return err
 }
 
 func (d *demo) planIsEmpty(ctx context.Context) error {
 	d.say("Planning again: there should be no changes.")
-	changes, _, err := d.workspace.Plan(ctx)
+	changes, output, err := d.workspace.Plan(ctx)
+	d.show(output, results)
 	if err != nil {
 		return err
 	}
@@ -116,7 +127,7 @@ func (d *demo) changeManually(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("Changing demo-small (VM %d) manually through the API: a different description and an extra tag.", vmid)
+	d.say("Changing demo-small (VM %d) manually through the API: another tag, and a description, which the configuration leaves open.", vmid)
 
 	config, err := d.hand.Config(ctx, vmid)
 	if err != nil {
@@ -128,7 +139,8 @@ func (d *demo) changeManually(ctx context.Context) error {
 	}
 
 	d.say("The plan shows what differs from the configuration, and nothing else.")
-	changed, _, err := d.workspace.Plan(ctx)
+	changed, output, err := d.workspace.Plan(ctx)
+	d.show(output, results, diffs)
 	if err != nil {
 		return err
 	}
@@ -141,14 +153,17 @@ func (d *demo) changeManually(ctx context.Context) error {
 
 func (d *demo) repair(ctx context.Context) error {
 	d.say("Applying again reverts the change in place.")
-	_, err := d.workspace.Apply(ctx)
+	output, err := d.workspace.Apply(ctx)
+	d.show(output, results)
 
 	return err
 }
 
 func (d *demo) destroy(ctx context.Context) error {
 	d.say("Destroying.")
-	if _, err := d.workspace.Destroy(ctx); err != nil {
+	output, err := d.workspace.Destroy(ctx)
+	d.show(output, results)
+	if err != nil {
 		return err
 	}
 	guests, err := d.hand.Guests(ctx)
@@ -187,6 +202,15 @@ func (d *demo) summary(took time.Duration) {
 		"a destroy, which left nothing behind and the templates untouched.",
 	} {
 		_, _ = fmt.Fprintln(d.out, "  "+strconv.Itoa(i+1)+". "+line)
+	}
+}
+
+// show prints what the patterns match in the output of a command.
+func (d *demo) show(output string, patterns ...string) {
+	for _, part := range regexp.MustCompile("(?m)"+strings.Join(patterns, "|")).FindAllString(output, -1) {
+		if !strings.HasPrefix(part, overrides) {
+			_, _ = io.WriteString(d.out, part)
+		}
 	}
 }
 
