@@ -57,11 +57,13 @@ func checkCourse(t *testing.T, chosen []Course) {
 		object := lab.Manage(t, c.Kind)
 		Settle(t, lab, object, c.Config)
 		for _, change := range c.changes {
+			lab.NextRun(t)
 			plan, diagnostics := object.Plan(t, With(c.Config, change))
 			if plan == nil || plan.Empty() || len(plan.Replace) != 0 {
 				t.Fatalf("%v is not an in-place update: %s", change, diagnostics)
 			}
 			Settle(t, lab, object, With(c.Config, change))
+			lab.NextRun(t)
 			Settle(t, lab, object, c.Config)
 		}
 		if c.driftAttribute != "" {
