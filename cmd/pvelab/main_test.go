@@ -103,8 +103,13 @@ func TestPrintedVariablesReachTheLab(t *testing.T) {
 		t.Errorf("variables: %v", v)
 	}
 	stop()
-	if err := <-ended; err != nil {
-		t.Error(err)
+	select {
+	case err := <-ended:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(timeLimit):
+		t.Fatal("timed out waiting for the lab to stop")
 	}
 	if _, err := os.Stat(v["PROXMOX_CA_FILE"]); !os.IsNotExist(err) {
 		t.Errorf("the CA file was not removed: %v", err)

@@ -46,6 +46,12 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 		stop := syscall.SIGTERM
 		if len(words) == 0 {
 			stop = syscall.SIGHUP // An interactive shell ignores SIGTERM.
+			if signal.Ignored(stop) {
+				// As under nohup. The shell would inherit that, but gets the default for a signal that is caught.
+				discarded := make(chan os.Signal, 1)
+				signal.Notify(discarded, stop)
+				defer signal.Stop(discarded)
+			}
 			words, environment = shell(os.Getenv("SHELL")), append(environment, "PS1=(pvelab) $ ", "ENV=", "BASH_ENV=")
 			_, _ = fmt.Fprintf(messages, "This shell uses a simulated Proxmox VE %s until you exit it. Watch it in a browser at %s/\n", options.Version, lab.URL())
 		}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRunHidesRealClusters(t *testing.T) {
@@ -63,8 +64,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func pvelabRun(ctx context.Context, words ...string) *exec.Cmd {
-	process := exec.CommandContext(ctx, os.Args[0])
+// timeLimit is how long a test waits for pvelab to end.
+const timeLimit = time.Minute
+
+// pvelabRun prepares pvelab run, which a shell starts after the commands of setup.
+func pvelabRun(t *testing.T, setup string, words ...string) *exec.Cmd {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), timeLimit)
+	t.Cleanup(cancel)
+	process := exec.CommandContext(ctx, "sh", "-c", setup+"\n"+`exec "$0"`, os.Args[0])
+	process.WaitDelay = timeLimit // Its child may keep the output open.
 	process.Env = append(os.Environ(), "SHELL=/bin/sh", asCommand+"="+strings.Join(append([]string{"run", "--nodes=1", "--"}, words...), "\n"))
 	return process
 }
@@ -72,21 +81,37 @@ func pvelabRun(ctx context.Context, words ...string) *exec.Cmd {
 func TestRunReportsACommandThatCannotStartLikeAShell(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]int{"no-such-command": 127, "./no-such-command": 127, "./run.go": 126, t.TempDir(): 126} {
-		process := pvelabRun(t.Context(), name)
+		process := pvelabRun(t, "", name)
 		if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != want || !strings.Contains(string(out), name) {
 			t.Errorf("%s: got %v, want the status %d and the command's name: %s", name, err, want, out)
 		}
 	}
 }
 
+// ignoreSIGHUP does what nohup does.
+const ignoreSIGHUP = "trap '' HUP"
+
 func TestSIGTERMHangsUpTheShellAndIsPassedToACommand(t *testing.T) {
 	t.Parallel()
 	const script = "trap 'exit 11' HUP; trap 'exit 12' TERM; kill -TERM $PPID; while kill -0 $PPID; do sleep 0.1; done\n"
 	for want, words := range map[int][]string{11: nil, 12: {"sh"}} {
-		process := pvelabRun(t.Context(), words...)
+		for _, setup := range []string{"", ignoreSIGHUP} {
+			process := pvelabRun(t, setup, words...)
+			process.Stdin = strings.NewReader(script)
+			if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != want {
+				t.Errorf("%q after %q: got %v, want the status %d: %s", words, setup, err, want, out)
+			}
+		}
+	}
+}
+
+func TestIgnoredSIGHUPEndsNeitherTheLabNorACommand(t *testing.T) {
+	t.Parallel()
+	for script, words := range map[string][]string{"kill -HUP $PPID; exit 7": nil, "kill -HUP $PPID $$; exit 7": {"sh"}} {
+		process := pvelabRun(t, ignoreSIGHUP, words...)
 		process.Stdin = strings.NewReader(script)
-		if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != want {
-			t.Errorf("%q: got %v, want the status %d: %s", words, err, want, out)
+		if out, err := process.CombinedOutput(); process.ProcessState.ExitCode() != 7 {
+			t.Errorf("%q: got %v, want the status 7: %s", words, err, out)
 		}
 	}
 }
