@@ -47,9 +47,12 @@ ACC_TEST := TF_ACC=1 $(FLAGS) scripts/with-cli.sh scripts/with-provider.sh $(GO_
 LONGEST := $(addprefix ./internal/,suites/history resources/vm suites/releases suites/contract rolling resources/firewall suites/manual suites/remedies) \
 	$(addprefix ./internal/,resources/container resources/access suites/course resources/seediso resources/image resources/fenceaction) ./pvelab
 
-# Tests wait much for the lab, so there are two packages more than there are cores. A real node gets
-# fewer tests at once.
-PACKAGES_AT_ONCE = $(if $(PROXMOX_ENDPOINT),,-p $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+# Tests wait much for the lab, so there are two packages more than there are cores.
+PACKAGES_AT_ONCE = -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
+
+# A real node gets one package at a time, and REAL_PARALLEL of its tests at once.
+REAL_PARALLEL ?= 2
+ACC_AT_ONCE    = $(if $(PROXMOX_ENDPOINT),-p 1 -parallel $(REAL_PARALLEL),$(PACKAGES_AT_ONCE) -parallel 4)
 
 # Each test is in exactly one of the two suites: see scripts/suite.sh.
 .PHONY: test test-all
@@ -57,7 +60,7 @@ test: ## Run the quick suite: most unit tests, every resource, and a few accepta
 test-all: ## Run all tests that make test leaves out
 test test-all:
 	suite=$$(scripts/suite.sh $@ $(if $(filter ./...,$(PKG)),$(LONGEST)) $(PKG)) && \
-		$(ACC_TEST) $(PACKAGES_AT_ONCE) -parallel 4 $$suite $(TESTFLAGS)
+		$(ACC_TEST) $(ACC_AT_ONCE) $$suite $(TESTFLAGS)
 
 # BASE is the revision to compare with. After CHECK_SECONDS no more tests start.
 BASE          ?= main
@@ -91,7 +94,7 @@ ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.
 # A test waits for the lab half of its time: four at once keep two cores busy.
 .PHONY: acc
 acc: ## Run the acceptance tests with a real CLI, on the lab or on PROXMOX_ENDPOINT
-	TEST_ALWAYS_CLI=1 $(ACC_TEST) $(PACKAGES_AT_ONCE) -parallel 4 -run '$(ACC_RUN)' $(TESTFLAGS) $(ACC_PKG)
+	TEST_ALWAYS_CLI=1 $(ACC_TEST) $(ACC_AT_ONCE) -run '$(ACC_RUN)' $(TESTFLAGS) $(ACC_PKG)
 
 .PHONY: acc-short
 acc-short: ## Run the acceptance tests without the long ones
@@ -127,6 +130,8 @@ qemu-test: ## Customize a Debian image with real cloud-init in QEMU (needs root,
 .PHONY: real
 real: ## Run the acceptance tests, then storm, on the node or cluster of PROXMOX_ENDPOINT
 	@[ -n "$$PROXMOX_ENDPOINT" ] || { echo "PROXMOX_ENDPOINT is not set: see Tests in CONTRIBUTING.md"; exit 1; }
+	@echo "The tests of backups need sendmail on the node: install postfix there if /usr/sbin/sendmail is missing."
+	@echo "Running one package at a time, and $(REAL_PARALLEL) of its tests at once: REAL_PARALLEL sets that number."
 	$(call each,acc storm)
 
 # REAL_CHAOS is the duration in seconds. With REAL_NODES=3, nodes of a cluster are also
