@@ -72,12 +72,20 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 	target := acctest.New(t)
 	config := func(host int, body string) string {
 		return target.Provider() + vmBlock("test", target, "acc-changed", fmt.Sprintf(`
+  agent      = { enabled = true }
+  wait_for   = "agent"
   network    = { net1 = { bridge = "vmbr1" }, net0 = {} }
   cloud_init = { interfaces = { net0 = { ipv4 = { address = "10.0.0.%d/24" } } } }
   %s
 `, host, body))
 	}
 	workspace, vm := applied(t, target, config(5, "tags = [\"a\", \"b\"]\ncpu = { cores = 1 }"))
+	// A guest that still boots would take the next address at once.
+	acctest.Eventually(t, "the guest has its first address", func() bool {
+		var interfaces any
+		path := fmt.Sprintf("/nodes/%s/qemu/%d/agent/network-get-interfaces", target.Node, vmidOf(vm))
+		return target.Hand.Call(t.Context(), http.MethodGet, path, nil, &interfaces) == nil && strings.Contains(fmt.Sprint(interfaces), "ip-address:10.0.0.5 ")
+	})
 	began := starts(t, target, vmidOf(vm))
 	waits := func(want string) {
 		t.Helper()

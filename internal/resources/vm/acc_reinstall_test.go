@@ -68,7 +68,8 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 			t.Errorf("call %d: the VM is %s (%v), want running", kills, status, err)
 		}
 	}
-	if kills-1 != 6 {
+	// Only the lab's count is exact: on a real node, a call may have to be repeated.
+	if kills-1 < 6 || kills-1 > 6 && target.Lab != nil {
 		t.Errorf("the provider was killed at %d calls, want 6: copy, stop, swap, resize, start, delete", kills-1)
 	}
 	acctest.EmptyPlan(t, workspace)

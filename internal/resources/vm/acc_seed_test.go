@@ -353,6 +353,11 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 	if len(kept) > 0 {
 		t.Errorf("these images were deleted, want them kept: %v", kept)
 	}
+	acctest.Eventually(t, "the cluster lists the clone's name", func() bool {
+		listed, err := target.Hand.Guests(ctx)
+		acctest.Must(t, err)
+		return slices.ContainsFunc(listed, func(g byhand.Guest) bool { return g.VMID == target.UnmanagedVMID(1) && g.Name == "by-hand" })
+	})
 	output, err := workspace.Destroy(ctx)
 	if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, "is in use") || !strings.Contains(said, `"by-hand"`) {
 		t.Errorf("want a destroy error that names the clone using the seed, got %v:\n%s", err, output)
