@@ -98,7 +98,7 @@ func providerBinary(t *testing.T) string {
 			return
 		}
 		build.path = filepath.Join(dir, "terraform-provider-proxmox")
-		command := exec.CommandContext(context.Background(), "go", "build", "-ldflags=-s -w", "-o", build.path, "terraform-provider-proxmox") //nolint:gosec // Fixed arguments.
+		command := Command(t, "go", "build", "-ldflags=-s -w", "-o", build.path, "terraform-provider-proxmox")
 		if output, err := command.CombinedOutput(); err != nil {
 			build.err = &cli.ExitError{Command: "go build", Output: string(output)}
 		}

@@ -224,12 +224,16 @@ func (w *Workspace) HasActions(ctx context.Context) bool {
 	return major > 1 || major == 1 && minor >= 14
 }
 
+// timeLimit is how long the CLI may run. It is meant to catch hangs, also on a slow real node.
+const timeLimit = time.Hour
+
 // Process is a started command.
 type Process struct {
 	name     string
 	provider string // the path of its binary.
 	cmd      *exec.Cmd
 	output   *recorder
+	limit    *time.Timer
 	// A command of a [Substitute] has these in place of cmd.
 	wait         func() (output string, code int)
 	killProvider func() error
@@ -263,7 +267,13 @@ func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*P
 		return nil, err
 	}
 
-	return &Process{name: filepath.Base(w.binary) + " " + args[0], provider: w.ProviderPath(), cmd: cmd, output: output}, nil
+	process := &Process{name: filepath.Base(w.binary) + " " + args[0], provider: w.ProviderPath(), cmd: cmd, output: output}
+	process.limit = time.AfterFunc(timeLimit, func() {
+		_, _ = fmt.Fprintf(output, "\nThe command is killed, because it has not ended within %s.\n", timeLimit)
+		_ = process.Kill() // It may just have ended.
+	})
+
+	return process, nil
 }
 
 // Interrupt sends the CLI the same signal as Ctrl-C.
@@ -288,6 +298,7 @@ func (p *Process) Wait() (string, error) {
 		return output, nil
 	}
 	err := p.cmd.Wait()
+	p.limit.Stop()
 	output := p.output.String()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
@@ -38,7 +39,7 @@ func TestShellcheck(t *testing.T) {
 	if err != nil {
 		t.Skip("shellcheck is not installed")
 	}
-	output, err := exec.CommandContext(t.Context(), shellcheck, "--shell=sh", bootstrapScript).CombinedOutput()
+	output, err := acctest.Command(t, shellcheck, "--shell=sh", bootstrapScript).CombinedOutput()
 	if err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}
@@ -148,7 +149,7 @@ func (n *node) try(t *testing.T, env []string, args ...string) (output string, c
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := exec.CommandContext(t.Context(), "sh", append([]string{script}, args...)...)
+	command := acctest.Command(t, "sh", append([]string{script}, args...)...)
 	command.Dir = n.path("work")
 	command.Env = append(slices.Clone(n.env), env...)
 	printed, failure := command.CombinedOutput()

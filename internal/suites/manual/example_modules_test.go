@@ -93,7 +93,7 @@ func twoSites(t *testing.T, dc2 printedLab) string {
 		t.Skip("curl is not installed")
 	}
 	dc1 := startPrintedLab(t, "-version", "8.4")
-	command := exec.CommandContext(t.Context(), checkout.Root+"/examples/two-sites/tests/sites.sh", dc1.file, dc2.file)
+	command := acctest.Command(t, checkout.Root+"/examples/two-sites/tests/sites.sh", dc1.file, dc2.file)
 	command.Stderr = t.Output()
 	sites, err := command.Output()
 	acctest.Must(t, err)

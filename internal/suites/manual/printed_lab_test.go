@@ -33,7 +33,9 @@ var labProgram = sync.OnceValues(func() (string, error) { return buildProgram("c
 // absolute path.
 func buildProgram(directory string) (string, error) {
 	program := filepath.Join(checkout.Root, "bin", "test", filepath.Base(directory))
-	output, err := exec.CommandContext(context.Background(), "go", "build", "-ldflags=-s -w", "-o", program, checkout.Module+"/"+directory).CombinedOutput()
+	ctx, cancel := context.WithTimeout(context.Background(), acctest.CommandLimit)
+	defer cancel()
+	output, err := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", program, checkout.Module+"/"+directory).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", directory, err, output)
 	}
@@ -51,7 +53,7 @@ func startPrintedLab(t *testing.T, flags ...string) printedLab {
 
 	program, err := labProgram()
 	acctest.Must(t, err)
-	command := exec.CommandContext(t.Context(), program, append([]string{"-listen", "127.0.0.1:0", "-speed", "200"}, flags...)...)
+	command := acctest.Command(t, program, append([]string{"-listen", "127.0.0.1:0", "-speed", "200"}, flags...)...)
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
 	output, err := command.StdoutPipe()
 	acctest.Must(t, err)

@@ -40,7 +40,7 @@ func (s scratch) read(t *testing.T, file string) string {
 func (s scratch) run(t *testing.T, program string, args ...string) (string, error) {
 	t.Helper()
 
-	command := exec.CommandContext(t.Context(), program, args...)
+	command := acctest.Command(t, program, args...)
 	command.Dir = string(s)
 	// In a git hook, these would point git at the real repository.
 	command.Env = slices.DeleteFunc(command.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GIT_") })

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -28,7 +27,7 @@ func TestAccUpgradingGuide(t *testing.T) {
 
 	bin := filepath.Dir(workspace.ProviderPath())
 	acctest.Must(t, os.Symlink(os.Getenv("TF_ACC_TERRAFORM_PATH"), filepath.Join(bin, "terraform")))
-	shell := exec.CommandContext(t.Context(), "sh", "-ec", string(commands[1]))
+	shell := acctest.Command(t, "sh", "-ec", string(commands[1]))
 	shell.Dir = workspace.Dir()
 	shell.Env = append(os.Environ(), fmt.Sprintf("PATH=%s%c%s", bin, os.PathListSeparator, os.Getenv("PATH")),
 		"TF_CLI_CONFIG_FILE="+filepath.Join(workspace.Dir(), "cli.tfrc"), "TF_DISABLE_PLUGIN_TLS=1")

@@ -8,7 +8,6 @@ import (
 	"go/types"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -131,7 +130,7 @@ func (f features) addRoutes(files []*ast.File) {
 func (f features) addGoAPI(t *testing.T, root string) {
 	t.Helper()
 
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-f", "{{.Export}}", labPackage)
+	list := acctest.Command(t, "go", "list", "-export", "-f", "{{.Export}}", labPackage)
 	list.Dir, list.Stderr = root, t.Output()
 	file, err := list.Output()
 	acctest.Must(t, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"time"
@@ -51,7 +50,7 @@ func (s *storm) withoutNode(trouble nodeTrouble) {
 	nodes := slices.Sorted(slices.Values(s.target.Nodes(s.t)))
 	node := s.random.IntN(len(nodes))
 	run := func(command string) {
-		cmd := exec.CommandContext(context.Background(), "sh", "-c", command)
+		cmd := acctest.Command(s.t, "sh", "-c", command)
 		cmd.Env = append(os.Environ(), "NODE="+nodes[node], "N="+strconv.Itoa(node+1))
 		if output, err := cmd.CombinedOutput(); err != nil {
 			s.t.Fatalf("%s: %v\n%s", command, err, output)
