@@ -76,7 +76,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	plan.Applied, plan.PendingAtCreation = types.BoolValue(true), types.ListUnknown(types.StringType)
 	if !req.State.Raw.IsNull() {
-		plan.PendingAtCreation = tfbase.Get[model](ctx, req.State, &resp.Diagnostics).PendingAtCreation
+		state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
+		plan.PendingAtCreation = state.PendingAtCreation
+		if sameTriggers(ctx, plan.Triggers, state.Triggers) {
+			plan.Triggers = state.Triggers
+		}
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	if !r.Ready() || resp.Plan.Raw.Equal(req.State.Raw) || !r.MayChange(ctx, req, resp) {

@@ -64,7 +64,7 @@ func objectTypes(t *testing.T) map[string][]o {
 			{"iscsi": o{}},
 			{"esxi": o{"password_wo": "secret"}},
 		},
-		"sdn_zone":       {{"simple": o{}}, {"qinq": o{}}, {"vxlan": o{}}, {"evpn": o{}}},
+		"sdn_zone":       {{"simple": o{}}, {"qinq": o{}}, {"vxlan": o{"peers": []any{"192.0.2.1"}}}, {"evpn": o{}}},
 		"sdn_fabric":     {{"ospf": o{}}},
 		"sdn_controller": {{"bgp": o{}}, {"isis": o{}}},
 		"network_interface": {
