@@ -74,8 +74,10 @@ var exceptions = map[string]map[string]string{
 	"user":                   {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"group":                  {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"pool_membership":        {"storage_id: variable": "bpg too rejects a membership with neither a guest nor a storage"},
-	"firewall_alias":         {"name: ignore_changes": isKey},
-	"firewall_ipset":         {"name: ignore_changes": isKey},
+	"firewall_rules":         {"vm_id container_id: variable": isOfAGuest},
+	"firewall_alias":         {"name: ignore_changes": isKey, "vm_id container_id: variable": isOfAGuest},
+	"firewall_ipset":         {"name: ignore_changes": isKey, "vm_id container_id: variable": isOfAGuest},
+	"firewall_options":       {"vm_id container_id: variable": isOfAGuest},
 	"download_file":          {"checksum_algorithm: variable": "bpg too rejects a checksum whose algorithm is null"},
 	"data.datastores":        {"filters: variable": isWhole},
 	"data.hardware_pci":      {"filters: variable": isWhole},
@@ -96,3 +98,5 @@ const (
 // withoutEffect matches the objects that only group settings, so that an empty one is the same as none.
 var withoutEffect = regexp.MustCompile(`\.(agent|bandwidth_kib|comments|console|cpu|crs|custom|dns|erasure_coding|features|limits|machine|memory|migration|` +
 	`on_destroy|options|retention|root_volume|smbios|startup|stop|timeouts|vga)$|proxmox_cluster_options\.ha$`)
+
+const isOfAGuest = "a firewall that names a guest is taken for a guest's unless the state shows otherwise, so the plan rejects a null"

@@ -79,7 +79,7 @@ func TestLapsedFenceFollowsItsVMWithoutPrecondition(t *testing.T) {
 		step := protocol.Step{Config: config.With(t, "precondition.replication.job", "101-0")}
 
 		byTriggers := step.Config.With(t, "refence", false).With(t, "triggers", protocol.Object{"run": "2"})
-		fence.Run(t, protocol.Step{Config: byTriggers}).Diagnostics().WantContains(t, "no replication job", "set refence = true")
+		fence.Run(t, protocol.Step{Config: byTriggers}).Diagnostics().WantContains(t, "no replication job", "With refence = true")
 		b.wantPower(t, "with triggers", 101, "running")
 		ok(t, fence.Run(t, step).Diagnostics())
 		b.wantPower(t, "with refence", 101, "stopped")

@@ -37,7 +37,7 @@ func TestGuests(t *testing.T) {
 	eachGuest(t, func(t *testing.T, g guest) {
 		withData, size, onRemoval := set(g.disk, g.data), g.disk+".size_gib", g.disk+".on_removal"
 		follow(t, g.subject, []remedy{
-			{"Choose a VMID within it, or omit vmid", set("vmid", 500), either(set("vmid", 20005), omit("vmid"))},
+			{"choose a VMID within it, or omit vmid", set("vmid", 500), either(set("vmid", 20005), omit("vmid"))},
 			{"does not take that guest over", do(applied("vmid", 20000), unmarked, loseState), either(set("vmid", 20001), imports("adopt:20000"))},
 			{"creating the new guest fails: choose another vmid", do(beside(g.subject, g.named("other")), set("vmid", 20000)), either(set("vmid", 20001))},
 			{"import it into this resource with the id", do(apply, later, loseState), either(imports("20000"))},

@@ -38,7 +38,7 @@ func TestImage(t *testing.T) {
 	follow(t, image, []remedy{
 		{"Set url, source_file, appliance or oci_reference", set("file_name", "a.raw"), either(source("a.raw", disk))},
 		{"if it is a raw disk, set a file_name that ends in .raw", source("a.qcow2", disk), either(set("file_name", "a.raw"))},
-		{"Set file_name to a name of letters", source("a (1).raw", disk), either(set("file_name", "a.raw"))},
+		{"to a name of letters", source("a (1).raw", disk), either(set("file_name", "a.raw"))},
 		{
 			"Set file_name to a name with the extension of the file's format",
 			do(source("a.bin", disk), set("file_name", "a.bin")),
