@@ -25,7 +25,7 @@ func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags 
 			if diags.HasError() {
 				return
 			}
-			diags.AddAttributeWarning(path.Root("attestation"), "The fence will rely on its attestation",
+			diags.AddAttributeWarning(path.Root("attestation"), "The fence relies on its attestation",
 				"The target cannot be reached: "+cause.Error()+"\n\nIf that is still so in the apply, nothing is stopped or verified, and what depends on the fence proceeds.")
 			return
 		}

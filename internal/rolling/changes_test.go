@@ -172,7 +172,7 @@ func TestRevertReinstallsAContainerThatIsNotReady(t *testing.T) {
 		status.Store(http.StatusServiceUnavailable)
 		f.apply(t, 1, object{"reinstall": object{"trigger": "2"}, "timeouts": briefly})[0].Applying.WantContains(t, "status 503")
 		status.Store(http.StatusOK)
-		f.plan(t, nil)[0].Planning.WantContains(t, "will be reinstalled")
+		f.plan(t, nil)[0].Planning.WantContains(t, "is reinstalled by this apply")
 		downtime := f.watch()
 		f.mustApply(t, nil)
 		downtime().want(t, 1, 1)

@@ -31,5 +31,5 @@ func WarnLeft(diags *diag.Diagnostics, node, volid, unless string) {
 
 // WarnDue announces an update whose diff does not show that it deletes outdated images.
 func WarnDue(diags *diag.Diagnostics, what string) {
-	diags.AddWarning("An outdated seed will be deleted", "This update deletes "+what+", which an earlier apply had to keep.")
+	diags.AddWarning("An outdated seed is deleted by this apply", "This update deletes "+what+", which an earlier apply had to keep.")
 }

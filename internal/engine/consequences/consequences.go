@@ -29,15 +29,16 @@ const (
 	UserDataRun
 )
 
-// summaries has the summary of each consequence if it is certain, and if it is not.
+// summaries has the summary of each consequence if it is certain, and if it is not. None is in the future tense,
+// because the CLI may print it after the work.
 var summaries = [...]struct{ will, may string }{
-	Restart:               {"{Guest} will be restarted", "{Guest} may be restarted"},
-	Shutdown:              {"{Guest} will be shut down", "{Guest} may be shut down"},
-	LiveMigration:         {"A VM will be migrated live", "A VM may be migrated live"},
-	MigrationWithDowntime: {"{Guest} will be migrated with downtime", "{Guest} may be migrated with downtime"},
-	Disconnection:         {"{Guest} will be disconnected from a network", "{Guest} may be disconnected from a network"},
+	Restart:               {"{Guest} is restarted by this apply", "{Guest} may be restarted"},
+	Shutdown:              {"{Guest} is shut down by this apply", "{Guest} may be shut down"},
+	LiveMigration:         {"A VM is migrated live by this apply", "A VM may be migrated live"},
+	MigrationWithDowntime: {"{Guest} is migrated with downtime by this apply", "{Guest} may be migrated with downtime"},
+	Disconnection:         {"{Guest} is disconnected from a network by this apply", "{Guest} may be disconnected from a network"},
 	Pending:               {"Changes are pending until the {kind} is rebooted", "Changes may be pending until the {kind} is rebooted"},
-	Reinstall:             {"{Guest} will be reinstalled", "{Guest} may be reinstalled"},
+	Reinstall:             {"{Guest} is reinstalled by this apply", "{Guest} may be reinstalled"},
 	Deletion:              {"The update deletes volumes with their data: {guest}", "The update may delete volumes with their data: {guest}"},
 	UserDataRun:           {"The next boot runs the user data again, and creates new SSH host keys", "The next boot may run the user data again, and create new SSH host keys"},
 }

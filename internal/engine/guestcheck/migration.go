@@ -58,10 +58,10 @@ func warnOfMovedAlong(c *guestplan.Change, f *guestplan.Findings, move lifecycle
 	detail := fmt.Sprintf("Their node or allowed_nodes must allow %s, or the next apply migrates them all back. A positive HA affinity rule ties them to %s.",
 		c.Plan.Node(), c.Kind.Describe(c.State))
 	if slices.ContainsFunc(move.Along, func(guest proxmox.Guest) bool { return guest.Kind == guestconfig.KindContainer }) {
-		f.AddWarning("HA will migrate other guests too, and restart running containers: "+move.AlongNames(), detail)
+		f.AddWarning("HA migrates other guests too, and restarts running containers: "+move.AlongNames(), detail)
 		return
 	}
-	f.AddWarning("HA will migrate other VMs too", "They are "+move.AlongNames()+". "+detail)
+	f.AddWarning("HA migrates other VMs too", "They are "+move.AlongNames()+". "+detail)
 }
 
 // checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one

@@ -58,7 +58,7 @@ func (d *Draft) warnSameVMID() {
 	if !d.Kind.IsTemplate(d.Config) || !d.Config.Values["vmid"].Equal(d.State.Values["vmid"]) {
 		return
 	}
-	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template will be replaced under the same VMID, so its clones keep their disks",
-		fmt.Sprintf("Template %d will be replaced under the same VMID, so its clones keep their disks. ", d.State.VMID())+
+	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template is replaced under the same VMID, so its clones keep their disks",
+		fmt.Sprintf("Template %d is replaced under the same VMID, so its clones keep their disks. ", d.State.VMID())+
 			"Clones follow their template when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
 }

@@ -46,7 +46,7 @@ func TestMachineVersionIsPinned(t *testing.T) {
 // An earlier release left a VM in this way: pinned in the configuration and the state, but not in PVE.
 func TestRestartForAnIgnoredMachineVersionIsAnnounced(t *testing.T) {
 	t.Parallel()
-	for reboot, want := range map[string][2]string{"never": {"pending", "pc"}, "auto": {"will be restarted", "pc-i440fx-9.2"}} {
+	for reboot, want := range map[string][2]string{"never": {"pending", "pc"}, "auto": {"is restarted by this apply", "pc-i440fx-9.2"}} {
 		lab := cloneLab(t)
 		vm, config := lab.Manage(t, "proxmox_vm"), protocol.Object{"name": "app", "vmid": 20000, "template": 9000, "reboot": reboot, "machine": protocol.Object{"type": "pc-i440fx-9.2"}, "stop": protocol.Object{"shutdown_timeout": "0s"}}
 		settleWith(t, vm, config, protocol.Create)

@@ -158,7 +158,7 @@ func (k *Kind) warnOfResets(c *Change, foreign foreignValues) {
 		}
 	})
 	if len(reset) > 0 {
-		c.Diags.AddWarning("A setting that somebody else has set will be reset",
+		c.Diags.AddWarning("A setting that somebody else has set is reset by this apply",
 			fmt.Sprintf("The apply resets %s in the %s to the default of Proxmox VE. If another Terraform state sets it too, apply that state afterwards. "+
 				"To keep all current values, replace this resource with a removed block that has destroy = false.", strings.Join(reset, ", "), k.describe(c.State)))
 	}

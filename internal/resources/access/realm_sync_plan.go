@@ -84,7 +84,7 @@ func planSync(ctx context.Context, c *objects.Change) {
 		c.Diags.AddWarning(mayRemove, "The sync of realm "+name+" removes those of these that the directory lacks: "+
 			objects.JoinNames(removed)+". To see which, apply the realm first with -target, and use values that are known in the plan.")
 	default:
-		c.Diags.AddWarning("A realm sync will remove users, groups or permissions", "The sync of realm "+name+" removes "+objects.JoinNames(removed)+
+		c.Diags.AddWarning("A realm sync removes users, groups or permissions", "The sync of realm "+name+" removes "+objects.JoinNames(removed)+
 			". To keep them, add them to the directory, or set remove_vanished = \"none\".")
 	}
 	if groups, leaving := preview.refilled(); len(groups) > 0 {

@@ -69,7 +69,7 @@ func TestRealmSyncNamesWhatItRemoves(t *testing.T) {
 		step := protocol.Step{Config: objecttest.With(corpSync, each.change)}
 		saved := sync.Save(t, step)
 		if each.shown != "" {
-			saved.Planning.Single(t, "will remove", each.shown)
+			saved.Planning.Single(t, "sync removes", each.shown)
 		} else if len(saved.Planning) != 0 {
 			t.Errorf("%v: %s", each.change, saved.Planning)
 		}

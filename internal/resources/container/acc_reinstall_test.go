@@ -71,7 +71,7 @@ func TestAccContainer_reinstall(t *testing.T) {
 				}
 				acctest.Must(t, workspace.Write(next))
 				plan := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
-				for _, part := range []string{"0 to add, 1 to change, 0 to destroy", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt", "will be reinstalled"} {
+				for _, part := range []string{"0 to add, 1 to change, 0 to destroy", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt", "is reinstalled by this apply"} {
 					if !strings.Contains(plan, part) {
 						t.Errorf("the plan does not contain %q:\n%s", part, plan)
 					}

@@ -132,7 +132,7 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 		t.Fatalf("got plan %v, want an in-place update: %s", plan, diagnostics)
 	}
 	plan.After.At(t, "reinstallation").Want(t, object{"rootfs": "rebuilt", "mp0": "kept", "mp1": "rebuilt"})
-	diagnostics.Warnings().WantContains(t, "will be reinstalled", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt")
+	diagnostics.Warnings().WantContains(t, "is reinstalled by this apply", "mp0: kept", "mp1: rebuilt", "rootfs: rebuilt")
 	// The CLI would show an unknown map as if every device were removed.
 	if devices, _ := plan.After["devices"].(object); devices["mp0"] != protocol.Unknown || devices["rootfs"] != protocol.Unknown {
 		t.Errorf("the planned devices are %v, want each slot with an unknown value", plan.After["devices"])

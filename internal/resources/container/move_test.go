@@ -87,7 +87,7 @@ func TestVolumeMoveRestartsRunningContainer(t *testing.T) {
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().WantContains(t, `Container 20000 "db" will be restarted`, "while its volumes move")
+	diagnostics.Warnings().WantContains(t, `Container 20000 "db" is restarted by this apply`, "while its volumes move")
 	if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}

@@ -50,7 +50,7 @@ func TestMoveToAnotherNode(t *testing.T) {
 		apply(t, guest, placed(protocol.Object{"node": "pve1"}))
 		uid, content := guest.State["uid"], lab.Contents(20000)["rootfs"]
 		plan, diagnostics := guest.Plan(t, placed(protocol.Object{"node": "pve2"}))
-		if plan == nil || !strings.Contains(diagnostics.String(), "will be migrated with downtime") || !strings.Contains(diagnostics.String(), "from pve1 to pve2") {
+		if plan == nil || !strings.Contains(diagnostics.String(), "is migrated with downtime by this apply") || !strings.Contains(diagnostics.String(), "from pve1 to pve2") {
 			t.Fatalf("the plan does not announce the migration: %s", diagnostics)
 		}
 		if diagnostics := plan.Apply(t); len(diagnostics.Errors()) != 0 {

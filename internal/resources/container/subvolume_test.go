@@ -135,7 +135,7 @@ func TestRevertingUndoesAnUnfinishedReinstall(t *testing.T) {
 			if after := lab.Contents(20000); !maps.Equal(after, before) || vmids(t, lab) != "[{20000}]" || statusOf(t, lab) != "running" {
 				t.Errorf("containers %s, status %v, data %v; want only 20000, running, with %v", vmids(t, lab), statusOf(t, lab), after, before)
 			}
-			saved.Planning.WantContains(t, "will be undone")
+			saved.Planning.WantContains(t, "is undone by this apply")
 			guest.WantSettled(t, step)
 		})
 	}
@@ -152,7 +152,7 @@ func TestRevertingFinishesAReinstallThatDeletedAVolume(t *testing.T) {
 	do(t, lab, "DELETE", "/nodes/pve1/storage/local-lvm/content/vm-20000-disk-0")
 
 	saved := guest.Run(t, protocol.Step{Config: keeping(nil)})
-	saved.Planning.WantContains(t, "will be finished")
+	saved.Planning.WantContains(t, "is finished by this apply")
 	wantRebuilt(t, lab, before)
 }
 

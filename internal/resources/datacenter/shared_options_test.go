@@ -12,7 +12,7 @@ import (
 const (
 	takesOver = "takes over a setting"
 	contested = "keeps changing a setting"
-	resets    = "will be reset"
+	resets    = "is reset by this apply"
 )
 
 // sharedSetting is a setting that two states can give different values.

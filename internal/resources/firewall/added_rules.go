@@ -53,7 +53,7 @@ func (c *check) addedRules() {
 // warnOfRemovedRules warns of rules that the configuration never had.
 func (c *check) warnOfRemovedRules(rules []string) {
 	if len(rules) > 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), "Firewall rules that are not in the configuration will be removed",
+		c.diags.AddAttributeWarning(path.Root("rules"), "Firewall rules that are not in the configuration are removed by this apply",
 			fmt.Sprintf("%d %s of %s will be removed: %s. ", len(rules), explain.Plural(len(rules), "rule", "rules"), c.scope, strings.Join(rules, "; "))+
 				"To keep what was added outside Terraform, add it to rules, or set ownership = \"tagged\". Without that setting, this resource manages the whole list.")
 	}

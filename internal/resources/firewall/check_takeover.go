@@ -53,7 +53,7 @@ func (c *check) takeoverOfNames(ctx context.Context) {
 	})
 	lost := slices.Concat(c.lostMembers(ctx, addedNames(c.want.sets, was.sets)), c.lostAddresses(ctx, aliases))
 	if len(lost) > 0 {
-		c.diags.AddWarning("Existing IP sets or aliases will be overwritten",
+		c.diags.AddWarning("Existing IP sets or aliases are overwritten by this apply",
 			fmt.Sprintf("The apply takes over IP sets or aliases of %s, and removes what the configuration lacks: %s. ", c.scope, strings.Join(lost, ", "))+
 				"Add to the configuration what should stay, or choose another name.")
 	}

@@ -32,7 +32,7 @@ func warnOfUnshownDomains(ctx context.Context, c *objects.Change) {
 		}
 	}
 	if len(unshown) > 0 {
-		c.Diags.AddAttributeWarning(path.Root("acme").AtName("domains"), "Existing ACME domains will be removed",
+		c.Diags.AddAttributeWarning(path.Root("acme").AtName("domains"), "Existing ACME domains are removed by this apply",
 			"The apply removes ACME domains of node "+node+" that the diff does not show: "+strings.Join(unshown, ", ")+". To keep them, add them to acme.domains.")
 	}
 }

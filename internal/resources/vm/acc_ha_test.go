@@ -100,7 +100,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 
 		// HA follows power and ha.state, and the plan announces it.
-		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "will be shut down")
+		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "is shut down by this apply")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
 		apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }"))

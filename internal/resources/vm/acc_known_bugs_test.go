@@ -106,7 +106,7 @@ func TestAccVM_changedWhileRunning(t *testing.T) {
 		t.Errorf("the VM was restarted: %d tasks, then %d", began, now)
 	}
 	output = apply(t, workspace, config(6, "tags = [\"c\"]\ncpu = { cores = 2 }\nmemory = { mib = 4096 }\nreboot = \"auto\""))
-	wantInOutput(t, output, "will be restarted", "memory")
+	wantInOutput(t, output, "is restarted by this apply", "memory")
 	waits("[]")
 	if now := starts(t, target, vmidOf(vm)); now == began {
 		t.Error("the VM was not restarted")

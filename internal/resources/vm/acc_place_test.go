@@ -39,7 +39,7 @@ func TestAccVM_movedAllowed(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 	move(t, target, vmid, three)
 	output := acctest.MustRun(t, workspace, applyArgs...)
-	wantInOutput(t, output, fmt.Sprintf("moves from %s to %s", three, one), "will be migrated live", "0 destroyed")
+	wantInOutput(t, output, fmt.Sprintf("moves from %s to %s", three, one), "is migrated live by this apply", "0 destroyed")
 	if node, err := target.Hand.Node(ctx, vmid); err != nil || node != one {
 		t.Errorf("the VM is on %s (%v), want the first node", node, err)
 	}

@@ -87,7 +87,7 @@ func TestRebootForCloudInit(t *testing.T) {
 	d.apply(t, withAddress("cloud_init", "10.9.0.21", nil))
 	for _, address := range []string{"10.9.0.21", "10.9.0.22"} { // One that is pending, and a new one.
 		started := d.uptimeTask(t)
-		d.try(t, withAddress("cloud_init", address, reboots)).Without("new SSH host keys").Single(t, "will be restarted")
+		d.try(t, withAddress("cloud_init", address, reboots)).Without("new SSH host keys").Single(t, "is restarted by this apply")
 		d.wantPending(t, "[]", address, false)
 		if d.uptimeTask(t) == started {
 			t.Errorf("the VM was not restarted for %s", address)

@@ -38,7 +38,7 @@ func TestHAAndReplication(t *testing.T) {
 			d.State.At(t, "replication", "pve2").Want(t, protocol.Object{"schedule": "*/30"})
 			stopped := with(block{"state": "stopped"}, block{"pve2": block{"enabled": false}, "pve3": block{}})
 			plan, said := d.Plan(t, stopped)
-			said.Warnings().WantContains(t, "will be shut down", "The HA manager stops it")
+			said.Warnings().WantContains(t, "is shut down by this apply", "The HA manager stops it")
 			if said := plan.Apply(t).Errors(); len(said) != 0 {
 				t.Fatal(said)
 			}

@@ -141,7 +141,7 @@ func TestMoveOfALockedVM(t *testing.T) {
 	d.apply(t, config(block{"node": "pve1", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
 	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
 	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
-	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "will be migrated live") {
+	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "is migrated live by this apply") {
 		t.Errorf("got %s, want a successful plan that announces the migration", diagnostics)
 	}
 }

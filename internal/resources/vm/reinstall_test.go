@@ -84,7 +84,7 @@ func TestReinstallFromAnotherTemplate(t *testing.T) {
 		before, uid := d.real(t), d.State["uid"]
 
 		plan, diagnostics := d.Plan(t, reinstallable(9001, nil, around))
-		besidesDeletions(t, diagnostics).Single(t, "will be reinstalled", "scsi0: replaced by a copy of local-lvm:base-9001-disk-0", "scsi1: kept", "scsi2: replaced by an empty disk")
+		besidesDeletions(t, diagnostics).Single(t, "is reinstalled by this apply", "scsi0: replaced by a copy of local-lvm:base-9001-disk-0", "scsi1: kept", "scsi2: replaced by an empty disk")
 		plan.After.Want(t, block{"reinstallation": block{"scsi0": "replaced", "scsi1": "kept", "scsi2": "replaced"}, "uid": uid})
 		if diagnostics := plan.Apply(t); len(diagnostics) != 0 || len(plan.Replace) != 0 {
 			t.Fatalf("got replacement because of %v and the diagnostics %s, want neither", plan.Replace, diagnostics)
@@ -123,7 +123,7 @@ func TestReinstallFromAnotherImage(t *testing.T) {
 	}
 	d.apply(t, from(cloudImage, 1))
 	before := d.real(t)
-	besidesDeletions(t, d.Apply(t, from(unmanagedDisk(t, d, 100, "shared-nfs"), 2))).Single(t, "will be reinstalled")
+	besidesDeletions(t, d.Apply(t, from(unmanagedDisk(t, d, 100, "shared-nfs"), 2))).Single(t, "is reinstalled by this apply")
 	before["cores"] = "2"
 	d.wantReinstalled(t, before, "running")
 	d.State.Want(t, block{"reboot_required": []any{}})
@@ -253,7 +253,7 @@ func TestReinstallAbandonedTwiceReturnsToItsSource(t *testing.T) {
 	d.failReinstall(t, reinstallable(9001, "1", nil), http.MethodPost, "/status/start")
 	d.failReinstall(t, reinstallable(9001, "2", nil), http.MethodPut, "/config")
 	before := d.real(t)
-	besidesDeletions(t, d.Apply(t, reinstallable(9000, "1", nil))).Single(t, "will be reinstalled", "scsi0: replaced by its old disk, local-lvm:vm-20000-disk-0")
+	besidesDeletions(t, d.Apply(t, reinstallable(9000, "1", nil))).Single(t, "is reinstalled by this apply", "scsi0: replaced by its old disk, local-lvm:vm-20000-disk-0")
 	if after := d.real(t); after["scsi0"] == before["scsi0"] || len(d.volumesOfVM(t, "local-lvm")) != 4 {
 		t.Errorf("the VM is %v with the volumes %v, want its first scsi0 and 4 volumes", after, d.volumesOfVM(t, "local-lvm"))
 	}

@@ -323,7 +323,7 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual v
 		tfbase.Use{Capability: "vm.stop", Action: "stop the holder VM of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}
 	if backup, _ := v.Disk.Get("backup"); v.Holder.UID == "" || backup != "0" {
-		diags.AddWarning("The VM that owns the volume will be marked and protected",
+		diags.AddWarning("The VM that owns the volume is marked and protected by this apply",
 			fmt.Sprintf("%s becomes the holder VM of %s: a protected VM that only owns the volume and never starts. From then on, the holder's backups exclude the volume: back up the "+
 				"VM that uses the volume instead.", v.Holder, v.ID()))
 	}

@@ -33,7 +33,7 @@ func TestAdoptedVMGetsASeed(t *testing.T) {
 		for i, step := range []protocol.Step{withSeed("runcmd: [a]\n"), withSeed("runcmd: [b]\n"), {Config: object{"name": "web", "reboot": "auto"}}} {
 			saved := r.Run(t, step)
 			wantNoErrors(t, saved.Diagnostics())
-			if saved.Planning.Contains("seed.instance_id to the current one") != (i == 0 || i == 1 && drive != "") || saved.Planning.Contains("will be restarted") != (i == 0 && drive == "") {
+			if saved.Planning.Contains("seed.instance_id to the current one") != (i == 0 || i == 1 && drive != "") || saved.Planning.Contains("is restarted by this apply") != (i == 0 && drive == "") {
 				t.Errorf("VM %d, step %d: %s", vmid, i, saved.Planning)
 			}
 			r.WantSettled(t, step)

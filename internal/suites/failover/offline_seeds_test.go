@@ -12,7 +12,7 @@ import (
 const (
 	seedWaits = "An outdated seed stays until a node is back"
 	seedStays = "A seed stays on an offline node"
-	seedIsDue = "An outdated seed will be deleted"
+	seedIsDue = "An outdated seed is deleted by this apply"
 )
 
 func localSeed(user string) o { return o{"storage": "local", "user": user} }

@@ -26,13 +26,13 @@ func saying(name, will, may string) consequence {
 const named = `(?i:VM|container) \d+ "[^"]+"`
 
 var (
-	restart        = saying("a restart", named+` will be restarted`, named+` may be restarted`)
-	shutdown       = saying("a shutdown", named+` will be shut down`, named+` may be shut down`)
-	liveMigration  = saying("a live migration", `will be migrated live`, `may be migrated live`)
-	coldMigration  = saying("a migration with downtime", named+` will be migrated with downtime`, named+` may be migrated with downtime`)
-	disconnection  = saying("a disconnection", named+` will be disconnected`, named+` may be disconnected`)
+	restart        = saying("a restart", named+` is restarted by this apply`, named+` may be restarted`)
+	shutdown       = saying("a shutdown", named+` is shut down by this apply`, named+` may be shut down`)
+	liveMigration  = saying("a live migration", `is migrated live by this apply`, `may be migrated live`)
+	coldMigration  = saying("a migration with downtime", named+` is migrated with downtime by this apply`, named+` may be migrated with downtime`)
+	disconnection  = saying("a disconnection", named+` is disconnected`, named+` may be disconnected`)
 	pendingChange  = saying("a pending change", `Changes are pending`, `Changes may be pending`)
-	reinstallation = saying("a reinstall", named+` will be reinstalled`, named+` may be reinstalled`)
+	reinstallation = saying("a reinstall", named+` is reinstalled by this apply`, named+` may be reinstalled`)
 	deletion       = saying("a deletion", `deletes volumes with their data: `+named, `may delete volumes with their data: `+named)
 	userDataRun    = saying("a run of the user data", `runs the user data again`, `may run the user data again`)
 

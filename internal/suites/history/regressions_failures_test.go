@@ -56,7 +56,7 @@ func TestSeedOfAFailedUpdateIsRecorded(t *testing.T) {
 			}})
 			// The judge has verified that the VM is restarted if, and only if, the plan says so.
 			_, last, _ := strings.Cut(strings.Join(r.diary, "\n"), "== step 3")
-			if strings.Contains(last, "outside Terraform") || strings.Contains(last, "will be restarted") != (next == second) {
+			if strings.Contains(last, "outside Terraform") || strings.Contains(last, "is restarted by this apply") != (next == second) {
 				t.Errorf("after %v, want a restart only for the seed that the VM has not booted with:%s", each, last)
 			}
 		}

@@ -51,7 +51,7 @@ func (s said) warns(about *regexp.Regexp) bool {
 	return false
 }
 
-var aboutReinstall = regexp.MustCompile(`(will be|may be|is being) reinstalled|(unfinished|back from a) reinstall`)
+var aboutReinstall = regexp.MustCompile(`(may be|is being) reinstalled|is reinstalled by this apply|(unfinished|back from a) reinstall`)
 
 // warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
 func (s said) warnsOfDetaching(slot string) bool {

@@ -25,13 +25,13 @@ const (
 // correct the configuration or the provider.
 var needed = map[string]map[warning]string{
 	"kubernetes-nodes/main.tf": {
-		{edit, `VM VMID "k8s-control-0" will be restarted`}: goesDown,
-		{edit, `VM VMID "k8s-worker-0" will be restarted`}:  goesDown,
+		{edit, `VM VMID "k8s-control-0" is restarted by this apply`}: goesDown,
+		{edit, `VM VMID "k8s-worker-0" is restarted by this apply`}:  goesDown,
 	},
 	"provider/provider.tf": {{edit, pending}: needsReboot},
 	"rolling-update/main.tf": {
 		{create, "Placement skips some of allowed_nodes"}:                     "The servers are not spread as configured until the user puts the image on a shared storage.",
-		{edit, `VM VMID "web-1" will be reinstalled`}:                         goesDown,
+		{edit, `VM VMID "web-1" is reinstalled by this apply`}:                goesDown,
 		{edit, `The update deletes volumes with their data: VM VMID "web-1"`}: "The diff shows an update in place, but the data on the system disk is lost.",
 	},
 	"windows/main.tf": {{edit, pending}: needsReboot},
@@ -48,12 +48,12 @@ var needed = map[string]map[warning]string{
 	"resources/proxmox_zfs_pool/resource.tf": {
 		{destroy, "A ZFS pool stays on its node"}: "The diff shows that the pool goes, but its disks stay in use.",
 	},
-	"resources/proxmox_vm/resource.tf": {{edit, `VM VMID "web-1" will be restarted`}: goesDown},
+	"resources/proxmox_vm/resource.tf": {{edit, `VM VMID "web-1" is restarted by this apply`}: goesDown},
 
-	"guides/first-vm.md": {{edit, `VM VMID "first" will be restarted`}: goesDown, {edit, userDataRuns}: newHostKeys},
+	"guides/first-vm.md": {{edit, `VM VMID "first" is restarted by this apply`}: goesDown, {edit, userDataRuns}: newHostKeys},
 	"guides/rolling-out-a-new-image.md": {
-		{edit, `VM VMID "etcd-0" will be restarted`}: goesDown,
-		{edit, `VM VMID "etcd-1" will be restarted`}: goesDown,
-		{edit, `VM VMID "etcd-2" will be restarted`}: goesDown,
+		{edit, `VM VMID "etcd-0" is restarted by this apply`}: goesDown,
+		{edit, `VM VMID "etcd-1" is restarted by this apply`}: goesDown,
+		{edit, `VM VMID "etcd-2" is restarted by this apply`}: goesDown,
 	},
 }

@@ -35,7 +35,7 @@ func TestSeedIsDeletedWithTheLastCopyThatUsesIt(t *testing.T) {
 				wantSeed("while the copy uses it", true)
 				if end == "ejected" {
 					do(t, lab, "PUT", "/nodes/pve1/qemu/20011/config", "ide2", "none,media=cdrom")
-					settle(t, original, protocol.Update, config).Planning.WantContains(t, "An outdated seed will be deleted", seed)
+					settle(t, original, protocol.Update, config).Planning.WantContains(t, "An outdated seed is deleted by this apply", seed)
 				} else {
 					settle(t, copied, protocol.Delete, nil)
 				}

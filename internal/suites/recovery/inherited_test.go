@@ -271,7 +271,7 @@ func TestPlanTellsARestartFromNone(t *testing.T) {
 			t.Errorf("a new disk restarts the VM: %t, with %s", wasRestarted, shown)
 		}
 		shown, wasRestarted := change("memory.mib", 4096)
-		if shown.Single(t, "will be restarted", "memory"); !wasRestarted {
+		if shown.Single(t, "is restarted by this apply", "memory"); !wasRestarted {
 			t.Error("more memory does not restart the VM")
 		}
 	})
@@ -289,7 +289,7 @@ func TestRestartFollowsInheritedValues(t *testing.T) {
 		"a balloon":             {inherits: []string{"memory", "2048"}, change: object{"memory": object{"balloon_mib": 1024}}},
 		"the inherited cores":   {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 2}}},
 		"an option of agent":    {inherits: []string{"agent", "1"}, change: object{"agent": object{"fstrim_cloned_disks": true}}},
-		"other cores":           {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 3}}, want: "will be restarted"},
+		"other cores":           {inherits: []string{"cores", "2"}, change: object{"cpu": object{"cores": 3}}, want: "is restarted by this apply"},
 		"a drive that can boot": {inherits: []string{"boot", "order=scsi0"}, change: object{"cdrom": object{"scsi4": object{"volume_id": "none"}}}},
 	} {
 		t.Run(name, func(t *testing.T) {

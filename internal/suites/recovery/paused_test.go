@@ -17,11 +17,11 @@ func TestRestartAroundAPause(t *testing.T) {
 			return settle(t, vm, protocol.Update, config).Planning
 		}
 
-		change("paused", 2).Single(t, "will be restarted")
+		change("paused", 2).Single(t, "is restarted by this apply")
 		vm.State.Want(t, object{"status": "paused", "reboot_required": []any{}})
 		change("paused", 1).Single(t, "Changes are pending", `set power = "running" and reboot = "auto"`)
 		vm.State.Want(t, object{"status": "paused", "reboot_required": []any{"cores"}})
-		change("running", 1).Single(t, "will be restarted")
+		change("running", 1).Single(t, "is restarted by this apply")
 		vm.State.Want(t, object{"status": "running", "reboot_required": []any{}})
 	})
 }

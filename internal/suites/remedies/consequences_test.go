@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	restarted = `20000 "web" will be restarted`
+	restarted = `20000 "web" is restarted by this apply`
 	resets    = "Removed settings get Proxmox VE's defaults: "
 )
 
@@ -55,16 +55,16 @@ func TestEachConsequenceHasItsOwnSummary(t *testing.T) {
 	}{
 		{vm, set("memory.mib", 4096), []string{restarted}},
 		{container, set("console.tty_count", 4), []string{restarted}},
-		{vm, set("node", "pve2"), []string{"A VM will be migrated live"}},
-		{container, set("node", "pve2"), []string{`Container 20000 "web" will be migrated with downtime`}},
-		{vm, do(set("node", "pve2"), stopped), []string{`VM 20000 "web" will be shut down`}},
-		{container, do(set("node", "pve2"), stopped), []string{`Container 20000 "web" will be shut down`}},
-		{vm, set("network.net0.vlan", 7), []string{`VM 20000 "web" will be disconnected from a network`}},
-		{container, set("network.net0.vlan", 7), []string{`Container 20000 "web" will be disconnected from a network`}},
+		{vm, set("node", "pve2"), []string{"A VM is migrated live by this apply"}},
+		{container, set("node", "pve2"), []string{`Container 20000 "web" is migrated with downtime by this apply`}},
+		{vm, do(set("node", "pve2"), stopped), []string{`VM 20000 "web" is shut down by this apply`}},
+		{container, do(set("node", "pve2"), stopped), []string{`Container 20000 "web" is shut down by this apply`}},
+		{vm, set("network.net0.vlan", 7), []string{`VM 20000 "web" is disconnected from a network by this apply`}},
+		{container, set("network.net0.vlan", 7), []string{`Container 20000 "web" is disconnected from a network by this apply`}},
 		{vm, set("memory.mib", 4096, "network.net0.vlan", 7), []string{restarted}},
 		{vm, set("memory.mib", 4096, "reboot", "never"), []string{"Changes are pending until the VM is rebooted"}},
 		{vm, set("cloud_init.drive_storage", "local-zfs"), []string{restarted}},
-		{vm, set("cloud_init.drive_storage", "local-zfs", "node", "pve2"), []string{`VM 20000 "web" will be migrated with downtime`}},
+		{vm, set("cloud_init.drive_storage", "local-zfs", "node", "pve2"), []string{`VM 20000 "web" is migrated with downtime by this apply`}},
 		{container, set("root_volume.storage", "local-lvm"), []string{restarted}},
 		// These are hot-plugged.
 		{vm, set("disks.scsi1.size_gib", 1, "network.net1.bridge", "vmbr1", "network.net0.rate_mbps", 10), nil},
@@ -160,7 +160,7 @@ func TestAGuestInAnotherPowerStateIsNamed(t *testing.T) {
 			},
 			{
 				"A guest keeps running", do(stopped, apply, inPVE(http.MethodPost, "status/start", nil), later),
-				either(do(set("enforce_power", true), announces("will be shut down"), apply, has("status", "stopped"))),
+				either(do(set("enforce_power", true), announces("is shut down by this apply"), apply, has("status", "stopped"))),
 			},
 		})
 		story(t, g.subject, apply, later, inPVE(http.MethodPost, "status/stop", nil), later, announces())
@@ -208,7 +208,7 @@ func TestTheFirstNetworkDeviceCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	twoDevices := do(applied("network", object{"net0": object{"bridge": "vmbr0"}, "net1": object{"bridge": "vmbr1"}}), later)
 	eachGuest(t, func(t *testing.T, g guest) {
-		story(t, g.subject, twoDevices, omit("network.net0"), announces("will be disconnected from a network"), appliesQuietly, func(u *user) {
+		story(t, g.subject, twoDevices, omit("network.net0"), announces("is disconnected from a network by this apply"), appliesQuietly, func(u *user) {
 			if device := u.managed.State.Get(u.t, "devices.net0"); device != nil {
 				u.t.Errorf("net0 is still %v", device)
 			}

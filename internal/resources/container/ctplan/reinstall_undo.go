@@ -50,14 +50,14 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	case intact:
 		d.Decided.UndoesReinstall, d.Decided.ReplacesVolumes = true, false
 		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
-		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be undone",
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is undone by this apply",
 			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
 				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
 	case isLostSinceRefresh(ctx, d.Change, guest):
 		d.Diags.AddAttributeError(here, "Cannot undo the reinstall of "+ctmodel.Kind.Describe(d.State)+": it has changed since the plan",
 			"The old container no longer exists. Plan again, without -refresh=false, and check that the new plan does what you want.")
 	default:
-		d.Diags.AddAttributeWarning(here, "An unfinished reinstall will be finished",
+		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is finished by this apply",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
 	}

@@ -131,14 +131,14 @@ func (d *vmDraft) announceUnfinished() {
 		return
 	}
 	old, keepable := strings.Join(d.oldDisks(d.Change), ", "), strings.Join(d.keepableDisks(d.Change), ", ")
-	summary, effect := "An unfinished reinstall will be cleaned up", "deletes no disk that the VM has used"
+	summary, effect := "An unfinished reinstall is cleaned up by this apply", "deletes no disk that the VM has used"
 	switch {
 	case d.Decided.OldDisks == guests.KeepOldDisks:
 		summary = "The old disks of an unfinished reinstall are kept"
 		effect = "cannot see the VM ready, and keeps " + keepable + " as unused disks. Reverting the configuration brings them back. " +
 			"They are deleted by an apply in which the VM runs and passes wait_for or the checks of rolling_update. To give them up earlier, delete them in Proxmox VE"
 	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady:
-		summary, effect = "An unfinished reinstall will be finished if the VM is ready", "deletes "+keepable+" once the VM is ready, and otherwise keeps its old disks"
+		summary, effect = "An unfinished reinstall is finished if the VM is ready", "deletes "+keepable+" once the VM is ready, and otherwise keeps its old disks"
 	case old != "" && keepable == "":
 		effect = "finishes the deletion of " + old
 	case old != "":
