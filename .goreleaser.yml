@@ -1,6 +1,6 @@
 # A release: what the registries read (zips, checksums, their signature, the
 # manifest), the lab and the converter as further artifacts, and a bill of materials of each.
-# scripts/release-files.sh completes and checks it. "make release-snapshot" runs both without publishing.
+# scripts/release-files.sh completes and checks it. ".ci/full release" runs both without publishing.
 version: 2
 
 project_name: terraform-provider-proxmox

@@ -9,7 +9,7 @@ import (
 )
 
 // The lab runs no programs. For a seed that customizes a template, it does what a real guest does
-// in QEMU (make qemu-test): after cloud-init, the guest keeps reading the seed in blocks whose size
+// in QEMU (.ci/full qemu): after cloud-init, the guest keeps reading the seed in blocks whose size
 // tells the outcome. After a success it powers off when the seed is ejected.
 const (
 	finishProgram = "terraform-proxmox-finish"

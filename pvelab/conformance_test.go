@@ -23,9 +23,10 @@ var floors = map[string]int{"9.2": 3168, "8.4": 1760}
 //
 //	go test ./pvelab -run TestConformance -v -topics 06 -version 9.2
 //	go test ./pvelab -run TestConformance -update
-//
-//make:test-all
 func TestConformance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short skips this long test")
+	}
 	var runs []*versionRun
 	for _, version := range []string{"9.2", "8.4"} {
 		if *onlyVersion != "" && *onlyVersion != version {

@@ -400,7 +400,6 @@ func TestInvalidRequestBodies(t *testing.T) {
 	}
 }
 
-//make:test-all
 func TestIdleConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

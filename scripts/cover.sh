@@ -12,7 +12,7 @@ covered=$(printf '%s\n' "$packages" | grep -Ev '/(acctest|suites|pvetest)(/|$)' 
 
 mkdir -p bin
 # The log names every covered package on each line, so only a failure prints it.
-TF_ACC='' go test -vet=off -short -timeout 1h -coverpkg="$covered" -coverprofile="$profile" "$@" >"$profile.log" 2>&1 || {
+TF_ACC='' go test -vet=off -skip '^Test(Histories|Contract)$' -timeout 1h -coverpkg="$covered" -coverprofile="$profile" "$@" >"$profile.log" 2>&1 || {
 	sed 's/coverage: .*//' "$profile.log"
 	exit 1
 }

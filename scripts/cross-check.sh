@@ -1,6 +1,6 @@
 #!/bin/sh
 # Compiles the programs for the other systems of a release, and runs go vet for Windows and macOS.
-# Usage: make cross-check
+# Usage: .ci/full cross
 set -eu
 cd "$(dirname -- "$0")/.."
 

@@ -1,23 +1,15 @@
 #!/bin/sh
 # Builds Debian root file systems with cloud-init for the boot test, and prints their directory.
 # Debian 12 and 13 each get one for ifupdown, NetworkManager and netplan. They are kept in the user's
-# cache directory. The script installs the tools that it and the test need from the system's packages.
-# Without root or apt it prints why, and no directory, so that the test is skipped.
+# cache directory. It needs root, apt and mmdebstrap, and installs nothing on this machine.
 # MIRROR selects another mirror than the system's.
 set -eu
 
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-	echo "debian-roots: the boot test is skipped: it needs root on a system with apt" >&2
-	exit 0
+	echo "debian-roots: run this as root on a system with apt." >&2
+	exit 1
 fi
 export DEBIAN_FRONTEND=noninteractive
-
-tools="mmdebstrap debian-archive-keyring systemd-container iproute2 dnsmasq-base openssh-client"
-# shellcheck disable=SC2086 # Word splitting is intended.
-if dpkg-query -W -f '${db:Status-Status}\n' $tools 2>&1 | grep -qvx installed; then
-	apt-get -qq update >&2 || true # One unreachable source must not keep the others from being used.
-	apt-get -qq -y install --no-install-recommends $tools >/dev/null
-fi
 
 roots=${XDG_CACHE_HOME:-$HOME/.cache}/terraform-provider-proxmox/roots-$(cksum <"$0" | cut -d' ' -f1)
 

@@ -35,8 +35,7 @@ if [ ! -d "$HOME/.terraform.d" ] && { [ -d "${XDG_CONFIG_HOME:-}/opentofu" ] || 
 fi
 
 # build sets the version, and builds into bin/. A lock file has the provider's checksum, so the
-# same commit and version of Go give the same bytes in any directory. The flags include those of
-# with-flags.sh, so that what the tests have compiled is used again.
+# same commit and version of Go give the same bytes in any directory.
 build() {
 	version=0.0.1 commit=unknown
 	if [ -e .git ]; then

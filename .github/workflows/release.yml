@@ -35,6 +35,12 @@ jobs:
       contents: read
     uses: ./.github/workflows/test.yml
 
+  full:
+    needs: check
+    permissions:
+      contents: read
+    uses: ./.github/workflows/weekly.yml
+
   build:
     needs: check
     runs-on: ubuntu-latest
@@ -59,7 +65,7 @@ jobs:
           path: dist/release
 
   attest:
-    needs: [test, build]
+    needs: [test, full, build]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:

@@ -1,7 +1,7 @@
 name: test
 
-# All checks are in .ci/run, so that they are the same here, before a release and on your machine.
-# One of them also runs on Windows and macOS.
+# The checks are in .ci/run, so that they are the same here, before a release and on your machine.
+# The check of the installation also runs on Windows and macOS.
 on:
   push:
     branches: [main]
@@ -19,7 +19,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
@@ -31,13 +31,7 @@ jobs:
         with:
           terraform_version: 1.15.5 # as in scripts/conda-clis.sh
           terraform_wrapper: false
-      - uses: opentofu/setup-opentofu@9d84900f3238fab8cd84ce47d658d25dd008be2f # v1.0.8
-        with:
-          tofu_version: 1.11.5 # as in scripts/conda-clis.sh
-          tofu_wrapper: false
       - run: .ci/run
-      # It needs root, so .ci/run has skipped it.
-      - run: sudo env "PATH=$PATH" make boot-test
 
   # Installs the provider, and creates and destroys the README's first VM on the lab.
   first-vm:

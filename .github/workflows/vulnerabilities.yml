@@ -1,10 +1,8 @@
 name: vulnerabilities
 
-# Also once a week: a vulnerability may be published while nothing changes here.
+# weekly.yml runs this too, because a vulnerability may be published while nothing changes here.
 on:
   pull_request:
-  schedule:
-    - cron: "17 4 * * 1"
   workflow_dispatch:
 
 permissions:
@@ -21,4 +19,4 @@ jobs:
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version-file: go.mod
-      - run: make vuln
+      - run: .ci/full vuln

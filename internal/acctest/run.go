@@ -14,7 +14,6 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/child"
 	"terraform-provider-proxmox/internal/acctest/cli"
-	"terraform-provider-proxmox/internal/acctest/nocli"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -42,20 +41,16 @@ func (target *Target) Workspace(t *testing.T) *cli.Workspace {
 	t.Helper()
 
 	dir := t.TempDir()
-	options := cli.Options{
+	workspace, err := cli.New(cli.Options{
 		Dir: dir, CLI: cliPath(t), Provider: providerBinary(t), Source: Source, Translate: target.Translate,
 		// TLS between the CLI and a provider that it starts accounts for a quarter of such a run's
 		// cost.
 		Env: []string{"TF_DISABLE_PLUGIN_TLS=1"},
 
 		SavedPlansTravel: true,
-	}
-	if target.skipsCLI {
-		options.Substitute = nocli.New(t, dir, target.shortcut)
-	} else {
-		options.Attach, options.Deadline = target.attach(t, dir), child.Deadline(t)
-	}
-	workspace, err := cli.New(options)
+		Attach:           target.attach(t, dir),
+		Deadline:         child.Deadline(t),
+	})
 	Must(t, err)
 
 	return workspace
@@ -84,14 +79,10 @@ var build struct {
 	err  error
 }
 
-// providerBinary returns the provider that make has built for all packages, or else builds it once
-// per test process. [Main] removes that directory.
+// providerBinary builds the provider once for each test process. [Main] removes its directory.
 func providerBinary(t *testing.T) string {
 	t.Helper()
 
-	if built := os.Getenv("TEST_PROVIDER"); built != "" {
-		return built
-	}
 	build.Do(func() {
 		dir, err := os.MkdirTemp("", "proxmox-acctest-")
 		if err != nil {

@@ -27,9 +27,7 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 		if err := stop(process); err != nil {
 			t.Errorf("stopping the CLI: %v", err)
 		}
-		if !process.IsSubstituted() { // A provider in this process ends only after its call.
-			<-ended
-		}
+		<-ended
 	}
 	fault := target.Proxy.Inject(at)
 	defer fault.Remove()

@@ -53,8 +53,6 @@ type Target struct {
 	translator *strings.Replacer
 	// shortcut carries the calls of a provider in the test's process, unless it is nil.
 	shortcut http.RoundTripper
-	// skipsCLI is set by [Target.WithoutCLI].
-	skipsCLI bool
 }
 
 // labSpeed shortens a clone of a few seconds to tens of milliseconds.
@@ -222,15 +220,6 @@ func (target *Target) WithConnections() *Target {
 	connected.shortcut = nil
 
 	return &connected
-}
-
-// WithoutCLI returns the target for a test of very many commands whose subject is not the CLI. Its workspaces use the
-// package nocli, except on a real node or with TEST_ALWAYS_CLI=1.
-func (target *Target) WithoutCLI() *Target {
-	quick := *target
-	quick.skipsCLI = target.Lab != nil && os.Getenv("TEST_ALWAYS_CLI") != "1"
-
-	return &quick
 }
 
 // Provider renders the provider block. extra holds further attributes.

@@ -15,6 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	ctyconvert "github.com/zclconf/go-cty/cty/convert"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert"
 	"terraform-provider-proxmox/internal/convert/expr"
 )
@@ -269,9 +270,8 @@ func converted(t *testing.T, files tree) tree {
 
 // TestExpressionsKeepTheirValues converts a module for one caller, and evaluates it for others. It
 // must set what the conversion of the constants does that the old provider would have got from them.
-//
-//make:test-all
 func TestExpressionsKeepTheirValues(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	types := []string{"@vm", "proxmox_vm_qemu", "@vm", "@container", "proxmox_vm_qemu", "proxmox_lxc"}
 	for seed := range 48 {

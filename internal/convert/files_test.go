@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert"
 )
 
@@ -133,8 +134,8 @@ func TestCopiedPasswordsAreNotPrinted(t *testing.T) {
 	expect(t, got.files["main.tf"], `upper(sensitive("hunter1"))`, "upper(sensitive(777777))", `password_wo = "hunter1"`)
 }
 
-//make:test-all
 func TestCostIsLinear(t *testing.T) {
+	tier.Long(t)
 	cost := func(n int) float64 {
 		var text, rules strings.Builder
 		for i := range n {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert"
 	"terraform-provider-proxmox/internal/hclinput"
 )
@@ -54,8 +55,8 @@ func TestDeepNestingIsRefused(t *testing.T) {
 	}
 }
 
-//make:test-all
 func TestCostOfNestingIsLinear(t *testing.T) {
+	tier.Long(t)
 	cost := func(files tree) float64 {
 		dir := files.write(t)
 		return testing.AllocsPerRun(1, func() {

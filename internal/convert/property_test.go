@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
@@ -90,9 +91,8 @@ func (g *generator) configuration() string {
 
 // TestAnyConfigurationConverts checks that HCL that parses converts to HCL that parses, that a second
 // run changes nothing, and that neither a comment nor an unknown argument is lost in silence.
-//
-//make:test-all
 func TestAnyConfigurationConverts(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

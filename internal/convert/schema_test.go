@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
@@ -53,9 +54,8 @@ type trial struct {
 
 // TestEveryArgumentOfBPGInEveryForm converts each argument and block of the recorded schema as a
 // literal, a variable and null, in dynamic blocks and in ignore_changes, and each attribute as a reference.
-//
-//make:test-all
 func TestEveryArgumentOfBPGInEveryForm(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, typ := range recordedSchema(t) {
 		if found := typ.mapping(typ.names[0]); typ.kind != "provider" && (found == nil || found.Stays != "") {

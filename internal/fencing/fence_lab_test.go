@@ -15,6 +15,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -420,9 +421,8 @@ func (b *fenceBench) createGuests(t *testing.T, first, count int) {
 
 // TestFenceNode stops sixty guests of both kinds. One ignores shutdowns, one has the requested HA
 // state started, and one has onboot enabled.
-//
-//make:test-all
 func TestFenceNode(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

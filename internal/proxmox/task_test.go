@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
@@ -165,9 +166,8 @@ func TestWaitIsInterrupted(t *testing.T) {
 
 // TestPollingSlowsDown checks the trade-off between how late a task's end is noticed and how often
 // it is polled. Short tasks make up most of a guest's time, and each poll needs its own connection.
-//
-//make:test-all
 func TestPollingSlowsDown(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	pve := newRecordedPVE(t)
 	for takes, want := range map[time.Duration]struct {

@@ -57,8 +57,6 @@ func write(t *testing.T, target *acctest.Target, workspace *cli.Workspace, group
 }
 
 // TestAccRolling reboots a group and then reinstalls it, each from a saved plan.
-//
-//make:test
 func TestAccRolling(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: speed})
@@ -119,7 +117,7 @@ func TestAccFleet_killed(t *testing.T) {
 	for name, next := range map[string]func(*rollout){"reboot": func(r *rollout) { r.memory++ }, "reinstall": func(r *rollout) { r.generation++ }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t, pvelab.Options{Speed: speed}).WithoutCLI()
+			target := acctest.New(t, pvelab.Options{Speed: speed})
 			workspace, group := target.Workspace(t), rollout{group: "web", first: target.First, size: 2, most: 1}
 			write(t, target, workspace, group)
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")

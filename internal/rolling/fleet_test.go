@@ -1,4 +1,3 @@
-//make:test-all
 package rolling_test
 
 import (
@@ -13,11 +12,15 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
 
-func TestMain(m *testing.M) { acctest.Main(m) }
+func TestMain(m *testing.M) {
+	tier.LongPackage()
+	acctest.Main(m)
+}
 
 type object = protocol.Object
 

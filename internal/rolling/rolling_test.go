@@ -50,7 +50,6 @@ func TestMembersAreTagged(t *testing.T) {
 // breakTemplate makes the agent of every copy of template 9001 silent.
 func (f *fleet) breakTemplate() { f.lab.Faults().BreakSystem(f.lab.Contents(9001)["virtio0"], true) }
 
-//make:test
 func TestBrokenImageAffectsOneMember(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -85,7 +84,6 @@ func TestBrokenImageAffectsOneMember(t *testing.T) {
 	})
 }
 
-//make:test
 func TestSeveralMembersGoDownTogether(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -99,7 +97,6 @@ func TestSeveralMembersGoDownTogether(t *testing.T) {
 	})
 }
 
-//make:test
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -175,7 +172,6 @@ func TestMemberOnANodeThatIsDownCounts(t *testing.T) {
 	})
 }
 
-//make:test
 func TestReadyCommand(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {

@@ -34,7 +34,7 @@ func must(t *testing.T, err error) {
 func copyDisk(t *testing.T, from string) string {
 	t.Helper()
 	if os.Getenv(imageVariable) == "" {
-		t.Skip("boots a real guest: run make qemu-test")
+		t.Skip("boots a real guest: run .ci/full qemu")
 	}
 	if from == "" {
 		from = filepath.Join(os.Getenv(imageVariable), "disk.raw")

@@ -23,9 +23,6 @@ var ErrNoProvider = errors.New("no provider process is running")
 // KillProvider kills the provider with SIGKILL and leaves the CLI running. It finds the process in
 // /proc, so it works only on Linux. Elsewhere it returns errors.ErrUnsupported.
 func (p *Process) KillProvider() error {
-	if p.IsSubstituted() {
-		return p.killProvider()
-	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return errors.ErrUnsupported
@@ -50,9 +47,5 @@ func (p *Process) KillProvider() error {
 
 // Kill kills the CLI and its provider at once, as a power cut would.
 func (p *Process) Kill() error {
-	if p.IsSubstituted() {
-		return errors.ErrUnsupported
-	}
-
 	return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 }

@@ -11,20 +11,12 @@ func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
-// KillProvider returns errors.ErrUnsupported, unless a [Substitute] runs the command.
+// KillProvider returns errors.ErrUnsupported.
 func (p *Process) KillProvider() error {
-	if p.IsSubstituted() {
-		return p.killProvider()
-	}
-
 	return errors.ErrUnsupported
 }
 
 // Kill kills the CLI. Windows has no signal for a group, so the provider keeps running.
 func (p *Process) Kill() error {
-	if p.IsSubstituted() {
-		return errors.ErrUnsupported
-	}
-
 	return p.cmd.Process.Kill()
 }

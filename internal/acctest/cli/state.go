@@ -27,20 +27,20 @@ type Resource struct {
 	Identity map[string]any
 }
 
-// StateFile is the form in which a [State] is stored.
-type StateFile struct {
+// stateFile is the form in which a [State] is stored.
+type stateFile struct {
 	State
-	Resources []StoredResource
+	Resources []storedResource
 }
 
-// StoredResource is a resource block of a [StateFile].
-type StoredResource struct {
+// storedResource is a resource block of a [stateFile].
+type storedResource struct {
 	Module, Mode, Type, Name string
-	Instances                []StoredInstance
+	Instances                []storedInstance
 }
 
-// StoredInstance is one instance of a [StoredResource].
-type StoredInstance struct {
+// storedInstance is one instance of a [storedResource].
+type storedInstance struct {
 	Key        any            `json:"index_key"`
 	Status     string         `json:"status"`
 	Attributes map[string]any `json:"attributes"`
@@ -57,7 +57,7 @@ func (w *Workspace) State() (State, error) {
 	if err != nil {
 		return State{}, err
 	}
-	var file StateFile
+	var file stateFile
 	if err := json.Unmarshal(raw, &file); err != nil {
 		return State{}, fmt.Errorf("parsing the state: %w", err)
 	}

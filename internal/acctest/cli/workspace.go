@@ -18,13 +18,12 @@ import (
 
 // Workspace is a directory with a configuration and its state.
 type Workspace struct {
-	dir        string
-	binary     string
-	env        []string
-	translate  func(string) string
-	attach     string
-	substitute Substitute
-	deadline   time.Time
+	dir       string
+	binary    string
+	env       []string
+	translate func(string) string
+	attach    string
+	deadline  time.Time
 	// travels is [Options.SavedPlansTravel].
 	travels bool
 }
@@ -51,16 +50,8 @@ type Options struct {
 	// SavedPlansTravel gives the workspace its own temporary directory, and applies each saved plan as
 	// another machine would: without the files that the provider has left there and in .terraform.
 	SavedPlansTravel bool
-	// Substitute, if set, runs the commands in place of the CLI.
-	Substitute Substitute
 	// Deadline, if set, is when a command that still runs is killed. None runs for more than an hour.
 	Deadline time.Time
-}
-
-// Substitute runs commands in this process.
-type Substitute interface {
-	// Start prepares a command, which runs during wait. killProvider may be called meanwhile.
-	Start(ctx context.Context, args []string) (wait func() (output string, code int), killProvider func() error)
 }
 
 // New prepares a directory. The CLI finds the provider through dev_overrides, so nothing is
@@ -96,13 +87,12 @@ func New(o Options) (*Workspace, error) {
 	}
 
 	return &Workspace{
-		travels:    o.SavedPlansTravel,
-		dir:        o.Dir,
-		binary:     o.CLI,
-		translate:  o.Translate,
-		attach:     o.Attach,
-		substitute: o.Substitute,
-		deadline:   o.Deadline,
+		travels:   o.SavedPlansTravel,
+		dir:       o.Dir,
+		binary:    o.CLI,
+		translate: o.Translate,
+		attach:    o.Attach,
+		deadline:  o.Deadline,
 		env: append(append(env, o.Env...),
 			"TF_CLI_CONFIG_FILE="+rc, "TF_CLI_ARGS=-no-color", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1"),
 	}, nil
@@ -234,13 +224,7 @@ type Process struct {
 	cmd      *exec.Cmd
 	output   *recorder
 	limit    *time.Timer
-	// A command of a [Substitute] has these in place of cmd.
-	wait         func() (output string, code int)
-	killProvider func() error
 }
-
-// IsSubstituted reports whether a [Substitute] runs the command. It then supports only Wait and KillProvider.
-func (p *Process) IsSubstituted() bool { return p.cmd == nil }
 
 // Start starts a command. The CLI always runs its provider as a separate process.
 func (w *Workspace) Start(ctx context.Context, args ...string) (*Process, error) {
@@ -250,10 +234,6 @@ func (w *Workspace) Start(ctx context.Context, args ...string) (*Process, error)
 func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*Process, error) {
 	if err := w.travel(args); err != nil {
 		return nil, err
-	}
-	if w.substitute != nil {
-		wait, kill := w.substitute.Start(ctx, args)
-		return &Process{name: args[0], wait: wait, killProvider: kill}, nil
 	}
 	cmd := exec.CommandContext(ctx, w.binary, args...) //nolint:gosec // The CLI that was chosen for the tests.
 	cmd.Dir = w.dir
@@ -282,10 +262,6 @@ func (w *Workspace) start(ctx context.Context, env []string, args ...string) (*P
 
 // Interrupt sends the CLI the same signal as Ctrl-C.
 func (p *Process) Interrupt() error {
-	if p.IsSubstituted() {
-		return errors.ErrUnsupported
-	}
-
 	return p.cmd.Process.Signal(os.Interrupt)
 }
 
@@ -294,13 +270,6 @@ func (p *Process) Output() string { return p.output.String() }
 
 // Wait waits for the command to exit and returns its output.
 func (p *Process) Wait() (string, error) {
-	if p.IsSubstituted() {
-		output, code := p.wait()
-		if code != 0 {
-			return output, &ExitError{Command: p.name, Code: code, Output: output}
-		}
-		return output, nil
-	}
 	err := p.cmd.Wait()
 	p.limit.Stop()
 	output := p.output.String()

@@ -18,7 +18,7 @@ const (
 	// guidesDir is the directory of the pages with the keys, relative to a resource package.
 	guidesDir = "../../../templates/resources/"
 	// generatedFromHere ends the part of a guide that is edited in the page itself.
-	generatedFromHere = "<!-- The rest is generated: go generate ./internal/resources/... -->\n"
+	generatedFromHere = "<!-- The rest is generated: make docs -->\n"
 )
 
 // TestGuide checks that the guide's keys match the table, or updates them.
@@ -38,7 +38,7 @@ func (k Table) TestGuide(t *testing.T) {
 		return
 	}
 	if diff := cmp.Diff(string(got), want); diff != "" {
-		t.Errorf("the table has changed, run go generate: %s", diff)
+		t.Errorf("the table has changed, run make docs: %s", diff)
 	}
 }
 

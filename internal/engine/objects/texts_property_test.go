@@ -50,8 +50,6 @@ type textRow struct {
 
 // TestEveryTextRoundTrips checks for every string and collection attribute of every resource that a
 // value which passes the plan also applies, and then plans empty.
-//
-//make:test-all
 func TestEveryTextRoundTrips(t *testing.T) {
 	if testing.Short() {
 		t.Skip("applies several texts to every attribute")

@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -154,9 +155,8 @@ func checkRebuilt(t *testing.T, lab *pvelab.Lab, c *proxmox.Client, guest proxmo
 // TestReinstallKilled kills a reinstall before each request, and both before and after each request
 // that changes something. The kept volume must always be in a container's configuration, and the
 // next run must finish the job. The new container's marker records whether the old one was running.
-//
-//make:test-all
 func TestReinstallKilled(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	for name, run := range map[string]struct {

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestUnusualUserIDsRoundTrip(t *testing.T) {
@@ -85,8 +86,8 @@ func costOfUsers(t *testing.T, n int) (costs map[string]int, summaries map[strin
 	return costs, summaries
 }
 
-//make:test-all
 func TestCostOfUsersIsLinear(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	few, _ := costOfUsers(t, 12)
 	many, summaries := costOfUsers(t, 120)

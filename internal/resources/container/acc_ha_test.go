@@ -62,7 +62,6 @@ func TestAccContainer_ha(t *testing.T) {
 	t.Parallel()
 	needOSTemplate(t)
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
-		target = target.WithoutCLI()
 		target.NeedHAAndReplication(t)
 		needTwoOSTemplates(t, target)
 		workspace := target.Workspace(t)
@@ -96,7 +95,7 @@ func TestAccContainer_ha(t *testing.T) {
 // TestAccContainer_haKilled kills the provider at each HA and replication call of a reinstall.
 func TestAccContainer_haKilled(t *testing.T) {
 	acctest.Long(t, "reinstalls a container for every call")
-	target := newTarget(t, pvelab.Options{Speed: 1000}).WithoutCLI()
+	target := newTarget(t, pvelab.Options{Speed: 1000})
 	target.NeedHAAndReplication(t)
 	needTwoOSTemplates(t, target)
 	const around = "reinstall = {}\nha = { max_restart = 3 }\nreplication = { pve2 = { schedule = \"*/5\" } }"

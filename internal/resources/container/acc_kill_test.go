@@ -62,8 +62,6 @@ func stopAt(t *testing.T, target *acctest.Target, workspace *cli.Workspace, task
 
 // TestAccContainer_interrupted interrupts a create with Ctrl-C while PVE unpacks. The container is
 // in the state, and the next apply finishes it.
-//
-//make:test
 func TestAccContainer_interrupted(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -107,7 +105,7 @@ func TestAccContainer_killedCreating(t *testing.T) {
 // migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
 	acctest.Long(t, "clones a container once for every mutating call of a create")
-	target, original := newTarget(t, pvelab.Options{Speed: fast}).WithoutCLI().Narrowed()
+	target, original := newTarget(t, pvelab.Options{Speed: fast}).Narrowed()
 	target.NeedNodes(t, 2)
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
 		"vmid": original, "hostname": "original", "ostemplate": target.Translate(oldTemplate), "unprivileged": 1, "rootfs": target.Translate("local-lvm:1"),
@@ -141,7 +139,7 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 // running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
 	acctest.Long(t, "moves a volume once for every mutating call of a move")
-	target := newTarget(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := newTarget(t, pvelab.Options{Speed: fast})
 	if target.Translate("local-lvm") == target.Translate("local-zfs") {
 		t.Skip("needs two storages for containers: set PROXMOX_ZFS_STORAGE")
 	}

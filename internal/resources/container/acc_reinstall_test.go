@@ -48,8 +48,6 @@ func only(t *testing.T, target *acctest.Target) int {
 
 // TestAccContainer_reinstall changes the template, then the trigger. Each is one in-place update
 // that the plan announces and that keeps the data of mp0.
-//
-//make:test
 func TestAccContainer_reinstall(t *testing.T) {
 	t.Parallel()
 	for _, version := range versions() {
@@ -165,7 +163,7 @@ func TestAccContainer_reinstallBroken(t *testing.T) {
 	for _, call := range broken {
 		t.Run(call.name, func(t *testing.T) {
 			t.Parallel()
-			target := newTarget(t).WithoutCLI()
+			target := newTarget(t)
 			workspace := target.Workspace(t)
 			acctest.Must(t, workspace.Write(installed(target)))
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -93,6 +93,6 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 // container exists in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
 	acctest.Long(t, "restores a container once for every mutating call of a create")
-	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}).WithoutCLI())
+	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
 	killDuringCreate(t, target, target.Node, restored(target, "acc-restored", backup))
 }

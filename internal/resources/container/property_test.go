@@ -57,8 +57,6 @@ var spellings = map[string][]any{
 // TestProperty creates containers from random configurations and updates them to others. Every
 // valid configuration must plan empty after its apply and after a refresh. Rerun a failing seed
 // with -seed.
-//
-//make:test-all
 func TestProperty(t *testing.T) {
 	t.Parallel()
 	first, last := uint64(1), uint64(*cases)

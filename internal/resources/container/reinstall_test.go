@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -86,9 +87,8 @@ func TestReinstallHasFirewallAndACLBeforeTheStart(t *testing.T) {
 
 // TestReinstallKeepsFirewallAfterEachFailure fails each kind of write, to the holder and back, and
 // resumes with a different template than the failed run had.
-//
-//make:test-all
 func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
 		"copying a rule to the holder": {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/firewall/rules", Skip: 1},

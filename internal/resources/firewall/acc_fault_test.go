@@ -22,7 +22,7 @@ var (
 // that the next apply finishes the work. The job's unit tests cover every call.
 func TestAccFirewall_killed(t *testing.T) {
 	acctest.Long(t, "kills many providers")
-	target := acctest.New(t).WithoutCLI()
+	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
 	at := firewallPath(target, vmid)
 	for _, skip := range []int{0, 1, 3} {

@@ -11,8 +11,6 @@ import (
 )
 
 // TestAccFirewall_ignoreChanges changes the policy while others add to the ignored rules and IP sets.
-//
-//make:test
 func TestAccFirewall_ignoreChanges(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -23,9 +24,8 @@ func ports(first, n int) []any {
 
 // TestCostIsLinear checks that creating, changing and destroying ten times the entries takes at
 // most twelve times the calls and bytes.
-//
-//make:test-all
 func TestCostIsLinear(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const few = 25
 	address := func(generation, i int) string { return fmt.Sprintf("10.%d.%d.%d", generation, i/250, 1+i%250) }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -202,8 +203,6 @@ func neverMoreOpen(t *testing.T, name string, before, after, now traffic.Firewal
 
 // TestJobIsNeverMoreOpen changes random firewalls into others, including options, sets and aliases,
 // and checks PVE's state after each call.
-//
-//make:test-all
 func TestJobIsNeverMoreOpen(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -240,9 +239,8 @@ func TestJobIsNeverMoreOpen(t *testing.T) {
 }
 
 // TestJobKilled cancels a change after each of its calls, as a kill does, and then reruns it.
-//
-//make:test-all
 func TestJobKilled(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(3, 4))
@@ -284,9 +282,8 @@ func TestJobKilled(t *testing.T) {
 }
 
 // TestJobSurvivesDroppedResponses drops the response to each call, before and after the call takes effect.
-//
-//make:test-all
 func TestJobSurvivesDroppedResponses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(5, 6))

@@ -12,8 +12,6 @@ var seed = flag.Uint64("seed", 0, "the only seed that TestEquivalentNotationsHav
 
 // TestEquivalentNotationsHaveNoDiff applies random configurations in unusual notations, and checks that any that
 // passes the plan shows no diff afterwards. Use -seed to rerun a failing seed.
-//
-//make:test-all
 func TestEquivalentNotationsHaveNoDiff(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)

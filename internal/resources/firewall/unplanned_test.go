@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // TestUpdateChangesOnlyWhatWasPlanned checks that changes made after the plan stay, in the parts that
@@ -114,9 +115,8 @@ func TestRuleThatAcceptsAll(t *testing.T) {
 
 // TestUnknownValues makes a leaf, an entry and a whole attribute unknown. Each turns out as it is in a
 // new firewall, unchanged, and null.
-//
-//make:test-all
 func TestUnknownValues(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := newLab(t)
 	createManagedVM(t, lab, 20000, filtered)

@@ -1,4 +1,3 @@
-//make:test-all
 package mapping_test
 
 import (
@@ -6,12 +5,14 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/resources/mapping"
 )
 
 type o = protocol.Object
 
 func TestCourses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	objecttest.Run(t, mapping.Kinds())
 }

@@ -5,13 +5,14 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/resources/network"
 )
 
 type o = protocol.Object
 
-//make:test-all
 func TestCourses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	objecttest.Run(t, network.Kinds())
 }

@@ -1,4 +1,3 @@
-//make:test-all
 package sdn_test
 
 import (
@@ -7,6 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/resources/sdn"
 )
 
@@ -15,6 +15,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 type o = protocol.Object
 
 func TestCourses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	objecttest.Run(t, sdn.Kinds())
 }

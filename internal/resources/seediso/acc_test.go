@@ -15,17 +15,11 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
-
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped with -short")
-	}
-}
 
 const (
 	address  = "proxmox_seed_iso.test"
@@ -187,7 +181,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 }
 
 func TestAccSeedISO_planShowsInPlaceUpdate(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	b.apply(userData)
@@ -237,7 +231,7 @@ func TestAccSeedISO_invalidConfig(t *testing.T) {
 
 // TestAccSeedISO_storageUnavailable covers storages that exist but cannot be used.
 func TestAccSeedISO_storageUnavailable(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "a storage must be offline"))
 	ctx := context.Background()
@@ -284,7 +278,7 @@ func TestAccSeedISO_drift(t *testing.T) {
 
 // TestAccSeedISO_alreadyDeleted destroys a seed that was already deleted outside Terraform.
 func TestAccSeedISO_alreadyDeleted(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	seed := b.apply(userData)
@@ -337,7 +331,7 @@ func TestAccSeedISO_secret(t *testing.T) {
 
 // TestAccSeedISO_faults checks recovery from injected faults.
 func TestAccSeedISO_faults(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const upload, remove = "/nodes/[^/]+/storage/[^/]+/upload", "/nodes/[^/]+/storage/[^/]+/content/.+"
 	for name, fault := range map[string]proxy.Fault{
@@ -395,7 +389,7 @@ func TestAccSeedISO_notListed(t *testing.T) {
 // TestAccSeedISO_nodeOffline checks that an image on a shared storage is kept while a VM that may use
 // it is unreachable.
 func TestAccSeedISO_nodeOffline(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	b := newBench(t, acctest.OnlyLab(t, "a node must be offline"))
 	b.storage = "shared-nfs"
@@ -416,7 +410,7 @@ func TestAccSeedISO_nodeOffline(t *testing.T) {
 
 // TestAccSeedISO_leastPrivilege uses only the two documented roles.
 func TestAccSeedISO_leastPrivilege(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.OnlyLab(t, "the token has the roles of the documentation")
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")

@@ -6,6 +6,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/resources/storage"
 )
 
@@ -13,8 +14,8 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 type o = protocol.Object
 
-//make:test-all
 func TestCourses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	objecttest.Run(t, storage.Kinds())
 }

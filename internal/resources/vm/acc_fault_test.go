@@ -39,7 +39,7 @@ func TestAccVM_faultsSurvived(t *testing.T) {
 	for name, fault := range survived {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t).WithoutCLI()
+			target := acctest.New(t)
 			power := "stopped"
 			if strings.HasSuffix(fault.Path, "/start") {
 				power = "running"
@@ -59,7 +59,7 @@ func TestAccVM_failedTasksSurvived(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t).WithoutCLI()
+			target := acctest.New(t)
 			id, err := target.Lab.Faults().AddTask(fault)
 			acctest.Must(t, err)
 			survives(t, target, "running", func() int { return target.Lab.Faults().Hits(id) })
@@ -119,7 +119,7 @@ func TestAccVM_faultsReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t).WithoutCLI()
+			target := acctest.New(t)
 			facts := target.Facts(t)
 			labtest.InjectTask(t, target.Lab, test.fault)
 

@@ -139,7 +139,7 @@ func TestAccVM_ha(t *testing.T) {
 // and the job reverses direction.
 func TestAccVM_haMoves(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS").WithoutCLI()
+	target := acctest.OnlyLab(t, "it requires ZFS")
 	config := onZFS(target, "acc-ha-moves", `
   allowed_nodes = ["pve1", "pve2"]
   ha            = {}
@@ -248,7 +248,7 @@ const haAndReplicationPaths = "/cluster/(ha|replication).*"
 // a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
 func TestAccVM_haKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every call")
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	check := func(t *testing.T, vmid, change int) {
 		t.Helper()
 		has(t, "HA", service(t, target, fmt.Sprintf("vm:%d", vmid)), map[string]string{"max_restart": fmt.Sprint(2 + change), "request_state": "started"})
@@ -290,7 +290,7 @@ func TestAccVM_haKilled(t *testing.T) {
 // TestAccVM_haLostResponses drops the response to each HA and replication change once.
 func TestAccVM_haLostResponses(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	lose := func(calls ...string) {
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")

@@ -13,8 +13,6 @@ var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // TestAccVM_import imports into an empty state with each ID format. The plan is empty, so nothing
 // is replaced or restarted.
-//
-//make:test
 func TestAccVM_import(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

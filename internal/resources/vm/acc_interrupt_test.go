@@ -100,8 +100,6 @@ func TestAccVM_killClone(t *testing.T) {
 
 // TestAccVM_killProvider kills only the provider during a clone. The CLI reports the crash, and the
 // VM is unfinished.
-//
-//make:test
 func TestAccVM_killProvider(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

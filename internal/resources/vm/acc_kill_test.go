@@ -148,7 +148,7 @@ func TestAccVM_killedInCreate(t *testing.T) {
 // template's node and then migrates.
 func TestAccVM_killedInCrossNodeClone(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
-	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
 	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
@@ -234,7 +234,7 @@ func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Wor
 // changes the processors and restarts the VM.
 func TestAccVM_killedInUpdate(t *testing.T) {
 	acctest.Long(t, "updates a VM for every change that an update makes")
-	target := acctest.New(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	unmanaged, check := bystander(t, target)
 	ctx := context.Background()
@@ -272,7 +272,7 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 // TestAccVM_killedInDelete kills the provider after each change while it destroys a running VM.
 func TestAccVM_killedInDelete(t *testing.T) {
 	acctest.Long(t, "destroys a VM for every change that a destroy makes")
-	target := acctest.New(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	unmanaged, check := bystander(t, target)
 	for skip, more := 0, true; more; skip++ {

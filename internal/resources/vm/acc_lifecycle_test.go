@@ -63,8 +63,6 @@ resource "proxmox_vm" "test" {
 }
 
 // TestAccVM_lifecycle covers the whole lifecycle of a VM.
-//
-//make:test
 func TestAccVM_lifecycle(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -182,7 +180,7 @@ resource "proxmox_vm" "test" {
 // of a template that may no longer exist.
 func TestAccVM_removedSettingIsReset(t *testing.T) {
 	t.Parallel()
-	target := acctest.New(t).WithoutCLI()
+	target := acctest.New(t)
 	name := "acc-removed"
 	config := func(body string) string {
 		return target.Provider() + fmt.Sprintf(`

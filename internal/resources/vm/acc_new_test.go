@@ -107,7 +107,7 @@ const createPath = "/nodes/[^/]+/qemu"
 // end there is one VM and no orphaned volume.
 func TestAccVM_newKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every change that a create makes")
-	target := acctest.New(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
 	for ; more; calls++ {
@@ -129,7 +129,7 @@ func TestAccVM_newFaults(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t).WithoutCLI()
+			target := acctest.New(t)
 			hits := target.Proxy.Inject(fault).Hits
 			workspace, vm := applied(t, target, vmFromImageConfig(t, target, "acc-new-fault", ""))
 			if hits() == 0 {
@@ -149,7 +149,7 @@ func TestAccVM_newFaults(t *testing.T) {
 // disk exists at most once.
 func TestAccVM_diskFromImageKilled(t *testing.T) {
 	acctest.Long(t, "updates a VM for every change that an update makes")
-	target := acctest.New(t).WithoutCLI()
+	target := acctest.New(t)
 	facts := target.Facts(t)
 	source := "local:import/debian-13-genericcloud-amd64.qcow2"
 	if target.Lab == nil {

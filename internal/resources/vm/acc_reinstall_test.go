@@ -18,7 +18,7 @@ import (
 // TestAccVM_killedInReinstall kills the provider after each mutating call of a reinstall.
 func TestAccVM_killedInReinstall(t *testing.T) {
 	acctest.Long(t, "reinstalls a VM for every change that a reinstall makes")
-	target := acctest.New(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	generation := func(n int) string {
 		return target.Provider() + vmBlock("test", target, "acc-reinstall", fmt.Sprintf(`

@@ -95,7 +95,7 @@ func TestAccVM_restore(t *testing.T) {
 // there is one VM, and the original is untouched.
 func TestAccVM_restoreKilled(t *testing.T) {
 	acctest.Long(t, "creates a VM for every call that a create makes")
-	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
 	unmanaged, check := bystander(t, target)
 	backup := backedUp(t, target, unmanaged)
 	calls, more := 0, true
@@ -112,7 +112,7 @@ func TestAccVM_restoreKilled(t *testing.T) {
 // restore leaves none behind.
 func TestAccVM_restoreFaults(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
 	unmanaged, _ := bystander(t, target)
 	backup := backedUp(t, target, unmanaged)
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {

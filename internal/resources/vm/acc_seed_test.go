@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -22,13 +23,6 @@ const (
 	seedUser    = "#cloud-config\nhostname: from-user-data\n"
 	seedAddress = `interfaces = { net0 = { ipv4 = { address = "10.99.0.50/24", gateway = "10.99.0.1" } } }`
 )
-
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode")
-	}
-}
 
 // seedLine returns the seed attribute with user data and additional lines.
 func seedLine(storage, user string, lines ...string) string {
@@ -173,7 +167,7 @@ func seedLifecycle(t *testing.T, target *acctest.Target) {
 
 // TestAccVM_seedOfNewDevice assigns an address to a device that PVE has not created yet.
 func TestAccVM_seedOfNewDevice(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
@@ -189,7 +183,7 @@ func TestAccVM_seedOfNewDevice(t *testing.T) {
 
 // TestAccVM_seedGone runs a destroy after the seed, or the VM itself, was deleted manually.
 func TestAccVM_seedGone(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
@@ -222,7 +216,7 @@ func TestAccVM_seedGone(t *testing.T) {
 // TestAccVM_cdromMoved checks for a warning when a VM was migrated to a node without its image.
 func TestAccVM_cdromMoved(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	tier.Long(t)
 	target := acctest.NewOn(t, 2)
 	other, storage := target.Nodes(t)[1], target.LocalStorage(t, true)
 	workspace := target.Workspace(t)
@@ -253,7 +247,7 @@ func TestAccVM_cdromMoved(t *testing.T) {
 
 // TestAccVM_seedMoved checks that the seed is recreated on the VM's new node.
 func TestAccVM_seedMoved(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.NewOn(t, 2)
 	other, storage := target.Nodes(t)[1], target.LocalStorage(t, true)
@@ -378,7 +372,7 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 
 // TestAccVM_seedLeastPrivilege checks that the two documented roles are sufficient.
 func TestAccVM_seedLeastPrivilege(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it requires a token with the documented roles")
 	target.TokenID, target.TokenSecret = target.Lab.Token("least")
@@ -392,7 +386,7 @@ func TestAccVM_seedLeastPrivilege(t *testing.T) {
 
 // TestAccVM_seedSecret checks that write-only attributes stay out of state and plan.
 func TestAccVM_seedSecret(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
@@ -427,13 +421,13 @@ func TestAccVM_seedSecret(t *testing.T) {
 
 // TestAccVM_seedFaults injects faults into the upload.
 func TestAccVM_seedFaults(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const upload = "/nodes/[^/]+/storage/[^/]+/upload"
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		t.Run("connection dropped "+name+" the upload", func(t *testing.T) {
 			t.Parallel()
-			target := acctest.New(t).WithoutCLI()
+			target := acctest.New(t)
 			workspace := target.Workspace(t)
 			target.Proxy.Inject(proxy.Fault{Method: http.MethodPost, Path: upload, Drop: drop})
 			applyVMLines(t, target, workspace, "acc-seed-fault", seedLine("seeds", seedUser), `power = "stopped"`)
@@ -443,7 +437,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 	}
 	t.Run("upload task fails in create and update", func(t *testing.T) {
 		t.Parallel()
-		target := acctest.OnlyLab(t, "a task has to fail").WithoutCLI()
+		target := acctest.OnlyLab(t, "a task has to fail")
 		workspace := target.Workspace(t)
 		fail := func() {
 			labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "imgcopy", Exit: "import failed: out of luck"})

@@ -13,8 +13,6 @@ import (
 
 // TestAccVM_planAndStateStaySmall checks that plan and state contain only the configured values and those that only
 // Proxmox VE knows. It uses the README's first VM.
-//
-//make:test
 func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
 	const mostLines = 29

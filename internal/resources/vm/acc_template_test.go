@@ -70,7 +70,7 @@ resource "proxmox_vm" "test" {
 // template.
 func TestAccTemplate_killed(t *testing.T) {
 	acctest.Long(t, "creates a template for every change that a create makes")
-	target := acctest.New(t, pvelab.Options{Speed: fast}).WithoutCLI()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	ctx := context.Background()
 	for skip, more := 0, true; more; skip++ {
 		name := fmt.Sprintf("acc-template-%d", skip)

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -232,9 +233,8 @@ func (d *device) killWhileRunning(t *testing.T, config block) {
 
 // TestCustomizeResumes ends a create at each call. Without a state that is a kill; otherwise the
 // template is tainted, and either replaced or, after an untaint, finished.
-//
-//make:test-all
 func TestCustomizeResumes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	config := customized(installAgent)
 	for name, next := range map[string]protocol.Step{"killed": {}, "untainted": {}, "deposed": {CreateFirst: true}, "destroyed": {}} {

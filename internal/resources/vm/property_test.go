@@ -26,8 +26,6 @@ const workers = 8
 // TestProperty creates VMs from random configurations and updates them to others. After each apply
 // the plan must be empty, and PVE's API must show the configured values. Rerun a failing seed with
 // -seed.
-//
-//make:test-all
 func TestProperty(t *testing.T) {
 	t.Parallel()
 	count := *cases

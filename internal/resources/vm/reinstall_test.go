@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -180,9 +181,8 @@ func TestReinstallIsRejectedInThePlan(t *testing.T) {
 
 // TestReinstallResumes fails a reinstall at each of its mutating calls, and continues with the
 // same, the previous or a third configuration.
-//
-//make:test-all
 func TestReinstallResumes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const vm = "/nodes/pve1/qemu/20000"
 	for step, fault := range map[string]pvelab.Fault{

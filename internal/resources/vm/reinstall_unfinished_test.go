@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -168,8 +169,8 @@ func TestRecordOfAnEarlierReleaseIsTheWayBack(t *testing.T) {
 	d.wantContents(t, "scsi0", old)
 }
 
-//make:test-all
 func TestOldDisksStayUntilTheVMWasSeenReady(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	member := block{"rolling_update": block{"group": "one"}}
 	for name, unseen := range map[string]block{

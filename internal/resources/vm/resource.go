@@ -2,8 +2,6 @@
 // from images.
 package vm
 
-//go:generate go test . -run ^TestGuide$ -update
-
 import (
 	"context"
 

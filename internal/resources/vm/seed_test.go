@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 const script = "#!/bin/sh\n"
@@ -255,9 +256,8 @@ func TestSeedIsDeletedWhileANodeIsOffline(t *testing.T) {
 }
 
 // TestSeedIsKeptIfEjectFails checks that a running VM keeps its seed if the eject fails.
-//
-//make:test-all
 func TestSeedIsKeptIfEjectFails(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	running := block{"power": nil}
@@ -333,9 +333,8 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 }
 
 // TestSeedParts checks that parts given as objects or as secrets produce the same image.
-//
-//make:test-all
 func TestSeedParts(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	running := block{"power": nil, "agent": block{"enabled": true}, "wait_for": "agent", "network": block{"net0": block{"bridge": "vmbr0", "mac_address": "BC:24:11:00:00:01"}}}
@@ -387,9 +386,8 @@ func texts(list any) []string {
 
 // TestSeedLimit checks that the plan rejects files whose combined size is too large, even for a VM
 // that does not exist yet.
-//
-//make:test-all
 func TestSeedLimit(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	half := script + strings.Repeat("#", 16<<20)

@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/acctest/spelling"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/resources/vm"
 	"terraform-provider-proxmox/pvelab"
@@ -12,9 +13,8 @@ import (
 
 // TestOddSpellings checks, for each setting and each nested group in the table, that any value that
 // passes the plan can be applied and then plans empty.
-//
-//make:test-all
 func TestOddSpellings(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{
 		"vmid_range": protocol.Object{"first": 20000, "last": 29999}, "defaults": protocol.Object{"bridge": "vmbr0"},

@@ -80,8 +80,6 @@ func wantFailure(t *testing.T, workspace *cli.Workspace, words string, args ...s
 
 // TestAccVolume_replacedVM checks that a volume survives its VM's replacement. It depends on the
 // CLI's real order of plans and applies.
-//
-//make:test
 func TestAccVolume_replacedVM(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})

@@ -75,7 +75,6 @@ func withOldState(t *testing.T, workspace *cli.Workspace, file string) {
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "cli.tfrc"), []byte(rc), 0o600))
 }
 
-//make:test
 func TestAccMoveInOneApply(t *testing.T) {
 	target := acctest.OnlyLab(t, "the old state has fixed VMIDs")
 	target.First, target.Last = 100, 899

@@ -1,4 +1,3 @@
-//make:test-all
 package replan_test
 
 import (

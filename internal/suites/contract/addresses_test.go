@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -20,9 +21,8 @@ var (
 
 // TestAddresses gives the thing of each resource type a second address in each way, and runs its state
 // against another cluster. The cases of a subject follow each other, and each ends with an empty plan.
-//
-//make:test-all
 func TestAddresses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	subjects, _ := generate(t) // It fails for a resource type without a subject.
 	for _, in := range subjects {

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -32,9 +33,8 @@ type job struct {
 }
 
 // TestContract runs the cases. A pattern such as -run 'TestContract/vm/disks' runs all that match.
-//
-//make:test-all
 func TestContract(t *testing.T) {
+	tier.Long(t)
 	isFiltered := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 	seed := sampleSeed(t)
 	if !*everything && !isFiltered {

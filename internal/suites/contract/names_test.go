@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -30,9 +31,8 @@ var wideNames = map[string]o{
 
 // TestEveryResourceAmongStrangers takes each resource, with a wide name, through its life in a
 // cluster that is full of other people's odd objects.
-//
-//make:test-all
 func TestEveryResourceAmongStrangers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	subjects, _ := generate(t)
 	for _, in := range slices.DeleteFunc(subjects, func(in *subject) bool { return in.variant != "" }) {
@@ -75,9 +75,8 @@ func amongStrangers(t *testing.T, version string) *protocol.Lab {
 }
 
 // TestStrangersCanBeListedAndImported also shows that the validators accept what PVE has.
-//
-//make:test-all
 func TestStrangersCanBeListedAndImported(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab, lab8 := amongStrangers(t, "9.2"), amongStrangers(t, "8.4")
 	// These list only what has the provider's marker, or have no name of their own.
@@ -115,8 +114,8 @@ func wantImportable(t *testing.T, lab *protocol.Lab, name string, listed protoco
 	}
 }
 
-//make:test-all
 func TestDataSourcesAmongStrangers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := amongStrangers(t, "9.2")
 	agentVM(20000)(t, lab)

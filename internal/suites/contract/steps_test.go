@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -20,9 +21,8 @@ import (
 // TestLaterStepFails counts the writes of each create, update and destroy of the [sequences]. It lets each write after
 // the first fail in each way, and then reverts the configuration. That must lead to an empty plan, and to the cluster
 // as it was, except for what the revert of a successful apply does not restore either.
-//
-//make:test-all
 func TestLaterStepFails(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, each := range sequences(t) {
 		t.Run(each.name(), func(t *testing.T) {

@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert/mapping"
 	"terraform-provider-proxmox/internal/provider"
 )
 
 // TestConverterKnowsWhatReplaces changes each attribute of a guest that the converter writes, and
 // compares the plan with what the mapping table says of the other providers' arguments.
-//
-//make:test-all
 func TestConverterKnowsWhatReplaces(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	claims := claims{}
 	for _, old := range mapping.Providers {

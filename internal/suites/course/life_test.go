@@ -1,4 +1,3 @@
-//make:test-all
 package course_test
 
 import (

@@ -1,10 +1,8 @@
-//make:test-all
 package history
 
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/predictions"
 )
 
-// fixedSeeds is the number of histories that CI runs. The last failingSeeds of them are [failing], and the
+// fixedSeeds is the number of histories that run by default. The last failingSeeds of them are [failing], and the
 // inheritingSeeds before those have a [source].
 const fixedSeeds, inheritingSeeds, failingSeeds = 630, 30, 100
 
@@ -38,9 +36,6 @@ func TestHistories(t *testing.T) {
 	first, count, begun := *firstSeed, *histories, time.Now()
 	if first == 0 {
 		first = uint64(begun.UnixMicro())
-	}
-	if testing.Short() {
-		count /= 10
 	}
 	counted, kinds := counts{killedInMove: 0, migrationSource: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
 	predictedParts = &predictions.Tally{}
@@ -76,12 +71,6 @@ func TestHistories(t *testing.T) {
 	}
 	summary += "\n" + predictedParts.String()
 	t.Log(summary)
-	// Without -v, go test hides the log of a test that passes.
-	if file := os.Getenv("HISTORY_COUNTS"); file != "" {
-		if err := os.WriteFile(file, []byte(summary+"\n"), 0o600); err != nil {
-			t.Error(err)
-		}
-	}
 }
 
 // shrunk returns the result of the shortest history that fails in the same way.

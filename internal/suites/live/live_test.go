@@ -1,4 +1,3 @@
-//make:test-all
 package main
 
 import (

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // byHand creates objects with the names that the script uses, but without its marker.
@@ -54,9 +55,8 @@ func (n *node) names(t *testing.T, path, key string) []string {
 }
 
 // uninstall removes what the script created, and lists what it leaves.
-//
-//make:test-all
 func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -137,9 +137,8 @@ func TestBootstrapStopsOnNameConflict(t *testing.T) {
 
 // The script no longer manages an object that was recreated manually, or a user with a manually
 // added token.
-//
-//make:test-all
 func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -164,9 +163,8 @@ func TestBootstrapKeepsManuallyChangedObjects(t *testing.T) {
 }
 
 // An unmanaged certificate is replaced only on request, and a copy is kept.
-//
-//make:test-all
 func TestBootstrapNeedsForceForUnmanagedCertificate(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	if _, err := exec.LookPath("openssl"); err != nil {
@@ -223,9 +221,8 @@ func (n *node) saved(t *testing.T) []string {
 }
 
 // The script does not follow symlinks, because others may have write access to the directory.
-//
-//make:test-all
 func TestBootstrapDoesNotFollowSymlinks(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // grantAsInLab runs the script as pvelab/README.md describes the token "least".
@@ -53,9 +54,8 @@ func wantSameGrants(t *testing.T, hand *byhand.Hand, token string) {
 }
 
 // The script and the lab read the same tables, each in its own language.
-//
-//make:test-all
 func TestLeastTokenHasWhatTheScriptGrants(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {
@@ -139,8 +139,8 @@ func TestBootstrapRejectsMissingStoragesAndBridges(t *testing.T) {
 	n.run(t, []string{"STORAGES=tank", "BRIDGE=vmbr"}, "--dry-run", "uninstall")
 }
 
-//make:test-all
 func TestBootstrapCertificateHasTheEndpointsHost(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	if _, err := exec.LookPath("openssl"); err != nil {

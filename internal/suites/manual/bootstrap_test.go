@@ -21,6 +21,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/child"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -163,8 +164,8 @@ func (n *node) file(t *testing.T, name string) string {
 	return string(content(t, filepath.Join(n.path("work"), name)))
 }
 
-//make:test-all
 func TestBootstrap(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	if _, err := exec.LookPath("openssl"); err != nil {

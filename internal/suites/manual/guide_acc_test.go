@@ -18,8 +18,6 @@ const firstVMGuide = "../../../templates/guides/first-vm.md"
 
 // TestAccFirstVM follows the guide: it runs the script on a fresh node, and applies the guide's
 // configuration with the script's files.
-//
-//make:test
 func TestAccFirstVM(t *testing.T) {
 	t.Parallel()
 

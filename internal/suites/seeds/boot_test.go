@@ -22,7 +22,7 @@ const mirror = "192.0.2.80"
 func TestBoot(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(rootsVariable) == "" {
-		t.Skip("boots real cloud-init in a container, which needs root: run make boot-test")
+		t.Skip("boots real cloud-init in a container, which needs root: run .ci/full boot")
 	}
 	var used sync.Map
 	var left atomic.Int32 // The scenarios that have not finished, also because -run leaves them out.
@@ -40,35 +40,30 @@ func TestBoot(t *testing.T) {
 		name  string
 		run   func(*testing.T, *guest)
 		roots []string
-		// sample is the one root that boots without allVariable, or "".
-		sample string
 	}{
-		{"static", staticNetwork, every, ifupdown13},
-		{"routed", routedNetwork, every, netplan12},
-		{"mixed", mixedServers, every, manager12},
-		{"beside", leaseBesideAddress, every, ""},
-		{"profiles", ownProfiles, []string{manager12, manager13}, ""},
-		{"theirs", networkOfTheUserData, every, netplan13},
-		{"added", addedInterfaces, every, manager13},
-		{"removed", removedInterfaces, every, manager12},
-		{"capitals", capitalsInMAC, every, ifupdown12},
-		{"upgraded", upgradedSeed, every, netplan13},
-		{"repaired", repairedSeed, []string{netplan12, manager13}, ""},
-		{"leased", leasedNetwork, debian13, netplan13},
-		{"released", releasedSeed, []string{netplan13, ifupdown13}, ""},
-		{"own", ownFiles, debian13, ifupdown13},
-		{"ipv6", automaticIPv6, latest, ""},
-		{"logins", changedLogins, latest, netplan13},
-		{"yescrypt", hashedPassword, []string{netplan12, netplan13}, netplan12},
-		{"vendor", vendorUsers, latest, ""},
-		{"pinned", pinnedInstance, latest, netplan13},
-		{"secret", writeOnlyFiles, latest, netplan13},
-		{"iso", sharedImage, latest, ""},
+		{"static", staticNetwork, every},
+		{"routed", routedNetwork, every},
+		{"mixed", mixedServers, every},
+		{"beside", leaseBesideAddress, every},
+		{"profiles", ownProfiles, []string{manager12, manager13}},
+		{"theirs", networkOfTheUserData, every},
+		{"added", addedInterfaces, every},
+		{"removed", removedInterfaces, every},
+		{"capitals", capitalsInMAC, every},
+		{"upgraded", upgradedSeed, every},
+		{"repaired", repairedSeed, []string{netplan12, manager13}},
+		{"leased", leasedNetwork, debian13},
+		{"released", releasedSeed, []string{netplan13, ifupdown13}},
+		{"own", ownFiles, debian13},
+		{"ipv6", automaticIPv6, latest},
+		{"logins", changedLogins, latest},
+		{"yescrypt", hashedPassword, []string{netplan12, netplan13}},
+		{"vendor", vendorUsers, latest},
+		{"pinned", pinnedInstance, latest},
+		{"secret", writeOnlyFiles, latest},
+		{"iso", sharedImage, latest},
 	} {
 		for _, root := range scenario.roots {
-			if root != scenario.sample && os.Getenv(allVariable) == "" {
-				continue
-			}
 			left.Add(1)
 			t.Run(scenario.name+"/"+root, func(t *testing.T) {
 				t.Parallel()

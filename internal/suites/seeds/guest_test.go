@@ -17,9 +17,6 @@ import (
 // rootsVariable names the directory that scripts/debian-roots.sh prints.
 const rootsVariable = "BOOT_TEST_ROOTS"
 
-// allVariable selects all boots in place of the sample.
-const allVariable = "BOOT_TEST_ALL"
-
 // The root file systems there, by Debian's release and network stack.
 const (
 	netplan12, netplan13   = "12/netplan", "13/netplan"

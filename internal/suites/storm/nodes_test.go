@@ -40,7 +40,7 @@ func (s *storm) nodeTroubles() []nodeTrouble {
 		}
 	}
 	if len(troubles) == 0 {
-		s.t.Fatal("REAL_NODES needs commands, such as REAL_NODE_CUT and REAL_NODE_JOIN: see CONTRIBUTING.md")
+		s.t.Fatal("REAL_NODES needs commands, such as REAL_NODE_CUT and REAL_NODE_JOIN: see internal/suites/README.md")
 	}
 	return troubles
 }

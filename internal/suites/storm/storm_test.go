@@ -35,7 +35,7 @@ type storm struct {
 // configured, nodes also crash, are partitioned and freeze between rounds; see nodeTroubles.
 func TestAccStorm(t *testing.T) {
 	if os.Getenv("CHAOS_SECONDS") == "" {
-		t.Skip("CHAOS_SECONDS is not set: see make real")
+		t.Skip("CHAOS_SECONDS is not set: run .ci/full fresh or make real")
 	}
 	t.Parallel()
 	seed := number(t, "CHAOS_SEED", uint64(time.Now().UnixNano()))

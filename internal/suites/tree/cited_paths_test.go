@@ -11,12 +11,12 @@ import (
 // citedPath is a path between backticks, without a placeholder such as <name>.
 var citedPath = regexp.MustCompile("`([a-z][a-z_]*/[A-Za-z_*./-]*)`")
 
-// TestContributorDocsCiteExistingPaths checks the paths in the two pages that describe the source
+// TestContributorDocsCiteExistingPaths checks the paths in the pages that describe the source
 // tree. A path is relative to the root or to internal/.
 func TestContributorDocsCiteExistingPaths(t *testing.T) {
 	t.Parallel()
 
-	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md"} {
+	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "internal/suites/README.md"} {
 		cited := citedPath.FindAllStringSubmatch(string(checkout.Read(t, page)), -1)
 		if len(cited) == 0 {
 			t.Errorf("%s cites no path: this test looks for the wrong pattern", page)
