@@ -15,13 +15,11 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	pluginserver "terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/server/rawvalue"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // allSchemas are built once for the test process.
@@ -54,10 +52,6 @@ func (p inProcess) ConfigureProvider(ctx context.Context, req *tfprotov6.Configu
 		p.setTransport(p.target.shortcut)
 	}
 	ctx = notes.WithStore(ctx, notes.Store{TempDir: cli.TempDirOf(p.used.dir), DataDir: filepath.Join(p.used.dir, ".terraform")})
-	ctx = handover.WithCommand(ctx, handover.Command{CreatesFirst: func() bool {
-		config, err := keycheck.Load(p.used.dir, keycheck.Options{})
-		return err != nil || config.UsesCreateFirst()
-	}})
 
 	return p.Server.ConfigureProvider(ctx, req)
 }

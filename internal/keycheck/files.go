@@ -118,7 +118,6 @@ func (c *Config) isTooLarge() bool { return c.files > maxFiles || c.bytes > maxB
 func (c *Config) read(path string) ([]byte, error) {
 	content, err := hclinput.Read(path)
 	c.files, c.bytes = c.files+1, c.bytes+len(content)
-	c.createsFirst = c.createsFirst || bytes.Contains(content, []byte("create_before_destroy"))
 	if c.isTooLarge() {
 		return nil, fmt.Errorf("the configuration has more than %d files or %d MiB: split it", maxFiles, maxBytes>>20)
 	}

@@ -32,8 +32,6 @@ type Config struct {
 	silenced map[fileLine]bool
 	// files and bytes count what was read.
 	files, bytes int
-	// createsFirst is set if a file mentions create_before_destroy.
-	createsFirst bool
 }
 
 type module struct {

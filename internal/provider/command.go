@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -23,19 +22,15 @@ import (
 // ServeAsPlugin is like [Serve] for a process started by the CLI, which starts one for each provider block and
 // each phase of a command.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
-	cli := inspect(ctx, os.Getppid())
-	s := &served{command: cli.command, notes: notes.Store{Command: processName(ctx, os.Getppid())}}
-	s.Server = serveIn(s.with(ctx), ".", &proxmoxProvider{version: version, env: os.LookupEnv, isTerraform: cli.isTerraform})
+	s := &served{command: inspect(ctx, os.Getppid()), notes: notes.Store{Command: processName(ctx, os.Getppid())}}
+	s.Server = serveIn(s.with(ctx), ".", &proxmoxProvider{version: version, env: os.LookupEnv})
 	return s
 }
 
 // ServeForDebugging is like [Serve] for a process that any number of commands attach to. It knows neither their
 // directories nor their arguments.
 func ServeForDebugging(ctx context.Context, version string) tfprotov6.ProviderServer {
-	return &served{
-		Server:  server.Serve(ctx, New(version)()),
-		command: handover.Command{CreatesFirst: func() bool { return true }}, notes: notes.Store{Command: processName(ctx, os.Getpid())},
-	}
+	return &served{Server: server.Serve(ctx, New(version)()), notes: notes.Store{Command: processName(ctx, os.Getpid())}}
 }
 
 // served is a server that is configured with what its process knows of the CLI.
@@ -71,27 +66,18 @@ func processOf(pid int) *process.Process {
 	return &process.Process{Pid: int32(pid)} //nolint:gosec // A process ID has 32 bits.
 }
 
-// parent is what the system shows of the CLI's process.
-type parent struct {
-	command handover.Command
-	// isTerraform is set if the program's file has that name. Some versions of OpenTofu and Terraform are equal.
-	isTerraform bool
-}
-
 // inspect returns what it can find out about a process. The command line is read because the refresh before a
 // destroy is an ordinary plan in every request, whose errors would block the destroy and whose warnings are lost.
-func inspect(ctx context.Context, pid int) (found parent) {
+func inspect(ctx context.Context, pid int) (found handover.Command) {
 	cli := processOf(pid)
-	program, _ := cli.ExeWithContext(ctx) // Without it, the CLI's version decides.
-	found.isTerraform = strings.HasPrefix(filepath.Base(program), "terraform")
 	args, err := cli.CmdlineSliceWithContext(ctx)
 	if err != nil || len(args) == 0 {
 		return found
 	}
 	destroys, isKnown := isDestroy(args[1:], os.Getenv)
-	found.command.Destroys = destroys
+	found.Destroys = destroys
 	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
-		found.command.ID = fmt.Sprint(processName(ctx, pid), "/", started)
+		found.ID = fmt.Sprint(processName(ctx, pid), "/", started)
 	}
 	return found
 }

@@ -35,18 +35,8 @@ func TestEachSpellingOfADestroy(t *testing.T) {
 func TestAnotherProgramIsNoCommand(t *testing.T) {
 	t.Parallel()
 	for _, pid := range []int{os.Getpid(), -1} {
-		if got := inspect(t.Context(), pid); got.isTerraform || got.command.Destroys || got.command.ID != "" {
+		if got := inspect(t.Context(), pid); got.Destroys || got.ID != "" {
 			t.Errorf("process %d: got %+v", pid, got)
-		}
-	}
-}
-
-func TestTerraformWithAVersionOfOpenTofuIgnoresTofuFiles(t *testing.T) {
-	t.Parallel()
-	for _, isTerraform := range []bool{true, false} {
-		p := &proxmoxProvider{env: environment(nil).get, isTerraform: isTerraform}
-		if got := p.fileOptions("1.11.4").WithoutTofuFiles; got != isTerraform {
-			t.Errorf("WithoutTofuFiles is %t, want %t", got, isTerraform)
 		}
 	}
 }

@@ -10,20 +10,16 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// withAndWithout runs a test in a module with the blocks of always, and again with those of quieting too. The
-// test's diagnostics must be one warning with the words, and then none.
-func withAndWithout(t *testing.T, always, quieting string, test func(*testing.T, *protocol.Lab) protocol.Diagnostics, words ...string) {
+// withAndWithout runs a test in a module with the blocks of always, and again with those of related too. The
+// test's diagnostics must be one warning with the words both times, because the files silence nothing.
+func withAndWithout(t *testing.T, always, related string, test func(*testing.T, *protocol.Lab) protocol.Diagnostics, words ...string) {
 	t.Helper()
-	for _, more := range []string{"", quieting} {
+	for _, more := range []string{"", related} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			p := &proxmoxProvider{version: "test", env: environment(nil).get}
 			serveIn(t.Context(), moduleWith(t, always+"\n"+more), p)
 			block := protocol.Object{"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "defaults": protocol.Object{"node": "pve1"}}
-			if said := test(t, protocol.NewLab(t, p, "full", block)); more == "" {
-				said.Single(t, append(words, "WARNING")...)
-			} else if len(said) > 0 {
-				t.Errorf("want no diagnostics, got: %s", said)
-			}
+			test(t, protocol.NewLab(t, p, "full", block)).Single(t, append(words, "WARNING")...)
 		})
 	}
 }
@@ -38,7 +34,7 @@ func createdIn(t *testing.T, lab *protocol.Lab, resourceType string, config prot
 	return r
 }
 
-func TestReplacementIsQuietAboutWhatItRestores(t *testing.T) {
+func TestReplacementWarnsOfWhatATargetMayLeaveOut(t *testing.T) {
 	t.Parallel()
 	withAndWithout(t, `resource "proxmox_vm" "web" { name = "web" }`, `
 resource "proxmox_firewall" "web" {
@@ -73,7 +69,7 @@ func TestNewVersionOfAnISOImageInADrive(t *testing.T) {
 		image, vm := createdIn(t, lab, "proxmox_image", iso), createdIn(t, lab, "proxmox_vm", config)
 		said := image.Save(t, protocol.Step{Config: iso.With(t, "file_name", "b.iso")}).Planning
 		return append(said, vm.Save(t, protocol.Step{Config: config.With(t, `cdrom["ide0"].volume_id`, "local:iso/b.iso")}).Planning...)
-	}, "The apply will fail", "Set lifecycle { create_before_destroy = true } on the image.")
+	}, "Without create_before_destroy", "Set lifecycle { create_before_destroy = true } on the image")
 }
 
 func TestFirewallWhoseOwnerIsForgotten(t *testing.T) {

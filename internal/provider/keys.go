@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -13,7 +12,6 @@ import (
 
 	"terraform-provider-proxmox/internal/convert/mapping"
 	"terraform-provider-proxmox/internal/keycheck"
-	"terraform-provider-proxmox/internal/server/moves"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -31,38 +29,7 @@ type rootModule struct {
 	dir string
 	// server has the schemas as the CLI sees them, with decoys.
 	server rawvalue.Server
-	// loadEarly reads the files once, without knowing the CLI.
-	loadEarly func() (*keycheck.Config, error)
 }
-
-func newRootModule(dir string, options keycheck.Options) *rootModule {
-	options.WithoutTofuFiles = false
-	return &rootModule{dir: dir, loadEarly: sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(dir, options) })}
-}
-
-// declareFromFiles lets plans find what only the configuration's files show. The first plan that asks reads them.
-func (p *proxmoxProvider) declareFromFiles(data *tfbase.ProviderData, cliVersion string) {
-	if p.module == nil {
-		return
-	}
-	load := sync.OnceValues(func() (*keycheck.Config, error) { return keycheck.Load(p.module.dir, p.fileOptions(cliVersion)) })
-	tfbase.DeclareFiles(data.Facts, func() (tfbase.Files, error) { return load() })
-	data.Command.CreatesFirst = func() bool {
-		config, err := load()
-		return err != nil || config.UsesCreateFirst() // A saved plan may be applied without the files.
-	}
-}
-
-// TakesOver implements [moves.Files]. The CLI may request a move before it configures the provider.
-func (p *proxmoxProvider) TakesOver(resourceType string) bool {
-	if p.module == nil {
-		return false
-	}
-	config, err := p.module.loadEarly()
-	return err == nil && config.TakesOver(resourceType)
-}
-
-var _ moves.Files = (*proxmoxProvider)(nil)
 
 // warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
 // setting, so it also runs while those are unknown.
@@ -97,15 +64,10 @@ func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]k
 		return nil, err
 	}
 	_, source, _ := strings.Cut(Address, "/")
-	options := p.fileOptions(cliVersion)
-	options.Source, options.Schema, options.NewNames = source, schema, mapping.NewNames
-	return keycheck.Check(p.module.dir, options)
-}
-
-// fileOptions selects the files that the CLI reads.
-func (p *proxmoxProvider) fileOptions(cliVersion string) keycheck.Options {
 	dataDir, _ := p.env("TF_DATA_DIR")
-	return keycheck.Options{DataDir: dataDir, WithoutTofuFiles: p.isTerraform || !replan.MayBeOpenTofu(cliVersion)}
+	return keycheck.Check(p.module.dir, keycheck.Options{
+		Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
+	})
 }
 
 // listOf returns a line for each finding of a kind. They share one warning, because the CLI shows only

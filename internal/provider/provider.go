@@ -38,8 +38,6 @@ type proxmoxProvider struct {
 	env     lookup
 	// clock is nil for the system clock.
 	clock proxmox.Clock
-	// isTerraform is set if the CLI is known not to be OpenTofu.
-	isTerraform bool
 	// transport is nil for the network.
 	transport http.RoundTripper
 	// module is nil unless the CLI started this process, in the root module's directory.
@@ -76,8 +74,7 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // serveIn returns the server of a provider that checks the root module in dir.
 func serveIn(ctx context.Context, dir string, p *proxmoxProvider) rawvalue.Server {
-	p.module = newRootModule(dir, p.fileOptions(""))
-	p.module.server = server.Serve(ctx, p)
+	p.module = &rootModule{dir: dir, server: server.Serve(ctx, p)}
 	return p.module.server
 }
 
@@ -143,7 +140,6 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Client, data.Facts = client, client.Facts
 	runfacts.Of[rolling.Run](data.Facts).Transport = p.transport
 	data.Command = handover.CommandOf(ctx)
-	p.declareFromFiles(data, req.TerraformVersion)
 	data.VMIDRange = options.VMIDRange
 	data.Defaults = settings.defaults()
 	data.Defaults.ReportInherited = settings.reportInherited.readBool(&resp.Diagnostics)

@@ -177,19 +177,33 @@ func (d *Deposed) whyNotReady(ctx context.Context, other listing) string {
 	return ""
 }
 
-// checksOf returns another member's checks, if the deposed one or an update of this run has the same. A
-// state lacks the write-only key of a client certificate.
+// checksOf returns another member's checks, if the deposed one or an update of this run has the same.
 func (d *Deposed) checksOf(other listing) (_ Checks, complete bool) {
 	d.group.mu.Lock()
 	known := append(slices.Collect(maps.Values(d.group.joined)), d.policy.Checks)
 	d.group.mu.Unlock()
 	for _, checks := range known {
-		lacksKey := checks.ClientCertificate != "" && checks.ClientKey == ""
-		if !lacksKey && checks.Digest(other.guest.GuestKind()) == other.tags.Checks {
+		if checks.areThoseOf(other.guest, other.tags) {
 			return checks, true
 		}
 	}
 	return Checks{}, other.tags.Checks == ""
+}
+
+// areThoseOf reports whether a member has these checks, and they can run. A state lacks the write-only key of a client
+// certificate.
+func (c Checks) areThoseOf(member proxmox.Guest, tags records.GroupTags) bool {
+	lacksKey := c.ClientCertificate != "" && c.ClientKey == ""
+	return !lacksKey && c.Digest(member.GuestKind()) == tags.Checks
+}
+
+// CheckSuccessor runs the checks of a guest that is destroyed on the member that replaces it, once.
+func (r *Run) CheckSuccessor(ctx context.Context, client *proxmox.Client, checks Checks, member proxmox.Guest, tags records.GroupTags) error {
+	if !checks.areThoseOf(member, tags) {
+		return errors.New("they differ from those of the old guest, whose destroy therefore cannot run them")
+	}
+	checks.transport = r.Transport
+	return checks.run(ctx, client, member)
 }
 
 // isUpdating reports whether the create or update of a member is running.

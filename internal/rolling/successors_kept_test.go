@@ -2,11 +2,13 @@ package rolling_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -48,21 +50,19 @@ func TestAStoppedSuccessorIsNotCheckedAtTheFirstAttempt(t *testing.T) {
 	}
 }
 
-// TestAccOldGuestStaysUnderANewKey covers both orders of the CLI: with a dependent resource the destroy comes last, and
-// without one it runs beside the create.
+// TestAccOldGuestStaysUnderANewKey has a dependent resource, for which the CLI puts the destroy last.
 func TestAccOldGuestStaysUnderANewKey(t *testing.T) {
 	t.Parallel()
 	const record = `resource "terraform_data" "record" { input = [for vm in proxmox_vm.web : vm.vmid] }`
-	for title, test := range map[string]struct{ name, dependent, lastRelease string }{
-		"last":    {"acc-key", record, "v3"},
-		"renamed": {"acc-key-${each.key}", "", "v3"},
-		"beside":  {"acc-key", "", ""},
+	for title, test := range map[string]struct{ name, lastRelease string }{
+		"namesake": {"acc-key", "v3"},
+		"member":   {"acc-key-${each.key}", "v3"},
+		"removed":  {"acc-key", ""},
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()
 			target := acctest.New(t, pvelab.Options{Speed: speed})
 			workspace := target.Workspace(t)
-			workspace.Setenv("TF_IN_AUTOMATION", "1") // The provider then runs as its own process, which reads the files.
 			// Only the service of v2 never works.
 			configure := func(release string) {
 				acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
@@ -71,12 +71,12 @@ resource "proxmox_vm" "web" {
   name           = "%s"
   template       = %d
   agent          = { enabled = true }
-  rolling_update = each.key != "v2" ? null : { group = "acc-key", ready_command = ["false"], ready_timeout = "1s" }
+  rolling_update = { group = "acc-key", ready_command = [each.key == "v2" ? "false" : "true"], ready_timeout = each.key == "v2" ? "1s" : "5m" }
 
   lifecycle { create_before_destroy = true }
 }
 %s
-`, release, test.name, target.Template, test.dependent)))
+`, release, test.name, target.Template, record)))
 			}
 			configure("v1")
 			acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -95,47 +95,73 @@ resource "proxmox_vm" "web" {
 	}
 }
 
-func TestAccOldGuestWaitsOnlyForItsOwnSuccessor(t *testing.T) {
+// TestKeptGuestStaysUntilItsSuccessorServes also covers the record of a successor that had no VMID yet. Each later destroy
+// comes before the successor's plan and update, which is the least that the CLI may show it.
+func TestKeptGuestStaysUntilItsSuccessorServes(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "It makes a clone fail.")
-	workspace := target.Workspace(t)
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The provider then runs as its own process, which reads the files.
-	configure := func(release string, workers, others int) {
-		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
-resource "terraform_data" "slow" {
-  for_each = toset([%[1]q])
-  provisioner "local-exec" { command = each.key == "v1" ? "true" : "sleep 3" }
-}
-resource "proxmox_vm" "web" {
-  for_each    = toset([%[1]q])
-  name        = "web-${each.key}"
-  template    = 9000
-  description = terraform_data.slow[each.key].id
-  lifecycle { create_before_destroy = true }
-}
-resource "proxmox_vm" "worker" {
-  count    = %[2]d
-  name     = "worker-${count.index}"
-  template = 9000
-  lifecycle { create_before_destroy = true }
-}
-resource "proxmox_vm" "batch" {
-  count    = %[3]d
-  name     = "batch"
-  template = 9000
-  lifecycle { create_before_destroy = true }
-}
-`, release, workers, others)))
+	for _, resource := range []string{vmType, containerType} {
+		for _, hadBegun := range []bool{true, false} {
+			onFakeClock(t, fmt.Sprint(resource, " ", hadBegun), func(t *testing.T) {
+				lab := newLab(t)
+				var serves atomic.Bool
+				url := lab.Serve(t, func(w http.ResponseWriter, _ *http.Request) {
+					if !serves.Load() {
+						w.WriteHeader(http.StatusServiceUnavailable)
+					}
+				})
+				member := object{"rolling_update": object{"group": "app", "ready_url": url, "ready_timeout": "3s"}}
+				blue := newCreateFirst(t, lab, resource, merged(guestNamed(resource, "blue"), member))
+				if !hadBegun {
+					blue.SetPrivate(t, "kept_for", []object{{"vmid": 0, "uid": "", "name": "green"}})
+					blue.Run(t, protocol.Step{}).Applying.Single(t, keptForSuccessor, "not been created yet")
+				}
+				removal, green, step := blue.Save(t, protocol.Step{}), lab.Manage(t, resource), protocol.Step{Config: merged(guestNamed(resource, "green"), member)}
+				green.Run(t, step)
+				if hadBegun {
+					removal.Apply(t).Single(t, keptForSuccessor, "status 503")
+				}
+				for range 2 {
+					refused := blue.Run(t, protocol.Step{})
+					refused.Planning.Single(t, "is kept until its successor is ready")
+					refused.Applying.Single(t, keptForSuccessor, "status 503")
+					time.Sleep(time.Minute)
+				}
+				wantNoStop(t, lab.Lab, firstVMID)
+				serves.Store(true)
+				if said := blue.Run(t, protocol.Step{}).Applying; blue.State != nil {
+					t.Fatalf("the old guest stays: %s", said)
+				}
+				green.Run(t, step)
+				green.WantSettled(t, step)
+			})
+		}
 	}
-	configure("v1", 1, 0)
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+}
 
-	labtest.InjectTask(t, target.Lab, pvelab.TaskFault{Type: "qmclone", Exit: "disk full", Times: 2})
-	configure("v2", 0, 1)
-	output, _ := workspace.Run(t.Context(), "apply", "-auto-approve")
-	if state := acctest.MustRun(t, workspace, "state", "list"); !strings.Contains(state, `proxmox_vm.web["v1"]`) || strings.Contains(state, "worker") {
-		t.Fatalf("want only the old web server kept, got %s:\n%s", state, output)
-	}
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	acctest.EmptyPlan(t, workspace)
+func TestKeptGuestOutlivesTheReplacementOfItsSuccessor(t *testing.T) {
+	t.Parallel()
+	onFakeClock(t, "the destroy comes before the create", func(t *testing.T) {
+		lab := newLab(t)
+		old := newCreateFirst(t, lab, vmType, workingVM)
+		old.SetPrivate(t, "kept_for", []object{{"vmid": firstVMID + 50, "uid": "deleted", "name": "web"}})
+		creation, removal := lab.Manage(t, vmType).Save(t, protocol.Step{Config: workingVM}), old.Save(t, protocol.Step{})
+		lab.Restart(t)
+		removal.Apply(t).Single(t, keptForSuccessor, "not been created yet", "one more apply")
+		creation.Apply(t)
+		if said := old.Run(t, protocol.Step{}).Applying; old.State != nil {
+			t.Errorf("the old guest stays: %s", said)
+		}
+	})
+}
+
+func TestFirstGuestThatFailedItsWaitCanBeReplaced(t *testing.T) {
+	t.Parallel()
+	onFakeClock(t, "with create_before_destroy", func(t *testing.T) {
+		lab := newLab(t)
+		(&fleet{lab: lab}).breakTemplate()
+		r := &createFirst{Resource: lab.Manage(t, vmType), lab: lab}
+		r.apply(t, merged(workingVM, object{"template": 9001}), false)
+		r.State.Want(t, object{"provisioned": false})
+		r.settle(t, workingVM)
+	})
 }

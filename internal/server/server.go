@@ -32,5 +32,5 @@ func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Serve
 }
 
 func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, p, nullargs.Wrap(packed.Serve(ctx, p))))))
+	return replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p))))))
 }

@@ -46,8 +46,8 @@ func (d *ProviderData) IsReplaced(vmid int) bool {
 	return d.Facts.Guest(vmid).IsReplaced
 }
 
-// ImagesDeletedFirst has the volume IDs of the ISO images that the run replaces without create_before_destroy.
-var ImagesDeletedFirst runfacts.Set[string]
+// ReplacedISOImages has the volume IDs of the ISO images that the run replaces.
+var ReplacedISOImages runfacts.Set[string]
 
 // AddDeferredWarnings adds the warnings saved by [Replacements.Defer]. Call it when planning a
 // resource that has a prior state.
@@ -153,12 +153,15 @@ func (r *Replacements) Unplanned() []ManagedGuest {
 
 // Defer saves warnings for the plan of a later resource. With -replace and replace_triggered_by,
 // only a guest's second plan shows that it is replaced, and the CLI drops that plan's warnings.
-func (r *Replacements) Defer(warnings diag.Diagnostics) {
+// It returns them as they will be shown.
+func (r *Replacements) Defer(warnings diag.Diagnostics) (deferred diag.Diagnostics) {
+	for _, warning := range warnings {
+		deferred.AddWarning(warning.Summary(), warning.Detail()+shownElsewhere)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, warning := range warnings {
-		r.deferred.AddWarning(warning.Summary(), warning.Detail()+shownElsewhere)
-	}
+	r.deferred.Append(deferred...)
+	return deferred
 }
 
 // shownElsewhere ends a deferred warning, which the CLI prints with another resource's address.

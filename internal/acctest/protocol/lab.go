@@ -78,7 +78,6 @@ func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, bl
 	l.config = Object{"endpoint": endpoint, "ca_pem": string(l.CAPEM()), "token_id": id, "token_secret": secret}
 	maps.Copy(l.config, block)
 	s.Destroys = false // The server may have served another lab.
-	s.createsFirst.Store(false)
 	l.connect(t, s)
 	return l
 }

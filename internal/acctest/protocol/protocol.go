@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/provider"
@@ -35,10 +34,8 @@ type Server struct {
 	// Destroys tells the provider that the command is a destroy, from the next time that it is configured.
 	Destroys bool
 
-	// createsFirst is set once a step has been applied with create_before_destroy, which the configuration's files would show.
-	createsFirst atomic.Bool
-	provider     provider.Provider
-	server       tfprotov6.ProviderServer
+	provider provider.Provider
+	server   tfprotov6.ProviderServer
 	// block is the provider's last valid configuration.
 	block *tfprotov6.DynamicValue
 	// withoutDecoys are the schemas of the server that [Server.AddDecoys] wraps.
@@ -120,7 +117,7 @@ func (s *Server) Configure(t testing.TB, block Object) Diagnostics {
 func (s *Server) configure(t testing.TB) Diagnostics {
 	t.Helper()
 
-	ctx := handover.WithCommand(notes.WithStore(t.Context(), s.Notes), handover.Command{Destroys: s.Destroys, CreatesFirst: s.createsFirst.Load})
+	ctx := handover.WithCommand(notes.WithStore(t.Context(), s.Notes), handover.Command{Destroys: s.Destroys})
 	configured, err := s.server.ConfigureProvider(ctx, &tfprotov6.ConfigureProviderRequest{TerraformVersion: s.Version, Config: s.block})
 	Must(t, err)
 	return configured.Diagnostics

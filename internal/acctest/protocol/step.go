@@ -274,7 +274,6 @@ func (s *Saved) createThenDelete(t testing.TB, r *Resource) {
 func (s *Saved) createFirst(t testing.TB, r *Resource) (ok bool) {
 	t.Helper()
 
-	r.server.createsFirst.Store(true)
 	deposed := *r
 	*r = *r.absent(nil, nil)
 	if ok = s.repeat(t, r, Create); r.state.IsNull() {

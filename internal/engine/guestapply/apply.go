@@ -26,7 +26,6 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Apply is one create or update of a guest.
@@ -49,8 +48,6 @@ type Apply struct {
 	placements *placement.Run
 	// newcomers is shared by the whole run.
 	newcomers *newcomers
-	// createsFirst reports whether the configuration's files give the guest create_before_destroy. It may be nil.
-	createsFirst func() bool
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
 }
@@ -125,8 +122,6 @@ type Outcome struct {
 	hasNamesake bool
 	// namesakes is their number, in the run that creates it.
 	namesakes int
-	// command is what is known of the CLI's command.
-	command handover.Command
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
@@ -199,12 +194,7 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	a.newcomers, a.command = runfacts.Of[newcomers](r.Data.Facts), r.Data.Command
-	a.createsFirst = func() bool {
-		name := a.Plan.Text(r.Kind.NameAttribute)
-		_, must := r.Data.Files().Succeeds("proxmox_"+r.Name, name, name)
-		return must
-	}
+	a.newcomers = runfacts.Of[newcomers](r.Data.Facts)
 	// The clones that depend on a template are planned after this apply.
 	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
@@ -232,7 +222,6 @@ func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
-	defer a.announceRunning()()
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))

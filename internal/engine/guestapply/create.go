@@ -24,12 +24,13 @@ func (a *Apply) warnOfOtherNamesakes(found []string) {
 	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
 		return a.Decided.Namesake != "" && strings.HasPrefix(other, a.Decided.Namesake)
 	})
-	if len(others) == 0 || a.command.MayCreateFirst() {
+	if len(others) == 0 {
 		return
 	}
 	a.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", a.Kind),
 		fmt.Sprintf("Another %s has the same name as %s %d. ", a.Kind, a.Kind, a.Guest.VMID)+
-			fmt.Sprintf("The other guest was also created by this provider: %s.\n\nThis is expected if another configuration or workspace manages it. "+
+			fmt.Sprintf("The other guest was also created by this provider: %s.\n\n"+
+				"This is expected if the new guest replaces it with create_before_destroy, or if another configuration or workspace manages it. "+
 				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(others, "; ")))
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
@@ -33,6 +34,8 @@ type Deletion struct {
 	private  guests.PrivateState
 	groups   *rolling.Run
 	defaults tfbase.Defaults
+	// hidden has the warnings of the plan that the CLI may not have shown.
+	hidden diag.Diagnostics
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
@@ -44,7 +47,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 		return ctx, nil, func() {}
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
-	d.defaults = r.Data.Defaults
+	d.defaults, d.hidden = r.Data.Defaults, losses.TakeHidden(ctx, req.Private, resp.Private, diags)
 	r.Data.AnnounceReplaced(d.State.VMID())
 	if vmid, replaced := guests.PrivateSuccessor.Lookup(ctx, req.Private, diags); replaced {
 		d.Client.IDs.Keep(vmid)
@@ -113,6 +116,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	if err == nil {
 		guests.RecordDestroyed(d.Client, d.State)
+		d.Diags.Append(d.hidden...)
 	}
 	return err == nil
 }

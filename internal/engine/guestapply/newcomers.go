@@ -8,13 +8,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -28,11 +26,6 @@ type newcomers struct {
 	// byVMID has the guests that this run has provisioned, or tried to, and the members that it has seen ready
 	// after an earlier run did not. One that was never created has a negative key.
 	byVMID map[int]*newcomer
-	// running has the applies that have not ended, and waitFor the planned wait_for of each updated guest.
-	running map[*Apply]guests.Successor
-	waitFor map[int]string
-	// lastBusy is when a waiting destroy has last seen a running apply.
-	lastBusy time.Time
 }
 
 type newcomer struct {
@@ -58,67 +51,6 @@ func (a *Apply) asSuccessor() guests.Successor {
 	return guests.Successor{VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Plan.WaitFor()}
 }
 
-// announceRunning registers the apply until the returned function is called.
-func (a *Apply) announceRunning() (end func()) {
-	all := a.newcomers
-	if all == nil {
-		return func() {}
-	}
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.running == nil {
-		all.byVMID, all.running, all.waitFor = map[int]*newcomer{}, map[*Apply]guests.Successor{}, map[int]string{}
-	}
-	guest := a.asSuccessor()
-	if a.State.Provisioned() {
-		all.waitFor[guest.VMID], guest.Name = guest.WaitFor, "" // Only a guest that has waited for it before knows it.
-	}
-	all.running[a] = guest
-	return func() {
-		all.mu.Lock()
-		defer all.mu.Unlock()
-		delete(all.running, a)
-	}
-}
-
-const (
-	// updateGrace is how long a destroy waits for an update to begin that may not be planned at all.
-	updateGrace = 2 * time.Second
-	// idleLimit is how long it waits for a planned successor while no guest is created or updated. The CLI may be
-	// busy with another provider, have skipped the successor after an error, or have no parallelism left.
-	idleLimit        = 30 * time.Second
-	newcomerInterval = 100 * time.Millisecond
-)
-
-// await waits until the applies of the expected successors have ended, and those of the selected guests that have begun, or do
-// so at once if hasGrace is set. It returns the expected ones that have not begun in time.
-func (all *newcomers) await(
-	ctx context.Context, client *proxmox.Client, kind *guests.Kind, expected []string, hasGrace bool, selects func(guests.Successor) bool,
-) (missing []string, _ error) {
-	for begin := client.Clock.Now(); ; {
-		all.mu.Lock()
-		running, now := slices.Collect(maps.Values(all.running)), client.Clock.Now()
-		if len(running) > 0 || all.lastBusy.IsZero() {
-			all.lastBusy = now
-		}
-		isIdle, ended := now.Sub(all.lastBusy) > idleLimit, slices.Collect(maps.Values(all.byVMID))
-		all.mu.Unlock()
-
-		missing = slices.DeleteFunc(slices.Clone(expected), func(name string) bool {
-			return slices.ContainsFunc(ended, func(n *newcomer) bool { return n.kind == kind && (n.Name == name || name == "") })
-		})
-		isRunning := slices.ContainsFunc(running, func(guest guests.Successor) bool {
-			return selects(guest) || guest.Name != "" && (slices.Contains(expected, guest.Name) || slices.Contains(expected, ""))
-		})
-		if isEarly := hasGrace && now.Sub(begin) < updateGrace; !isEarly && !isRunning && (len(missing) == 0 || isIdle) {
-			return missing, nil
-		}
-		if err := client.Clock.Sleep(ctx, newcomerInterval); err != nil {
-			return nil, err
-		}
-	}
-}
-
 // expectReady makes a started member pass its checks if it replaces one of the same name. Other new
 // members may get their service from a later step of the run.
 func (a *Apply) expectReady(ctx context.Context) error {
@@ -131,10 +63,12 @@ func (a *Apply) expectReady(ctx context.Context) error {
 	return a.tagNotReady(ctx)
 }
 
-// releaseName completes the marker of a successor that only failed its wait. The state keeps it as not
-// provisioned. Its own successor would otherwise mistake it for the leftover of a killed run.
+// releaseName completes the marker of a new guest that only failed its wait. The state keeps it as not provisioned. With
+// create_before_destroy, its successor would otherwise mistake it for the leftover of a killed run. An interrupted run
+// may be just that.
 func (a *Apply) releaseName(expired context.Context, err error) {
-	if waited := new(WaitError); errors.As(err, &waited) && (a.hasNamesake || !a.State.Exists() && a.createsFirst != nil && a.createsFirst()) {
+	reachesState := a.created && !a.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
+	if errors.As(err, new(*WaitError)) && (a.hasNamesake || reachesState) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 		defer cancel()
 		_, _ = a.Client.Complete(ctx, a.Guest, nil) // If it fails, the error of that create has a remedy.
@@ -156,6 +90,9 @@ func (a *Apply) announceNewcomer(err error) {
 	}
 	a.newcomers.mu.Lock()
 	defer a.newcomers.mu.Unlock()
+	if a.newcomers.byVMID == nil {
+		a.newcomers.byVMID = map[int]*newcomer{}
+	}
 	a.newcomers.byVMID[cmp.Or(a.Guest.VMID, -1-len(a.newcomers.byVMID))] = n
 }
 
@@ -193,13 +130,6 @@ func (all *newcomers) ofKind(kind *guests.Kind, old int) (found []*newcomer) {
 		}
 	}
 	return found
-}
-
-// plannedWaitFor returns the wait_for of an earlier run's guest, as this run has updated it.
-func (all *newcomers) plannedWaitFor(guest guests.Successor) string {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return cmp.Or(all.waitFor[guest.VMID], guest.WaitFor)
 }
 
 // evadesChecks reports whether the guest is stopped after a failed attempt to replace one that works. A first

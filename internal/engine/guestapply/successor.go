@@ -2,18 +2,14 @@ package guestapply
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -30,7 +26,7 @@ import (
 //   - It plans that destroy again during the apply, which it does for no other destroy.
 //
 // Under another for_each key or address, the old guest is not deposed. The CLI then keeps that order only while a
-// dependent resource changes too, so the destroy waits for the successors that its plan has found.
+// dependent resource changes too. The destroy never waits for a create, which may need its place in the CLI's parallelism.
 
 const reasonStopped = "It is not running, and no apply has seen it ready. Start it"
 
@@ -39,11 +35,11 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid, who := strconv.Itoa(d.State.VMID()), r.Kind.Describe(d.State)
 	isDeposed := r.Data.IsDestroyed("guest", vmid)
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, d.private, d.Diags) // No successor stays.
-	expected, isRemoved := guests.PrivateRemoved.Lookup(ctx, d.private, d.Diags)
+	created, isRemoved := guests.PrivateRemoved.Lookup(ctx, d.private, d.Diags)
 	if !isDeposed && (!isRemoved || isInDestroy || !d.State.Provisioned()) {
 		return
 	}
-	s := succession{Deletion: d, all: runfacts.Of[newcomers](r.Data.Facts), name: d.State.Text(r.Kind.NameAttribute)}
+	s := succession{Deletion: d, all: runfacts.Of[newcomers](r.Data.Facts), name: d.State.Text(r.Kind.NameAttribute), created: created}
 	if !isInDestroy {
 		s.keptFor = guests.PrivateKeptFor.Get(ctx, d.private, d.Diags)
 	}
@@ -53,7 +49,7 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 		member = d.depose()
 		s.findForDeposed()
 	} else {
-		err = s.findForRemoved(ctx, r, expected)
+		s.findForRemoved()
 	}
 	unready, doubt := s.unready(ctx, isDeposed), ""
 	switch isByName := len(s.found) > 0 && s.found[0].Name == s.name; {
@@ -88,6 +84,8 @@ type succession struct {
 	// keptFor are the successors of earlier runs, and found those of this run.
 	keptFor []guests.Successor
 	found   []*newcomer
+	// created has the names of those in keptFor that this run creates.
+	created []string
 	// isPaired is set if a ready guest of this run may be the successor.
 	isPaired bool
 }
@@ -130,40 +128,35 @@ func pairWithOne(ready []*newcomer) bool {
 	return slices.ContainsFunc(ready, func(n *newcomer) bool { return !n.isPaired.Swap(true) })
 }
 
-// findForRemoved finds the newcomers that the plan of a guest which has left the configuration expects, and those with its name or
-// that of an earlier successor. Failing that, it finds those that the configuration's files may have under another key.
-func (s *succession) findForRemoved(ctx context.Context, r *guests.Resource, expected []string) error {
-	wasKeptFor := func(other guests.Successor) bool {
-		return slices.ContainsFunc(s.keptFor, func(earlier guests.Successor) bool { return earlier.VMID == other.VMID || earlier.Name == other.Name })
-	}
-	missing, err := s.all.await(ctx, s.Client, s.kind, expected, len(s.keptFor) > 0, wasKeptFor)
-	var alike []*newcomer
+// findForRemoved finds the newcomers with the name of a guest that has left the configuration, or with that of an earlier
+// successor. Failing that, it finds those in its group that replace no namesake.
+func (s *succession) findForRemoved() {
+	var byGroup []*newcomer
+	group := guests.PolicyOf(s.State).Group
 	for _, n := range s.all.ofKind(s.kind, s.State.VMID()) {
-		may, must := r.Data.Files().Succeeds("proxmox_"+r.Name, s.name, n.Name)
-		switch isIntended := slices.Contains(expected, n.Name) || wasKeptFor(n.Successor); {
-		case n.hasFailed && !isIntended && !must: // It may need something that the old guest has to give up.
-		case isIntended, n.Name == s.name:
+		wasKeptFor := slices.ContainsFunc(s.keptFor, func(earlier guests.Successor) bool { return earlier.Name == n.Name })
+		if n.hasFailed && !wasKeptFor {
+			continue // It may need something that the old guest has to give up.
+		}
+		if wasKeptFor || n.Name == s.name {
 			s.found = append(s.found, n)
-		case n.namesakes == 0 && may:
-			alike = append(alike, n)
+		} else if group != "" && n.group == group && n.namesakes == 0 {
+			byGroup = append(byGroup, n)
 		}
 	}
 	if len(s.found) == 0 {
-		s.found = alike
+		s.found = byGroup
 	}
-	for _, name := range missing {
-		s.found = append(s.found, &newcomer{Successor: guests.Successor{Name: name}, kind: s.kind, unfinished: errNotBegun})
-	}
-	return err
 }
-
-var errNotBegun = errors.New("its apply has not begun")
 
 // unready returns the successors that are not ready. It records those that a later run would not find: it updates an
 // unfinished successor before a deposed guest's destroy, but has no reason to update a stopped one.
 func (s *succession) unready(ctx context.Context, isDeposed bool) (unready []rolling.Obstacle) {
 	earlier := slices.DeleteFunc(s.keptFor, func(guest guests.Successor) bool {
-		return slices.ContainsFunc(s.found, func(n *newcomer) bool { return n.VMID == guest.VMID })
+		return slices.ContainsFunc(s.found, func(n *newcomer) bool {
+			isCreated := guest.VMID == 0 || slices.Contains(s.created, guest.Name)
+			return isCreated && n.Name == guest.Name || guest.VMID != 0 && n.VMID == guest.VMID
+		})
 	})
 	reasons := make([]string, len(s.found))
 	var checks sync.WaitGroup
@@ -186,50 +179,29 @@ func (s *succession) unready(ctx context.Context, isDeposed bool) (unready []rol
 		report(n.Successor, reasons[i], !isDeposed || n.isStopped)
 	}
 	for _, guest := range earlier {
-		guest.WaitFor = s.all.plannedWaitFor(guest)
+		if !isDeposed && slices.Contains(s.created, guest.Name) {
+			report(guests.Successor{Name: guest.Name, WaitFor: guest.WaitFor}, reasonNotCreated, true)
+			continue
+		}
 		report(guest, s.whyStillNotReady(ctx, guest), true)
 	}
 	guests.SaveKeptFor(ctx, s.private, keptFor, s.Diags)
 	return unready
 }
 
-// whyStillNotReady tests the successor of an earlier run once, and returns "" if it is ready or gone.
-func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successor) string {
-	found, err := s.Client.Inspect(ctx, proxmox.Guest{Kind: s.kind.Kind, VMID: guest.VMID, UID: guest.UID})
-	switch {
-	case err != nil:
-		return "It cannot be read: " + err.Error()
-	case found.Ownership.Lost():
-		return ""
-	case found.Config == nil:
-		return "It cannot be read: " + found.Detail
-	}
-	_, groups := records.SplitTags(found.Config.Wanted(guests.TagsName))
-	status, err := s.Client.Status(ctx, s.kind.Kind, found.Node, guest.VMID)
-	switch {
-	case err != nil:
-		return "It cannot be read: " + err.Error()
-	case !status.Running():
-		return reasonStopped
-	case groups.NotReady:
-		return "It has not passed the checks of rolling_update"
-	case guest.WaitFor == "" || guest.WaitFor == guestschema.WaitNone:
-		return ""
-	}
-	if holds, err := s.kind.Awaited(ctx, s.Client, found.Config, settings.Document{}, guest.WaitFor); err != nil || !holds {
-		return fmt.Sprintf("It does not pass wait_for = %q", guest.WaitFor)
-	}
-	return ""
-}
-
 // depose tells the guest's rolling update group, if it has one, that it is deposed.
 func (d *Deletion) depose() *rolling.Deposed {
+	return d.groups.Depose(d.Client, d.policy(), proxmox.Guest{Kind: d.kind.Kind, VMID: d.State.VMID()})
+}
+
+// policy returns the guest's rolling update policy, with checks that can run on another member.
+func (d *Deletion) policy() rolling.Policy {
 	policy := guests.PolicyOf(d.State)
 	policy.Name = d.State.Text(d.kind.NameAttribute)
 	policy.Checks.Wait = func(ctx context.Context, config *guestconfig.Config) (bool, error) {
 		return d.kind.Awaited(ctx, d.Client, config, settings.Document{}, policy.Checks.WaitFor)
 	}
-	return d.groups.Depose(d.Client, policy, proxmox.Guest{Kind: d.kind.Kind, VMID: d.State.VMID()})
+	return policy
 }
 
 // unreadyInGroup returns the members that may have replaced the guest in an earlier run, and are not ready.
@@ -266,5 +238,6 @@ func keepRemedy(oldVMID string) string {
 		"`terraform import <address> " + oldVMID + "`, and destroy the new guest in Proxmox VE. A revert alone would replace both guests."
 }
 
-const removedRemedy = "To go on, repair the new guest, or correct its source or its checks, and apply again. The old guest is destroyed once a new one is ready. " +
+const removedRemedy = "To go on, repair the new guest, or correct its source or its checks, and apply again. " +
+	"The old guest is destroyed once a new one is ready, which takes one more apply if Terraform reaches the old guest first. " +
 	"To keep the old guest instead, revert the configuration. To destroy it regardless, run `terraform destroy -target=<its address>`."

@@ -38,13 +38,15 @@ func warnOfDrives(c *guestplan.Change, f *guestplan.Findings) {
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		wanted, prior := configured[slot]["volume_id"], settings.Fields(drives[slot])["volume_id"]
 		_, keepsName := replacedImage(c, prior, prior)
-		remedy := "Set lifecycle { create_before_destroy = true } on the image."
+		summary := "Without create_before_destroy, an ISO image cannot be replaced while it is in a drive"
+		remedy := "Set lifecycle { create_before_destroy = true } on the image, if it is not set yet."
 		if keepsName {
+			summary = "The apply will fail: an ISO image cannot be replaced while it is in a drive"
 			remedy = "Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it."
-		} else if settings.IsSame(wanted, prior) || !tfbase.ImagesDeletedFirst.Has(c.Client.Facts, settings.TextOf(prior)) {
+		} else if settings.IsSame(wanted, prior) || !tfbase.ReplacedISOImages.Has(c.Client.Facts, settings.TextOf(prior)) {
 			continue
 		}
-		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "The apply will fail: an ISO image cannot be replaced while it is in a drive",
+		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), summary,
 			fmt.Sprintf("%s Otherwise Terraform deletes %s first, while %s has it in %s.", remedy, settings.TextOf(prior), c.Kind.Describe(c.State), slot))
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Namesake warns that a new guest gets the name of one that this provider has created, as happens after
@@ -25,9 +24,6 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		if !isNamesake || c.Data.IsReplaced(other.VMID) || c.Data.IsDestroyed("guest", strconv.Itoa(other.VMID)) {
 			continue
 		}
-		if !handover.PlanOf(ctx).Refreshed && c.Data.Command.MayCreateFirst() {
-			return // This may be the plan that an apply repeats, before the CLI mentions the guest that is replaced.
-		}
 		config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, other.Node, other.VMID)
 		if err != nil || config.Name() != name {
 			continue // The cluster's list may be outdated.
@@ -36,7 +32,7 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		if marker, marked := config.Marker(); marked && (!marker.Creating || marker.WasFinished()) {
 			f.Namesake = proxmox.NameGuest(c.Kind.Kind, other.VMID, name, other.Node)
 			f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), fmt.Sprintf("Another %s has the same name", c.Kind),
-				fmt.Sprintf("This plan creates another %s with the name of %s, which this provider created too. That is expected if the new guest replaces it, "+
+				fmt.Sprintf("This plan creates another %s with the name of %s, which this provider created too. That is expected if the new guest replaces it with create_before_destroy, "+
 					"or if another resource or workspace manages it. If its state was lost, do not apply: import it into this resource with the id %d.",
 					c.Kind, f.Namesake, other.VMID))
 			return

@@ -32,7 +32,6 @@ func (d *Draft) announce() {
 	if d.Client == nil || !d.Changes() || len(d.Replaces) > 0 {
 		return
 	}
-	d.announceArrival()
 	d.Client.Facts.UpdateGuest(d.Plan.VMID(), func(g *runfacts.Guest) {
 		hasVMID := d.Plan.VMID() != 0
 		if d.Kind.IsTemplate(d.Config) {

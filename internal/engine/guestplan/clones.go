@@ -32,7 +32,7 @@ func (d *Draft) PlanLinked(forces bool) {
 // checkTemplateDestroy checks the linked clones of a template that the plan destroys.
 func checkTemplateDestroy(ctx context.Context, r *guests.Resource, from tfsdk.State, diags *diag.Diagnostics) {
 	if state := settings.Load(ctx, from, diags); r.Kind.IsTemplate(state) {
-		checkLinkedClones(ctx, r, state.VMID(), settings.Document{}, diags)
+		checkLinkedClones(ctx, r, state.VMID(), diags)
 	}
 }
 
@@ -42,13 +42,13 @@ func checkTemplateReplacement(ctx context.Context, r *guests.Resource, d *Draft)
 	switch {
 	case d.Client == nil:
 	case d.Kind.IsTemplate(d.State) && len(d.Replaces) > 0:
-		checkLinkedClones(ctx, r, d.State.VMID(), d.Config, d.Diags)
+		checkLinkedClones(ctx, r, d.State.VMID(), d.Diags)
 		d.warnSameVMID()
 	case d.Kind.IsTemplate(d.Config) && d.Creates():
 		// With -replace, only this second plan sees the replacement, and the CLI drops its
 		// warnings.
 		var diags diag.Diagnostics
-		checkLinkedClones(ctx, r, d.Predecessor, d.Config, &diags)
+		checkLinkedClones(ctx, r, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)
 		r.Data.Replacements().Defer(diags.Warnings())
 	}

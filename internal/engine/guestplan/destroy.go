@@ -112,7 +112,7 @@ func checkInRange(data *tfbase.ProviderData, kind *guests.Kind, vmid int, action
 // rejectLoss reports the refusals.
 func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostics) {
 	for _, refused := range refusals {
-		if l.MayBeForgotten() {
+		if l.MayBeForgotten {
 			diags.AddWarning("A guest cannot be replaced if it is tainted", fmt.Sprintf("%s cannot be destroyed: %s. If a removed block takes it out of the state, "+
 				"there is nothing to do. If the plan shows it as tainted, the apply fails and keeps it.", l.Who(), refused.Cause))
 			continue

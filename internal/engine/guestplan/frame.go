@@ -61,13 +61,14 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planReadiness()
 	d.planPredicted()
 	d.announce()
+	d.announceToKept()
 
 	checkReplacement(ctx, r, d, req, resp)
 	if d.isBlockedByLostMarker() {
 		d.rejectLostMarker()
 	}
 	d.check(ctx, planner)
-	d.warnOfLoss(ctx)
+	d.warnOfLoss(ctx, resp.Private)
 
 	planner.Report()
 	d.planInherited()

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -25,9 +24,8 @@ func (c *Change) DestroysTemplate(vmid int) bool {
 }
 
 // checkLinkedClones reports, once per run, the linked clones that prevent a template from being
-// destroyed. Managed clones are only a warning, because the run can replace them first. successor is the configuration of
-// the template that replaces it, if any.
-func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, successor settings.Document, diags *diag.Diagnostics) {
+// destroyed. Managed clones are only a warning, because the run can replace them first.
+func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {
 	if vmid == 0 || !r.Ready() {
 		return
 	}
@@ -42,7 +40,6 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, succes
 		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, guestName, clone.Node)
 		switch {
 		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
-		case marked && followsTemplate(r, guestName, successor):
 		case marked:
 			managed = append(managed, name)
 		case clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID): // The run may finish its destroy.
@@ -63,16 +60,6 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, succes
 				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template. "+
 				"A disk that a reinstall keeps stays linked until it is moved to another storage.")
 	}
-}
-
-// followsTemplate reports whether the configuration's files show that a clone leaves a replaced template in time.
-func followsTemplate(r *guests.Resource, name string, successor settings.Document) bool {
-	if !r.Kind.OnlyTemplates || !successor.Exists() || successor.VMID() != 0 {
-		return false
-	}
-	files, clone, template := r.Data.Files(), map[string]string{"name": name}, map[string]string{"name": successor.Name()}
-	isInTime := !files.MaySet("proxmox_vm", clone, "reinstall") || files.MayCreateFirst("proxmox_template", template)
-	return isInTime && files.MayReferTo("proxmox_vm", clone, "proxmox_template", template) && !files.MaySet("proxmox_vm", clone, "ignore_changes")
 }
 
 // LinkedClonesOf returns the guests visible to the token whose volumes depend on a template's volumes

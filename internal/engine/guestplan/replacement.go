@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
@@ -73,8 +74,10 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			continue
 		}
 		var found diag.Diagnostics
-		loss, _ := checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName}, &found)
-		isNotTainted := byName && (found.HasError() || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
+		loss, _ := checkLoss(ctx, r, losses.Loss{
+			Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName, MayBeForgotten: byName && handover.PlanOf(ctx).RefreshesForgotten,
+		}, &found)
+		isNotTainted := byName && (len(found) > 0 || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
 		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
 			continue
 		}
@@ -84,7 +87,7 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			d.Predecessor = vmid
 		}
 		if r.Data.ForTemplates {
-			checkLinkedClones(ctx, r, guest.VMID, d.Config, d.Diags)
+			checkLinkedClones(ctx, r, guest.VMID, d.Diags)
 		}
 		return
 	}

@@ -9,8 +9,10 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Successor returns the creation of the guest that replaces one on a node, with its backup read if it has one.
@@ -56,7 +58,7 @@ func (c *Change) RestoresPredecessor() bool {
 
 // warnOfLoss warns of what is deleted with a replaced guest, and what its successor does not get back. The CLI drops
 // the warnings of a replacement's second plan, so they are deferred.
-func (d *Draft) warnOfLoss(ctx context.Context) {
+func (d *Draft) warnOfLoss(ctx context.Context, private tfbase.PrivateWriter) {
 	if d.loss == nil {
 		return
 	}
@@ -71,5 +73,5 @@ func (d *Draft) warnOfLoss(ctx context.Context) {
 	}
 	var found diag.Diagnostics
 	loss.Warn(ctx, &found)
-	d.Data.Replacements().Defer(found)
+	losses.SaveHidden(ctx, private, d.Data.Replacements().Defer(found), d.Diags)
 }

@@ -32,7 +32,7 @@ func (s Successor) Describe(k *Kind) string {
 const PrivateKeptFor tfbase.PrivateKey[[]Successor] = "kept_for"
 
 // PrivateRemoved passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
-// successors that the same apply creates or finishes, where "" is one that the plan does not know.
+// successors in [PrivateKeptFor] that the same apply creates.
 const PrivateRemoved tfbase.PrivateKey[[]string] = "removed"
 
 // SaveKeptFor writes [PrivateKeptFor], or removes it if there is no successor.

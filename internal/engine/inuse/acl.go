@@ -41,8 +41,7 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 			principal := UserIDs.Decode(line["principal"])
 			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
 			id := tfbase.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
-			follows := c.IsFollowedBy("acl", map[string]string{"principal": principal, "role": line["role"], "path": line["path"]})
-			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label, Follows: follows})
+			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
 		}
 	}
 	c.WarnOfUsers(ctx, entries, objects.Effect{

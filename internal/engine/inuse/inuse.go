@@ -32,8 +32,6 @@ type GuestUse struct {
 	OnlyRunning bool
 	// Matches, if set, selects guests in place of Slot, Property and Names.
 	Matches func(*guestconfig.Config) bool
-	// MovesAlong is set if the guests that refer to a renamed object come to no harm.
-	MovesAlong bool
 }
 
 // AttachedTo returns the use of bridges or VNets by guests' network interfaces.
@@ -80,7 +78,6 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 			config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
 				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
-				found[i].Follows = u.MovesAlong && follows(c, config)
 			}
 			if apierrors.IsNotFound(err) {
 				return nil
@@ -90,14 +87,6 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	}
 	err = reads.Wait()
 	return slices.DeleteFunc(found, func(user objects.User) bool { return user.Name == "" }), err
-}
-
-// follows reports whether a guest's resource refers to the object.
-func follows(c *objects.Change, config *guestconfig.Config) bool {
-	if config.Kind == guestconfig.KindContainer {
-		return c.IsFollowedBy("container", map[string]string{"hostname": config.Current["hostname"]})
-	}
-	return c.IsFollowedBy("vm", map[string]string{"name": config.Current["name"]})
 }
 
 // Warn warns of the guests that use the object, and that the plan does not destroy. The summary is

@@ -24,17 +24,13 @@ type dependent struct {
 	text string
 	// resource is what the plan of its destroy announces.
 	resource tfbase.ResourceID
-	// The resource's block has the type blockType, names the guest in the argument reference, and has
-	// the arguments of [tfbase.Files].
-	blockType, reference string
-	arguments            map[string]string
 }
 
-// warnOfDependents warns of the dependents that the plan neither destroys nor restores.
+// warnOfDependents warns of the dependents that the plan has not destroyed so far.
 func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *diag.Diagnostics) {
 	who := l.Who()
 	snapshots, unread := l.snapshots(ctx)
-	if lost := l.lost(ctx, snapshots); len(lost) > 0 {
+	if lost := l.lost(snapshots); len(lost) > 0 {
 		diags.AddWarning(who+" has snapshots, which are deleted with it", who+": "+strings.Join(lost, ", ")+condition)
 	}
 	var nouns, lines []string
@@ -46,45 +42,41 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 		if !apierrors.IsPermission(err) {
 			unread = errors.Join(unread, err)
 		}
-		if lost := l.lost(ctx, found); len(lost) > 0 {
+		if lost := l.lost(found); len(lost) > 0 {
 			nouns, lines = append(nouns, each.noun), append(lines, lost...)
 		}
 	}
 	if len(lines) > 0 {
-		summary, detail := "A destroyed guest loses ", who+":\n"+Bullets(lines)
+		summary, remedy := "A destroyed guest loses ", destroyRemedy
 		if l.Replaced {
-			summary, detail = "A replaced guest may lose ", detail+"\n\n"+restoreRemedy
+			summary, remedy = mayLose, restoreRemedy
 		}
 		summary += strings.Join(nouns, " and ")
-		diags.AddWarning(summary, detail+condition)
+		diags.AddWarning(summary, who+":\n"+Bullets(lines)+"\n\n"+remedy+condition)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }
 
-const restoreRemedy = "Import the items as resources that refer to the guest's vmid, or set them up again afterwards. The apply restores those whose resources the plan shows as updated or replaced."
+const (
+	mayLose       = "A replaced guest may lose "
+	destroyRemedy = "There is nothing to do for the items whose resources this plan destroys or changes too."
+	restoreRemedy = "The apply restores only the items whose resources the plan shows as updated or replaced. Apply again without -target if that leaves one out. " +
+		"Import the others as resources that refer to the guest's vmid, or set them up again afterwards."
+)
 
-// lost describes the dependents that no resource of the plan sees to. A resource that refers to the guest
-// is destroyed with it, or follows its replacement. The CLI may plan that only after the guest, so the
-// configuration's files have to show it.
-func (l Loss) lost(ctx context.Context, dependents []dependent) (texts []string) {
-	guestType := "proxmox_vm"
-	if l.Guest.Kind == guestconfig.KindContainer {
-		guestType = "proxmox_container"
-	} else if l.Data.ForTemplates {
-		guestType = "proxmox_template"
-	}
-	dependents = slices.DeleteFunc(dependents, func(d dependent) bool {
-		return l.Data.IsDestroyed(d.resource.Type, d.resource.ID) || l.Data.Files().HasDependent(guestType, l.Guest.Name, d.blockType, d.reference, d.arguments)
-	})
-	for _, each := range tfbase.Staying(ctx, l.Data, dependents, func(d dependent) []tfbase.ResourceID { return []tfbase.ResourceID{d.resource} }) {
-		texts = append(texts, each.text)
+// lost describes the dependents whose destroy has not been planned so far. One that follows a replacement is
+// planned after the guest, or not at all under -target.
+func (l Loss) lost(dependents []dependent) (texts []string) {
+	for _, each := range dependents {
+		if !l.Data.IsDestroyed(each.resource.Type, each.resource.ID) {
+			texts = append(texts, each.text)
+		}
 	}
 	return texts
 }
 
-// named returns a dependent whose resource is identified by one argument.
-func named(resourceType, argument, id, reference, text string) dependent {
-	return dependent{text, tfbase.ResourceID{Type: resourceType, ID: id}, "proxmox_" + resourceType, reference, map[string]string{argument: id}}
+func newDependent(resourceType, id, text string) dependent {
+	return dependent{text, tfbase.ResourceID{Type: resourceType, ID: id}}
 }
 
 // snapshots makes no API call if the guest's configuration has no parent snapshot.
@@ -94,9 +86,7 @@ func (l Loss) snapshots(ctx context.Context) (found []dependent, err error) {
 	}
 	snapshots, err := l.Data.Client.Guests(l.Guest.Kind).Snapshots(ctx, l.Guest.Node, l.Guest.VMID)
 	for _, name := range proxmox.SnapshotNames(snapshots) {
-		snapshot := named("snapshot", "name", name, "vmid", name)
-		snapshot.resource.ID = strconv.Itoa(l.Guest.VMID) + "/" + name
-		found = append(found, snapshot)
+		found = append(found, newDependent("snapshot", strconv.Itoa(l.Guest.VMID)+"/"+name, name))
 	}
 	return found, err
 }
@@ -111,9 +101,8 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
 		return nil, nil
 	}
-	add := func(part, content string, arguments map[string]string) {
-		text := "firewall " + scope.String() + " (" + content + ")"
-		found = append(found, dependent{text, tfbase.ResourceID{Type: part, ID: scope.String()}, "proxmox_firewall", "scope", arguments})
+	add := func(part, content string) {
+		found = append(found, newDependent(part, scope.String(), "firewall "+scope.String()+" ("+content+")"))
 	}
 	if !l.Data.IsDestroyed("firewall rules", scope.String()) {
 		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
@@ -121,7 +110,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			return nil, err
 		}
 		if len(list.Rules) > 0 {
-			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)), map[string]string{"rules": "*", "tag": ""})
+			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)))
 		}
 	}
 	if !l.Data.IsDestroyed("firewall", scope.String()) {
@@ -134,7 +123,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			values = append(values, key+": "+options.Values[key])
 		}
 		if len(values) > 0 {
-			add("firewall", strings.Join(values, ", "), map[string]string{"options": "*"})
+			add("firewall", strings.Join(values, ", "))
 		}
 	}
 	return found, nil
@@ -153,9 +142,7 @@ func (l Loss) aclEntries(ctx context.Context) (found []dependent, err error) {
 			principal = "@" + principal
 		}
 		id := principal + ":" + line["roleid"] + ":" + path
-		entry := named("acl", "path", id, "path", "ACL entry "+id)
-		entry.arguments = map[string]string{"principal": principal, "role": line["roleid"]}
-		found = append(found, entry)
+		found = append(found, newDependent("acl", id, "ACL entry "+id))
 	}
 	return found, err
 }
@@ -176,7 +163,7 @@ func (l Loss) haRules(ctx context.Context) (found []dependent, _ error) {
 	sid := proxmox.HASID(l.Guest.Kind, l.Guest.VMID)
 	for _, rule := range rules {
 		if members := strings.Split(rule["resources"], ","); slices.Contains(members, sid) {
-			found = append(found, named("ha_rule", "name", rule["rule"], "guests", "HA rule "+rule["rule"]+removalEffect(members)))
+			found = append(found, newDependent("ha_rule", rule["rule"], "HA rule "+rule["rule"]+removalEffect(members)))
 		}
 	}
 	return found, err
@@ -192,16 +179,16 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 	jobs, err := l.Data.Client.View.List(ctx, "/cluster/backup", nil, nil)
 	id := strconv.Itoa(l.Guest.VMID)
 	for _, job := range jobs {
-		add := func(reference, effect string) {
-			found = append(found, named("backup_job", "id", job["id"], reference, "backup job "+job["id"]+effect))
+		add := func(effect string) {
+			found = append(found, newDependent("backup_job", job["id"], "backup job "+job["id"]+effect))
 		}
 		switch members := strings.Split(job["vmid"], ","); {
 		case slices.Contains(members, id) && l.Guest.Purge:
-			add("guests", removalEffect(members))
+			add(removalEffect(members))
 		case slices.Contains(members, id):
-			add("guests", " (stays, but does not back up the new guest if its VMID differs)")
+			add(" (stays, but does not back up the new guest if its VMID differs)")
 		case slices.Contains(strings.Split(job["exclude"], ","), id) && l.Replaced:
-			add("exclude", " (stays, but its exclusion might not apply to the new guest)")
+			add(" (stays, but its exclusion might not apply to the new guest)")
 		}
 	}
 	return found, err

@@ -23,6 +23,9 @@ type Loss struct {
 	Replaced, KeepsID bool
 	// Tainted is set if the guest is tainted, and Guessed if only its name suggests that.
 	Tainted, Guessed bool
+	// MayBeForgotten is set if such a guest may only be leaving the state. OpenTofu refreshes the guest of a
+	// removed block and does not plan it, as it does with a tainted one.
+	MayBeForgotten bool
 	// Restores is set if the new guest is restored from a backup, and Recovers if that is known to be one of this guest.
 	Restores, Recovers bool
 	// Restored are the slots that get their data from the backup.
@@ -64,12 +67,6 @@ func (l Loss) Advice() string {
 		advice += guessedTainted
 	}
 	return advice
-}
-
-// MayBeForgotten reports whether a guest that seems tainted may only be leaving the state. OpenTofu refreshes
-// the guest of a removed block and does not plan it, as it does with a tainted one.
-func (l Loss) MayBeForgotten() bool {
-	return l.Guessed && l.Data.Files().MayForget("proxmox_vm", "proxmox_container", "proxmox_template")
 }
 
 // Who names the guest for messages.

@@ -40,8 +40,6 @@ type Deletion struct {
 	// Breaks is a sentence on what happens to those objects if PVE deletes this one anyway. It is
 	// empty if PVE rejects the deletion.
 	Breaks string
-	// HasComputedID is set if others refer to the object by an attribute that is unknown in each replacement.
-	HasComputedID bool
 	// Remedy replaces the advice to set create_before_destroy where that does not help.
 	Remedy string
 }
@@ -96,7 +94,7 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 		k.Deletion.Affects(ctx, c)
 	}
 	// In a destroy, the objects that use this one are usually destroyed first, in the same run.
-	if k.Deletion.UsedBy == nil || !c.Plan.Exists() || k.Deletion.Remedy == "" && c.CreatesFirst() {
+	if k.Deletion.UsedBy == nil || !c.Plan.Exists() {
 		return
 	}
 	users, err := k.Deletion.UsedBy(ctx, c)
@@ -113,31 +111,8 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	if k.Deletion.Breaks != "" {
 		summary = "Replacing " + k.withArticle() + " that is in use interrupts its users"
 	}
-	c.Diags.AddWarning(summary, fmt.Sprintf("%s\n\nThe %s is used by %s. Terraform would delete it before updating the resources that depend on it. %s",
+	c.Diags.AddWarning(summary, fmt.Sprintf("%s\n\nThe %s is used by %s. Without create_before_destroy, Terraform would delete it before updating the resources that depend on it. %s",
 		cmp.Or(k.Deletion.Remedy, remedy), k.describe(c.State), JoinNames(users), cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")))
-}
-
-// CreatesFirst reports whether the object is renamed with create_before_destroy, as far as the configuration's files show.
-func (c *Change) CreatesFirst() bool {
-	return c.Plan.Exists() && !c.IsRecreated() && c.data.Files().MayCreateFirst("proxmox_"+c.kind.Name, c.identity(c.Plan))
-}
-
-// IsFollowedBy reports whether the object is replaced, and the configuration's files have a resource of a type that refers
-// to it and may have the given arguments. The CLI plans that resource later, for the new object.
-func (c *Change) IsFollowedBy(resourceType string, arguments map[string]string) bool {
-	changesReferences := c.Plan.Exists() && (c.kind.Deletion.HasComputedID || !c.IsRecreated())
-	return changesReferences && c.data.Files().MayReferTo("proxmox_"+resourceType, arguments, "proxmox_"+c.kind.Name, c.identity(c.Plan))
-}
-
-// identity returns the attributes that an object's ID consists of.
-func (c *Change) identity(object settings.Document) map[string]string {
-	texts := map[string]string{}
-	for name := range object.Values {
-		if strings.Contains(c.kind.ID, "{"+name+"}") {
-			texts[name] = object.Text(name)
-		}
-	}
-	return texts
 }
 
 const createFirst = "Add this to the resource if it is missing, so that dependent resources switch to the replacement first:\n  " +

@@ -27,8 +27,10 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 		runfacts.StagedWrites.Expects(client.Facts, object, key)
 }
 
-// AwaitOtherPlans waits for the plans that the CLI makes beside this one.
-func (c *Change) AwaitOtherPlans(ctx context.Context) { tfbase.AwaitOtherPlans(ctx, c.data) }
+// AwaitOtherPlans calls [tfbase.AwaitOtherPlans].
+func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
+	return tfbase.AwaitOtherPlans(ctx, c.data, isAllowed)
+}
 
 func (k *Kind) announcePlan(c *Change) {
 	if !k.Staged {

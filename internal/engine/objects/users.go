@@ -20,8 +20,6 @@ type User struct {
 	Name string
 	// Label stands for it in a warning's list: "110 (web)".
 	Label string
-	// Follows is set if its resource moves on to the object's replacement in the same apply.
-	Follows bool
 }
 
 func (u User) resources() []tfbase.ResourceID { return []tfbase.ResourceID{u.Resource, u.Part} }
@@ -41,11 +39,13 @@ func Guest(vmid int, name string) User {
 	return User{Resource: tfbase.GuestID(vmid), Name: "guest " + id, Label: strings.TrimSuffix(id+" ("+name+")", " ()")}
 }
 
-// Staying returns the labels of the users that the plan does not destroy.
-func (c *Change) Staying(ctx context.Context, users []User) []string {
+// Staying returns the labels of the users that the plans so far do not destroy.
+func (c *Change) Staying(users []User) []string {
 	var labels []string
-	for _, user := range tfbase.Staying(ctx, c.data, users, User.resources) {
-		labels = append(labels, user.Label)
+	for _, user := range users {
+		if !c.isDestroyed(user) {
+			labels = append(labels, user.Label)
+		}
 	}
 	return slices.Compact(labels)
 }
@@ -62,8 +62,6 @@ type Effect struct {
 	Consequence string
 	// Remedy follows the list.
 	Remedy string
-	// IfUnordered is optional: the summary for users that have to be destroyed first, but do not depend on the object.
-	IfUnordered string
 }
 
 // WarnOfUsers warns of the users that the plan does not destroy. The apply of a deletion accepts all of them,
@@ -79,21 +77,22 @@ func (c *Change) WarnOfUsers(ctx context.Context, users []User, effect Effect) {
 		return
 	}
 	// The CLI has already planned the destroys that it will apply before this one.
-	users = slices.DeleteFunc(slices.Clone(users), func(user User) bool { return user.Follows || c.isDestroyed(user) })
-	staying := c.Staying(ctx, users)
-	if effect.IfUnordered != "" && slices.ContainsFunc(users, c.isDestroyed) {
-		c.Diags.AddWarning(effect.IfUnordered, "Let the resources that use "+c.kind.describe(c.State)+" refer to this resource, or name it in their depends_on, "+
-			"and apply that first. Or destroy them first, with -target.")
+	if staying := c.Staying(users); len(staying) > 0 {
+		c.Diags.AddWarning(effect.Summary, effect.Consequence+": "+JoinNames(staying)+". "+effect.Remedy+c.plannedLater(ctx))
 	}
-	if len(staying) == 0 {
-		return
-	}
-	detail := effect.Consequence + ": " + JoinNames(staying) + ". " + effect.Remedy
-	if !c.Plan.Exists() && handover.PlanOf(ctx).Refreshed { // The plan of `terraform destroy` has no refresh.
-		detail += plannedLater
-	}
-	c.Diags.AddWarning(effect.Summary, detail)
 }
 
-// plannedLater names the users whose fate [tfbase.Staying] cannot know.
-const plannedLater = "\n\nThe list also has those that this plan changes, or drops from a count or for_each, because Terraform may plan them later."
+// plannedLater returns a sentence on the users that the CLI may plan after the object.
+func (c *Change) plannedLater(ctx context.Context) string {
+	switch {
+	case c.Plan.Exists() && c.users == nil:
+		return ""
+	case c.Plan.Exists():
+		return "\n\nThe list also has those that this plan updates or replaces because they refer to this resource, since Terraform plans them later."
+	case handover.PlanOf(ctx).Refreshed: // The plan of `terraform destroy` has no refresh.
+		return "\n\nThe list also has those that this plan changes, or drops from a count or for_each, because Terraform may plan them later. " + unordered
+	}
+	return "\n\n" + unordered
+}
+
+const unordered = "Those that this plan destroys go first only if they refer to this resource, or name it in depends_on."

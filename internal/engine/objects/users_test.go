@@ -2,9 +2,7 @@ package objects_test
 
 import (
 	"slices"
-	"sync"
 	"testing"
-	"testing/synctest"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
@@ -14,21 +12,6 @@ import (
 type configured struct {
 	kind   string
 	config o
-}
-
-// destroyBeside plans the destroy of an object, and once that waits, those of its users.
-func destroyBeside(t *testing.T, object *protocol.Resource, users []*protocol.Resource) (saved *protocol.Saved) {
-	t.Helper()
-	var plans sync.WaitGroup
-	plans.Go(func() { saved = object.Save(t, protocol.Step{NoRefresh: true}) })
-	synctest.Wait()
-	for _, user := range users {
-		if said := user.Save(t, protocol.Step{NoRefresh: true}).Planning; len(said) > 0 {
-			t.Errorf("the destroy of a user: %s", said)
-		}
-	}
-	plans.Wait()
-	return saved
 }
 
 func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
@@ -76,20 +59,14 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 				}
 				object, user := create(each.object), create(each.user)
 				lab.NextRun(t)
-				destroyBeside(t, object, nil).Planning.Single(t, "WARNING", each.want)
+				saved := object.Save(t, protocol.Step{NoRefresh: true})
+				saved.Planning.Single(t, "WARNING", each.want)
 
 				lab.NextRun(t)
 				if said := slices.Concat(user.Save(t, protocol.Step{}).Planning, object.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 					t.Errorf("the plan destroys the user first, but: %s", said)
 				}
 
-				lab.NextRun(t)
-				saved := destroyBeside(t, object, []*protocol.Resource{user})
-				if name == "storage disk" || name == "storage volume" {
-					saved.Planning.Single(t, "may get to their storage first", "depends_on")
-				} else if len(saved.Planning) > 0 {
-					t.Errorf("the plan destroys the user too, but: %s", saved.Planning)
-				}
 				lab.NextRun(t)
 				if said := saved.Apply(t); said.Contains("changed since the plan") {
 					t.Errorf("the apply gets to the object before its user: %s", said)

@@ -51,11 +51,7 @@ func warnOfGroupUsers(ctx context.Context, c *objects.Change) {
 		members[i] = inuse.UserIDs.Decode(id)
 	}
 	slices.Sort(members)
-	users := objects.Users("user", "user", members)
-	for i, id := range members {
-		users[i].Follows = c.IsFollowedBy("user", map[string]string{"user_id": id})
-	}
-	c.WarnOfUsers(ctx, users, objects.Effect{
+	c.WarnOfUsers(ctx, objects.Users("user", "user", members), objects.Effect{
 		Summary:     "Users lose the permissions of a deleted group",
 		Consequence: "These users leave group " + name,
 		Remedy:      "Add them to a group that has what they still need. They do not rejoin a group that is created again.",

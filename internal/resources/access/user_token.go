@@ -25,7 +25,7 @@ var userToken = objects.Kind{
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
 	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Affects: warnOfTokenACL, HasComputedID: true},
+	Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Affects: warnOfTokenACL},
 	Settings: settings.Group{Arrange: planSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,

@@ -58,7 +58,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	}
 	c.takeoverOfNames(ctx)
 	if creates {
-		c.secondOwner(ctx, data)
+		c.secondOwner(ctx)
 	}
 }
 

@@ -8,19 +8,12 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// ownerTypes are the resource types of this provider and of bpg's that manage the rules or options of a firewall.
-var ownerTypes = []string{
-	"proxmox_firewall", "proxmox_node_firewall", "proxmox_virtual_environment_cluster_firewall", "proxmox_virtual_environment_node_firewall",
-	"proxmox_virtual_environment_cluster_firewall_security_group", "proxmox_virtual_environment_firewall_rules",
-}
-
 // secondOwner warns if a new resource finds its own settings in a firewall that any workspace can
-// manage. PVE does not record who wrote them, but a removed block shows that it was this workspace.
-func (c *check) secondOwner(ctx context.Context, data *tfbase.ProviderData) {
+// manage. PVE does not record who wrote them.
+func (c *check) secondOwner(ctx context.Context) {
 	if c.scope.IsGuest() || handover.PlanOf(ctx).InState(thingOf(c.scope.String())) {
 		return
 	}
@@ -33,7 +26,7 @@ func (c *check) secondOwner(ctx context.Context, data *tfbase.ProviderData) {
 	if c.sharesRules {
 		found, undone = append(found, "already has rules of this configuration"), append(undone, "deletes the rules")
 	}
-	if len(found) > 0 && !data.Files().MayForget(ownerTypes...) {
+	if len(found) > 0 {
 		c.diags.AddWarning("A new resource takes over an existing firewall",
 			"If another workspace manages it too, set options in one workspace only, and give each ownership = \"tagged\" and a tag of its own. "+
 				fmt.Sprintf("The firewall of %s %s. Destroying this resource %s, also for that workspace.", c.scope, strings.Join(found, " and "), strings.Join(undone, " and ")))

@@ -17,10 +17,7 @@ func (r *Resource) checkDrives(ctx context.Context, d *draft) {
 		return
 	}
 	volid := d.state.VolumeID.ValueString()
-	successor := map[string]string{"content": d.plan.Content.ValueString(), "storage": d.plan.Storage.ValueString(), "file_name": d.plan.FileName.ValueString()}
-	if !r.Data.Files().MayCreateFirst("proxmox_image", successor) {
-		tfbase.ImagesDeletedFirst.Add(r.Data.Facts, volid)
-	}
+	tfbase.ReplacedISOImages.Add(r.Data.Facts, volid)
 	users, _ := seedconfig.Users(ctx, r.Data.Client, d.state.Node.ValueString(), volid) // The deletion reports the error.
 	if unmanaged := slices.DeleteFunc(users, func(user proxmox.VolumeUser) bool { return user.UID != "" }); len(unmanaged) > 0 {
 		d.diags.AddWarning("The apply will fail to delete an ISO image that an unmanaged VM has in a drive",

@@ -63,9 +63,7 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 // warnOfDeletion warns of the VMs that cannot start without the mapping.
 func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
-	use := m.byGuests(name)
-	use.MovesAlong = c.CreatesFirst()
-	use.Warn(ctx, c, "Guests cannot start without a deleted mapping", m.noun+" "+name, inuse.MoveGuestsFirst(c))
+	m.byGuests(name).Warn(ctx, c, "Guests cannot start without a deleted mapping", m.noun+" "+name, inuse.MoveGuestsFirst(c))
 }
 
 // check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that

@@ -215,7 +215,7 @@ func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
 	name, node := c.State.Text("name"), c.State.Text("node")
 	bridge := "bridge " + name + " of node " + node
 	use := inuse.AttachedTo(name)
-	use.OnNode, use.MovesAlong = func(other string) bool { return other == node }, c.CreatesFirst()
+	use.OnNode = func(other string) bool { return other == node }
 	use.Warn(ctx, c, "Guests lose their network and cannot start without a deleted bridge", bridge, inuse.MoveGuestsFirst(c))
 
 	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "", "zone", func(zone proxmox.Object) bool {

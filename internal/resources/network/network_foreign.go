@@ -112,10 +112,7 @@ func checkForeignChangesFor(ctx context.Context, c *objects.Change, object setti
 				"interface under System > Network of the node.\n"+netreload.Hunks(network))
 		return
 	}
-	if activatesFirst(c, network, node, name) {
-		return
-	}
-	if c.AwaitOtherPlans(ctx); !activatesFirst(c, network, node, name) {
+	if !c.AwaitOtherPlans(ctx, func() bool { return activatesFirst(c, network, node, name) }) {
 		explain.AddError(c.Diags, "change network interface "+node+"/"+name, foreignChangesError(network, node, name))
 	}
 }

@@ -204,7 +204,7 @@ var vnetDeletion = objects.Deletion{
 	Affects: func(ctx context.Context, c *objects.Change) {
 		name := c.State.Text("name")
 		use, remedy := inuse.AttachedTo(name), inuse.MoveGuestsFirst(c)
-		if use.MovesAlong = c.Plan.Exists(); use.MovesAlong { // With create_before_destroy, the new VNet's tag would collide with that of the old one.
+		if c.Plan.Exists() { // With create_before_destroy, the new VNet's tag would collide with that of the old one.
 			remedy = "For a rename, refer to this resource in their configuration, so that the same apply connects them to the new VNet."
 		}
 		use.Warn(ctx, c, "Guests lose their network and cannot start without a deleted VNet", "VNet "+name, remedy)

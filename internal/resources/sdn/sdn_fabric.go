@@ -208,10 +208,6 @@ var fabricDeletion = objects.Deletion{
 		"or an interface, so create_before_destroy helps only if all of those change.",
 	Affects: func(ctx context.Context, c *objects.Change) {
 		nodes := nodesOf(ctx, c, func(proxmox.Object) bool { return true })
-		for i := range nodes {
-			_, node, _ := strings.Cut(nodes[i].Label, "/")
-			nodes[i].Follows = c.IsFollowedBy("sdn_fabric_node", map[string]string{"node": node})
-		}
 		remedy := "They lose their addresses and routes in the fabric when the SDN is applied."
 		if c.IsRecreated() {
 			remedy = "To add them again in the same run, give each proxmox_sdn_fabric_node:\n  lifecycle { replace_triggered_by = [proxmox_sdn_fabric.<name>] }"

@@ -24,13 +24,13 @@ func (r *Resource) checkReplacement(ctx context.Context, req resource.ModifyPlan
 		return
 	}
 	// A successor that is taken first makes the old snapshot an older one, and the CLI does not tell the order.
-	switch err := r.checkDeletion(ctx, state, diags); {
-	case !errors.Is(err, volumes.ErrNewestTPMSnapshot) || !plan.VMID.Equal(state.VMID):
+	err := r.checkDeletion(ctx, state, diags)
+	if !errors.Is(err, volumes.ErrNewestTPMSnapshot) || !plan.VMID.Equal(state.VMID) {
 		addDeletionError(diags, state.Name.ValueString(), err)
-	case !r.Data.Files().MayCreateFirst("proxmox_snapshot", map[string]string{"name": plan.Name.ValueString()}):
-		diags.AddWarning("The apply will fail to delete a snapshot, unless it takes the new one first",
-			fmt.Sprintf("Set create_before_destroy for the snapshot %s. Otherwise %v.", state.Name, err))
+		return
 	}
+	diags.AddWarning("The apply will fail to delete a snapshot, unless it takes the new one first",
+		fmt.Sprintf("Set create_before_destroy for the snapshot %s, if it is not set yet. Otherwise %v.", state.Name, err))
 }
 
 // checkDeletion applies [checkDeletable] to the snapshot of a state.

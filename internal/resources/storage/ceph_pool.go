@@ -257,7 +257,7 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 		if storages, _ := storagesOfPool(ctx, c); len(storages) > 0 {
 			if !losesAllVolumes(ctx, c, storages) {
 				c.Diags.AddWarning("The apply may fail to destroy a Ceph pool that contains data",
-					fmt.Sprintf("First delete all of it, with the volumes on %s. %s.", objects.JoinNames(storages), used.contents()))
+					fmt.Sprintf("First delete all of it, with the volumes on %s, unless this plan destroys their guests before the pool. %s.", objects.JoinNames(storages), used.contents()))
 			}
 			return
 		}
@@ -277,7 +277,7 @@ func losesAllVolumes(ctx context.Context, c *objects.Change, storages []string) 
 			owners = append(owners, ownerOf(volume))
 		}
 	}
-	return len(owners) > 0 && len(c.Staying(ctx, owners)) == 0
+	return len(owners) > 0 && len(c.Staying(owners)) == 0
 }
 
 // warnOfRules names the CRUSH rule that PVE deletes with an erasure-coded pool, unless Ceph created it for

@@ -353,10 +353,7 @@ func warnOfVolumes(ctx context.Context, c *objects.Change, summary, remedy strin
 			guests = append(guests, ownerOf(volume))
 		}
 	}
-	c.WarnOfUsers(ctx, guests, objects.Effect{
-		Summary: summary, Consequence: "These guests have volumes on storage " + name, Remedy: remedy,
-		IfUnordered: "The apply may fail to destroy guests, because it may get to their storage first",
-	})
+	c.WarnOfUsers(ctx, guests, objects.Effect{Summary: summary, Consequence: "These guests have volumes on storage " + name, Remedy: remedy})
 }
 
 // ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.

@@ -94,10 +94,12 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 		users, names = append(users, user), append(names, volume.VolID)
 	}
 	if !c.Rechecks {
-		names = c.Staying(ctx, users)
+		c.AwaitOtherPlans(ctx, func() bool { return len(c.Staying(users)) == 0 })
+		names = c.Staying(users)
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("these volumes are on it: %s. Move or delete them in an earlier apply. %s", objects.JoinNames(names), forgetInstead)
+		return fmt.Errorf("these volumes are on it: %s. Move or delete them in an earlier apply. "+
+			"If this plan destroys their guests, let those refer to the pool's storage, or destroy them first with -target. %s", objects.JoinNames(names), forgetInstead)
 	}
 	if isKept || len(volumes) > 0 {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -414,15 +415,11 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	case len(users) == 0:
 	case kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
-	case len(tfbase.Staying(ctx, r.Data, users, guestOf)) > 0:
+	case slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return !r.Data.IsDestroyed("guest", strconv.Itoa(user.Guest.VMID)) }):
 		diags.AddWarning("The apply may fail to delete a volume that is still in use",
 			"Detach it in an earlier apply, unless this plan destroys its guest: "+inUse.Error())
 	}
 	return nil
-}
-
-func guestOf(user volumes.VolumeUser) []tfbase.ResourceID {
-	return []tfbase.ResourceID{tfbase.GuestID(user.Guest.VMID)}
 }
 
 func addDeleteError(diags *diag.Diagnostics, state *model, err error) {

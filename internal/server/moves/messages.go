@@ -56,19 +56,19 @@ func importBlock(typeName, id string) string {
 }
 
 // warnOfInlineACLs warns about the acl blocks of a user or group, because one moved block yields
-// only one resource. A configuration that takes over ACL entries has already seen to them.
-func (s *server) warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
+// only one resource.
+func warnOfInlineACLs(m move, old oldState) []*tfprotov6.Diagnostic {
 	principal, has := map[string]string{"proxmox_user": m.ID, "proxmox_group": "@" + m.ID}[m.To]
 	var blocks []string
 	for _, entry := range old.at("acl") {
 		blocks = append(blocks, importBlock("proxmox_acl", join(":", principal, entry.text("role_id"), entry.text("path"))))
 	}
-	if !has || len(blocks) == 0 || s.files != nil && s.files.TakesOver("proxmox_acl") {
+	if !has || len(blocks) == 0 {
 		return nil
 	}
 	return []*tfprotov6.Diagnostic{{
 		Severity: tfprotov6.DiagnosticSeverityWarning, Summary: fmt.Sprintf("The acl blocks of %s %q are not moved with it", m.From, m.ID),
-		Detail: "The ACL entries stay in Proxmox VE. To manage them, write a proxmox_acl for each and import it:\n\n" + strings.Join(blocks, "\n\n"),
+		Detail: "The ACL entries stay in Proxmox VE. Unless this plan already imports them, write a proxmox_acl for each and import it:\n\n" + strings.Join(blocks, "\n\n"),
 	}}
 }
 

@@ -18,7 +18,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
@@ -28,22 +27,13 @@ import (
 type server struct {
 	rawvalue.Server
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
-	// files may be nil.
-	files Files
 	// deferred is set once a refresh was deferred because the provider's configuration is unknown.
 	deferred atomic.Bool
 }
 
-// Files is a provider that can read the configuration's files.
-type Files interface {
-	// TakesOver reports whether an import or moved block leads to a resource of a type.
-	TakesOver(resourceType string) bool
-}
-
 // Serve wraps a provider's server with support for moves from other providers.
-func Serve(ctx context.Context, p provider.Provider, inner rawvalue.Server) rawvalue.Server {
-	files, _ := p.(Files)
-	return &server{Server: inner, files: files, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
+func Serve(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
+	return &server{Server: inner, schemas: sync.OnceValues(func() (*tfprotov6.GetProviderSchemaResponse, error) {
 		return inner.GetProviderSchema(context.WithoutCancel(ctx), &tfprotov6.GetProviderSchemaRequest{})
 	})}
 }
@@ -75,7 +65,7 @@ func (s *server) MoveResourceState(ctx context.Context, req *tfprotov6.MoveResou
 	if err != nil {
 		return nil, err
 	}
-	return s.moveTo(ctx, req.TargetTypeName, schema.Version, &tfprotov6.RawState{JSON: stub}, private, s.warnOfInlineACLs(found, old))
+	return s.moveTo(ctx, req.TargetTypeName, schema.Version, &tfprotov6.RawState{JSON: stub}, private, warnOfInlineACLs(found, old))
 }
 
 // stubState is a resource's state between its move and its refresh. A token's secret and an image's

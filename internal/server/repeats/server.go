@@ -148,3 +148,14 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	}
 	return resp, nil
 }
+
+// ApplyResourceChange drops the warnings that a destroy repeats in case the CLI has hidden them, if a plan has shown them.
+func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	resp, err := s.Server.ApplyResourceChange(ctx, req)
+	if err == nil && rawvalue.Of(req.PlannedState).IsNull() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.withoutShown(&resp.Diagnostics, true, "plan", s.block)
+	}
+	return resp, err
+}

@@ -78,7 +78,8 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		Refreshed:     s.refreshes.Load() > 0,
 		IsSecond:      IsSecond(req),
 
-		OmitsNullEntries: s.openTofu.Load(),
+		OmitsNullEntries:   s.openTofu.Load(),
+		RefreshesForgotten: s.openTofu.Load(),
 	}
 	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
 	if err != nil || resp.PlannedState == nil {

@@ -44,8 +44,8 @@ resource "proxmox_acl" "family" {
 	}
 }
 
-// TestAccRenamesDoNotWarnOfWhatFollows replaces objects whose users refer to them, and one ACL entry that does not.
-func TestAccRenamesDoNotWarnOfWhatFollows(t *testing.T) {
+// TestAccRenamesTakeTheirUsersAlong replaces objects whose users refer to them, and one ACL entry that does not.
+func TestAccRenamesTakeTheirUsersAlong(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "It maps a USB device.")
 	workspace := target.Workspace(t)
@@ -101,13 +101,9 @@ resource "proxmox_acl" "audit" {
 	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
-	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(output, "with proxmox_") {
-		t.Errorf("want no resource's warning:\n%s", output)
-	}
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "The list also has those that this plan updates or replaces")
 	acctest.EmptyPlan(t, workspace)
 
 	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/storage", "roles": "PVEAuditor", "groups": "ops2"}, nil))
-	if output := acctest.MustRun(t, workspace, "plan", "-var=n=3"); !strings.Contains(output, "/storage") || strings.Count(output, "with proxmox_") != 1 {
-		t.Errorf("want one warning, of the unmanaged ACL entry:\n%s", output)
-	}
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-json", "-var=n=3"), "PVEAuditor on /storage")
 }

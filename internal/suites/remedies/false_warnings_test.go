@@ -18,15 +18,15 @@ func applySays(words string, times int, afterPlan ...action) action {
 	}
 }
 
-func TestAReplacedGuestIsNoDuplicate(t *testing.T) {
+func TestAReplacedNamesakeIsWarnedOfOnceWithTheCondition(t *testing.T) {
 	t.Parallel()
-	const named = `"web" on pve1`
+	const condition = "expected if the new guest replaces it with create_before_destroy"
 	createsFirst := func(u *user) { u.next.CreateFirst = true }
 	elsewhere := func(u *user) { u.lab.Elsewhere(u.t) }
 	for _, s := range []subject{vm, container, template} {
 		t.Run(s.resource, func(t *testing.T) {
-			isQuiet := do(createsFirst, applySays(named, 0, elsewhere))
-			story(t, s, apply, replace, isQuiet, later, replace, isQuiet, later, taint, isQuiet)
+			warnsOnce := do(createsFirst, applySays(condition, 1, elsewhere))
+			story(t, s, apply, replace, warnsOnce, later, replace, warnsOnce, later, taint, warnsOnce)
 		})
 	}
 }

@@ -80,7 +80,7 @@ var arrows = map[string][]string{
 	"runfacts":     {},
 	"pvelab":       {"scripts"},
 	"scripts":      {},
-	"acctest":      {"provider", "keycheck", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
+	"acctest":      {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
 	"bench":        {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":         {"acctest", "pvelab"},
 	"docgen":       {"provider", "server", "resources", "fenceconfig", "engine", "tfbase", "privileges", "proxmox"},

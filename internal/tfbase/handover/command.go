@@ -8,12 +8,7 @@ type Command struct {
 	ID string
 	// Destroys is set for a destroy or its plan. The CLI then refreshes with an ordinary plan, which it discards.
 	Destroys bool
-	// CreatesFirst reports whether the configuration may use create_before_destroy. It is nil if it does not.
-	CreatesFirst func() bool
 }
-
-// MayCreateFirst reports whether an apply may create a resource before it mentions the one that is replaced.
-func (c Command) MayCreateFirst() bool { return c.CreatesFirst != nil && c.CreatesFirst() }
 
 type commandKey struct{}
 

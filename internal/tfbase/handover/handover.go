@@ -58,6 +58,8 @@ type Plan struct {
 	FateOf func(claim.Thing) claim.Fate
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
+	// RefreshesForgotten is set if the CLI may refresh a resource that a removed block takes out of the state.
+	RefreshesForgotten bool
 
 	// HasOtherKeys is set by a plan whose maps have other keys than the configuration's, or that leaves a
 	// configured value unknown. The CLI is then asked to accept it.
