@@ -35,9 +35,7 @@ func (f Fixture) Install(t *testing.T, shown Configuration, workspace *cli.Works
 		Replay(t, target, f.Requests)
 		acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), BootTime))
 	}
-	if f.prepare != nil {
-		f.prepare(t, target, workspace.Dir())
-	}
+	f.Prepare(t, target, workspace)
 	if f.lost != "" {
 		f.Setup(t, shown.Name, f.lost).Write(t, workspace, target)
 		acctest.MustRun(t, workspace, "apply", "-auto-approve", "-state=lost.tfstate")
@@ -48,6 +46,15 @@ func (f Fixture) Install(t *testing.T, shown Configuration, workspace *cli.Works
 	setup := f.Setup(t, shown.Name, shown.Text)
 	setup.Write(t, workspace, target)
 	return setup.Configuration
+}
+
+// Prepare creates the prerequisites that no request can, such as hardware.
+func (f Fixture) Prepare(t *testing.T, target *acctest.Target, workspace *cli.Workspace) {
+	t.Helper()
+
+	if f.prepare != nil {
+		f.prepare(t, target, workspace.Dir())
+	}
 }
 
 func runPostgreSQL(_ *testing.T, target *acctest.Target, _ string) {

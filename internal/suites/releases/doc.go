@@ -7,4 +7,6 @@
 //   - examples.json.gz has, for each of its examples and each file in testdata/configurations,
 //     the configuration, the state after an apply, and the API requests that the apply sent.
 //     Replaying them gives a lab that contains what the state describes.
+//   - scenarios.json.gz has the same for states that take several runs to reach, such as that of a
+//     half-done replacement. A new private key that outlives a run gets a scenario in scenarios_test.go.
 package releases

@@ -14,6 +14,8 @@ var exceptions = map[string]string{
 	// Each lab generates other SSH host keys, which these outputs show.
 	"3128b596 first-fleet/main.tf":                            "~ known_hosts =",
 	"3128b596 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
+	"157bd295 first-fleet/main.tf":                            "~ known_hosts =",
+	"157bd295 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	// One update guards a volume's holder against bulk start and bulk migrate.
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",

@@ -49,13 +49,13 @@ func TestRecordRelease(t *testing.T) {
 	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))
 }
 
-// readExamples reads the configurations below a directory, except those that only import.
+// readExamples reads the configurations below a directory, except scenarios and those that only import.
 func readExamples(t *testing.T, dir string) []example {
 	t.Helper()
 
 	var examples []example
 	acctest.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
-		if strings.HasSuffix(name, ".tf") && !strings.Contains(name, "/import-") {
+		if strings.HasSuffix(name, ".tf") && !strings.Contains(name, "/import-") && !strings.HasPrefix(name, "scenarios/") {
 			examples = append(examples, example{Name: name, Configuration: string(readFile(t, filepath.Join(dir, name)))})
 		}
 		return err
@@ -82,6 +82,8 @@ func (e *example) record(t *testing.T) {
 	setup := fixture.Setup(t, e.Name, e.Configuration)
 	e.Version, e.Provider, e.Variables, e.Configuration = fixture.Version, setup.Provider, setup.Variables, setup.Configuration
 	target, workspace := samples.NewLab(t, e.Version), releasedWorkspace(t)
+	fixture.Prepare(t, target, workspace)
+	e.IsPrepared = true
 	samples.Replay(t, target, fixture.Requests)
 	acctest.Must(t, target.Lab.Clock().Sleep(t.Context(), samples.BootTime))
 	recorder := startRecorder(t, target)

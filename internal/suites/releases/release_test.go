@@ -15,13 +15,14 @@ import (
 const (
 	interfaceFile = "interface.json.gz"
 	examplesFile  = "examples.json.gz"
+	scenariosFile = "scenarios.json.gz"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
 // example is a configuration that a release has applied.
 type example struct {
-	// Name is the file below examples/, or below testdata/.
+	// Name is the file below examples/, or below testdata/, or the name of a [scenario].
 	Name          string
 	Configuration string
 	Variables     json.RawMessage
@@ -31,6 +32,8 @@ type example struct {
 	Provider map[string]string
 	State    json.RawMessage
 	Requests []samples.Request
+	// IsPrepared is set if the lab had the hardware and services of the example's fixture.
+	IsPrepared bool `json:",omitempty"`
 	// Guests has the node and power state of each guest after the apply, by VMID.
 	Guests map[int]string
 }

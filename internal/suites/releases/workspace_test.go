@@ -43,24 +43,63 @@ func (e example) write(t *testing.T, workspace *cli.Workspace, target *acctest.T
 func (e example) open(t *testing.T) (*acctest.Target, *cli.Workspace) {
 	t.Helper()
 
+	target, workspace := e.openInOtherCluster(t)
+	state := readFile(t, filepath.Join(workspace.Dir(), "terraform.tfstate"))
+	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(withCAOf(t, target, string(state))))
+	return target, workspace
+}
+
+// openInOtherCluster is like open, but the state keeps the CA of the lab in which it was recorded.
+func (e example) openInOtherCluster(t *testing.T) (*acctest.Target, *cli.Workspace) {
+	t.Helper()
+
 	target := samples.NewLab(t, e.Version)
 	workspace := target.Workspace(t)
 	if len(samples.Blocks(t, e.Name, e.Configuration, "action")) != 0 {
 		acctest.NeedActions(t, workspace)
 	}
 	e.write(t, workspace, target)
+	if e.IsPrepared {
+		samples.FixtureOf(t, e.Name).Prepare(t, target, workspace)
+	}
 
 	renamed := samples.Replay(t, target, e.Requests)
 	settle(t, target, e.Guests)
 	// OpenTofu uses a different registry than the Terraform that recorded the state.
 	registry, _, _ := strings.Cut(provider.Address, "/")
 	renamed = append(renamed, registry, cmp.Or(os.Getenv("TF_ACC_PROVIDER_HOST"), registry))
-	state := withCAOf(t, target, strings.NewReplacer(renamed...).Replace(readdressed(string(e.State))))
-	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(state))
+	state := strings.NewReplacer(renamed...).Replace(readdressed(string(e.State)))
+	writeFile(t, workspace.Dir(), "terraform.tfstate", []byte(withTasksOf(t, target, state)))
 	return target, workspace
 }
 
+// poolCreation matches the task by which a state identifies a ZFS pool, with its node and the pool's name.
+var poolCreation = regexp.MustCompile(`UPID:([^:]+):[0-9A-F:]+:zfscreate:([^:]+):[^:]+:`)
+
+// withTasksOf replaces those tasks with the ones that have created the pools in this lab.
+func withTasksOf(t *testing.T, target *acctest.Target, state string) string {
+	t.Helper()
+
+	for _, recorded := range poolCreation.FindAllStringSubmatch(state, -1) {
+		for _, task := range read[[]struct{ UPID, ID string }](t, target, "/nodes/"+recorded[1]+"/tasks?typefilter=zfscreate") {
+			if task.ID == recorded[2] {
+				state = strings.ReplaceAll(state, recorded[0], task.UPID)
+			}
+		}
+	}
+	return state
+}
+
 var privateState = regexp.MustCompile(`("private": ?)("[^"]+")`)
+
+// privateKeys decodes the JSON string that contains a resource's private state. It returns nil for another provider's.
+func privateKeys(field string) (keys map[string][]byte) {
+	var private []byte
+	if json.Unmarshal([]byte(field), &private) != nil || json.Unmarshal(private, &keys) != nil {
+		return nil
+	}
+	return keys
+}
 
 // withCAOf replaces the CA that a state has recorded, if any, because each lab has its own.
 func withCAOf(t *testing.T, target *acctest.Target, state string) string {
@@ -71,9 +110,8 @@ func withCAOf(t *testing.T, target *acctest.Target, state string) string {
 	ca := strconv.Quote(strings.ReplaceAll(fmt.Sprintf("% X", sum[:8]), " ", ":"))
 	return privateState.ReplaceAllStringFunc(state, func(field string) string {
 		parts := privateState.FindStringSubmatch(field)
-		var private []byte
-		var keys map[string][]byte
-		if json.Unmarshal([]byte(parts[2]), &private) != nil || json.Unmarshal(private, &keys) != nil || keys["cluster_ca"] == nil {
+		keys := privateKeys(parts[2])
+		if keys["cluster_ca"] == nil {
 			return field
 		}
 		keys["cluster_ca"] = []byte(ca)

@@ -1,0 +1,270 @@
+package releases
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/pvelab"
+)
+
+var scenarios = map[string]scenario{
+	"cluster CA":             {file: "cluster.tf", holds: "cluster_ca=", keepsCA: true, begin: create, finish: moveByName},
+	"spent cluster name":     {file: "cluster.tf", holds: ` spent"`, keepsCA: true, begin: spendName, finish: moveByFingerprint},
+	"stopped successor":      {file: "replacement.tf", holds: `kept_for=[{"vmid":20001`, begin: stopSuccessor, finish: startSuccessor},
+	"unready new key":        {file: "rotation.tf", holds: `kept_for=[{"vmid":20001`, onlyIn: "157bd295", begin: rotateToUnready, finish: repairNewKey},
+	"reverted new key":       {file: "rotation.tf", holds: `kept_for=[{"vmid":20001`, onlyIn: "157bd295", begin: rotateToUnready, finish: revertNewKey},
+	"stalled rotation":       {file: "rotation.tf", holds: `{"vmid":0,`, onlyIn: "157bd295", begin: stallRotation, finish: finishRotation},
+	"recovered VM":           {file: "recovery.tf", holds: "earlier_uids.0=", begin: recoverVM, finish: restoreByHand},
+	"inherited hotplug":      {file: "hotplug.tf", holds: "hotplug_inputs=", begin: create, finish: addMemory},
+	"option of others":       {file: "options.tf", holds: "foreign_values=", begin: takeOverOption, finish: contestOption},
+	"seed in another VM":     {file: "vm-seed.tf", holds: `"deferred":`, begin: lendSeed, finish: releaseSeed},
+	"seed on offline node":   {file: "seed-iso.tf", holds: `awaited="pve2"`, begin: leaveSeed, finish: bringNodeBack},
+	"rule added by hand":     {file: "firewall.tf", holds: "added=", begin: addRule, finish: removeAddedRule},
+	"SDN change of operator": {file: "sdn.tf", holds: "shown_changes=", begin: stageZone, finish: activateShownZone},
+}
+
+const (
+	oldVM, newVM = 20000, 20001
+	running      = "pve1 running"
+
+	otherCluster     = "The state belongs to another cluster"
+	unreadySuccessor = "its successor is not ready"
+)
+
+func create(t *testing.T, s *stage) { s.apply(t) }
+
+func moveByName(t *testing.T, s *stage) {
+	s.applyFails(t, otherCluster)
+	spendName(t, s)
+}
+
+func spendName(t *testing.T, s *stage) {
+	s.set(t, "previous", "lab")
+	s.apply(t)
+}
+
+// moveByFingerprint checks that a name which was left in previous_cluster admits no further cluster.
+func moveByFingerprint(t *testing.T, s *stage) {
+	output := s.applyFails(t, otherCluster)
+	advice := regexp.MustCompile(`set previous_cluster = "([0-9A-F:]+)"`).FindStringSubmatch(output)
+	if advice == nil {
+		t.Fatalf("the error names no fingerprint:\n%s", output)
+	}
+	s.set(t, "previous", advice[1])
+	acctest.OutputContains(t, s.apply(t), "0 added, 0 changed, 0 destroyed")
+}
+
+// wantGuests checks the node and power state of all guests except the lab's own.
+func wantGuests(t *testing.T, s *stage, want map[int]string) {
+	t.Helper()
+
+	guests := guestsOf(t, s.Target)
+	maps.DeleteFunc(guests, func(vmid int, _ string) bool { return vmid < oldVM })
+	if !maps.Equal(guests, want) {
+		t.Fatalf("the lab has the guests %v, want %v", guests, want)
+	}
+}
+
+func stopSuccessor(t *testing.T, s *stage) {
+	s.apply(t)
+	s.Lab.Faults().MuteAgent(newVM, true)
+	s.set(t, "vmid", "20001")
+	s.applyFails(t, unreadySuccessor, "-var=timeout=20s")
+	s.set(t, "power", "stopped")
+	s.applyFails(t, unreadySuccessor)
+}
+
+func startSuccessor(t *testing.T, s *stage) {
+	s.applyFails(t, unreadySuccessor)
+	wantGuests(t, s, map[int]string{oldVM: running, newVM: "pve1 stopped"})
+
+	s.set(t, "power", "running")
+	s.apply(t)
+	wantGuests(t, s, map[int]string{newVM: running})
+}
+
+func rotateToUnready(t *testing.T, s *stage) {
+	s.apply(t)
+	s.Lab.Faults().MuteAgent(newVM, true)
+	s.set(t, "vmids", "20001")
+	s.applyFails(t, unreadySuccessor, "-var=timeout=20s")
+}
+
+// repairNewKey checks that the old VM stays kept until its successor is ready, and that the rotation then ends.
+func repairNewKey(t *testing.T, s *stage) {
+	s.Lab.Faults().MuteAgent(newVM, true)
+	for range 2 { // The second apply has the state that this tree has written.
+		s.applyFails(t, unreadySuccessor, "-var=timeout=2s")
+		wantGuests(t, s, map[int]string{oldVM: running, newVM: running})
+	}
+
+	s.Lab.Faults().MuteAgent(newVM, false)
+	s.apply(t)
+	wantGuests(t, s, map[int]string{newVM: running})
+}
+
+func revertNewKey(t *testing.T, s *stage) {
+	s.Lab.Faults().MuteAgent(newVM, true)
+	s.set(t, "vmids", "20000")
+	acctest.OutputContains(t, s.apply(t), "0 added, 0 changed, 1 destroyed")
+	wantGuests(t, s, map[int]string{oldVM: running})
+}
+
+// stallRotation lets a destroy wait in vain for creates to which the CLI gives no turn.
+func stallRotation(t *testing.T, s *stage) {
+	s.set(t, "vmids", "20000 20001 20002")
+	s.apply(t)
+	s.set(t, "vmids", "20010 20011 20012")
+	acctest.MustRun(t, s.workspace, "plan", "-out=tfplan")
+	s.applyFails(t, unreadySuccessor, "-parallelism=1", "tfplan")
+}
+
+func finishRotation(t *testing.T, s *stage) {
+	s.apply(t)
+	wantGuests(t, s, map[int]string{20010: running, 20011: running, 20012: running})
+}
+
+// onlyVolume returns the one volume whose ID has a prefix.
+func onlyVolume(t *testing.T, s *stage, prefix string) pvelab.Volume {
+	t.Helper()
+	return wantVolumes(t, s, prefix, 1)[0]
+}
+
+func wantVolumes(t *testing.T, s *stage, prefix string, count int) []pvelab.Volume {
+	t.Helper()
+
+	volumes := slices.DeleteFunc(s.Lab.Volumes(), func(each pvelab.Volume) bool { return !strings.HasPrefix(each.ID, prefix) })
+	if len(volumes) != count {
+		t.Fatalf("the lab has the volumes %v, want %d", volumes, count)
+	}
+	return volumes
+}
+
+func recoverVM(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPost, "/nodes/pve1/vzdump", "vmid=20000&storage=local")
+	s.set(t, "backup", onlyVolume(t, s, "local:backup/").ID)
+	s.apply(t, "-replace=proxmox_vm.db")
+}
+
+// restoreByHand checks that the VM stays managed when it gets back the uid that it had before its recovery.
+func restoreByHand(t *testing.T, s *stage) {
+	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu/20000/status/stop", "")
+	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu", "vmid=20000&force=1&archive="+url.QueryEscape(onlyVolume(t, s, "local:backup/").ID))
+	acctest.OutputContains(t, s.apply(t), "0 added", "0 destroyed")
+
+	want := strings.Trim(valuesOf(t, s.example.State)["proxmox_vm.db.earlier_uids.0"], `"`)
+	if uid := acctest.Resource(t, s.workspace, "proxmox_vm.db").Values["uid"]; uid != want {
+		t.Errorf("the state has the uid %v, want %s", uid, want)
+	}
+}
+
+// addMemory plans without a refresh, so that only the state tells whether the VM needs a restart.
+func addMemory(t *testing.T, s *stage) {
+	config, err := s.Hand.Config(t.Context(), oldVM)
+	acctest.Must(t, err)
+	s.set(t, "memory", config["memory"])
+	if output := acctest.MustRun(t, s.workspace, "plan", "-refresh=false"); strings.Contains(output, "reboot_required") {
+		t.Errorf("the plan does not know that the VM has this much memory already:\n%s", output)
+	}
+
+	seen := len(s.Lab.PowerChanges())
+	s.set(t, "memory", "6144")
+	acctest.OutputContains(t, s.apply(t, "-refresh=false"), "is restarted by this apply")
+	wantTurns(t, s.Lab.PowerChanges()[seen:], []int{oldVM})
+}
+
+func takeOverOption(t *testing.T, s *stage) {
+	s.byHand(t, http.MethodPut, "/cluster/options", "keyboard=fr")
+	s.apply(t)
+}
+
+func contestOption(t *testing.T, s *stage) {
+	acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan", "-destroy"), "A setting that somebody else has set will be reset")
+
+	s.byHand(t, http.MethodPut, "/cluster/options", "keyboard=fr")
+	acctest.OutputContains(t, s.apply(t), "Somebody else keeps changing a setting")
+	if options := read[struct{ Keyboard string }](t, s.Target, "/cluster/options"); options.Keyboard != "de" {
+		t.Errorf("the keyboard is %q", options.Keyboard)
+	}
+}
+
+func lendSeed(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu", "vmid=101&ide2="+url.QueryEscape(onlyVolume(t, s, "seeds:").ID+",media=cdrom"))
+	s.set(t, "package", "curl")
+	s.apply(t)
+}
+
+func releaseSeed(t *testing.T, s *stage) {
+	acctest.OutputContains(t, s.apply(t), "No changes")
+	wantVolumes(t, s, "seeds:", 2)
+
+	s.byHand(t, http.MethodDelete, "/nodes/pve1/qemu/101", "")
+	s.apply(t)
+	if left := onlyVolume(t, s, "seeds:"); valuesOf(t, s.example.State)["proxmox_vm.web.seed.volume_id"] != `"`+left.ID+`"` {
+		t.Errorf("%s is left, which is not the VM's seed", left.ID)
+	}
+}
+
+func leaveSeed(t *testing.T, s *stage) {
+	s.apply(t)
+	acctest.Must(t, s.Lab.Faults().NodeOffline("pve2"))
+	s.set(t, "node", "pve1")
+	s.apply(t)
+	acctest.Must(t, s.Lab.Faults().NodeOnline("pve2"))
+}
+
+func bringNodeBack(t *testing.T, s *stage) {
+	acctest.Must(t, s.Lab.Faults().NodeOffline("pve2"))
+	acctest.OutputContains(t, s.apply(t), "No changes")
+	wantVolumes(t, s, "seeds:", 2)
+
+	acctest.Must(t, s.Lab.Faults().NodeOnline("pve2"))
+	s.apply(t)
+	if left := onlyVolume(t, s, "seeds:"); left.Node != "pve1" {
+		t.Errorf("the seed on %s is left, want that on pve1", left.Node)
+	}
+}
+
+const webRules = "/cluster/firewall/groups/web"
+
+func addRule(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPost, webRules, "type=in&action=ACCEPT&proto=tcp&dport=2222&enable=1")
+	s.apply(t, "-refresh-only")
+}
+
+func removeAddedRule(t *testing.T, s *stage) {
+	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration will be removed")
+	if rules := read[[]struct{ DPort string }](t, s.Target, webRules); len(rules) != 1 || rules[0].DPort != "443" {
+		t.Errorf("the rules are for the ports %v", rules)
+	}
+}
+
+const zones = "/cluster/sdn/zones"
+
+func stageZone(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPost, zones, "zone=shown&type=simple")
+	s.apply(t, "-refresh-only")
+}
+
+// activateShownZone applies without a refresh, so that only the state tells which changes the user has seen.
+func activateShownZone(t *testing.T, s *stage) {
+	s.set(t, "generation", "2")
+	s.byHand(t, http.MethodPost, zones, "zone=late&type=simple")
+	s.applyFails(t, "pending changes that the plan did not show", "-refresh=false")
+
+	s.byHand(t, http.MethodDelete, zones+"/late", "")
+	s.apply(t, "-refresh=false")
+	if active := read[[]struct{ Zone string }](t, s.Target, zones+"?running=1"); len(active) != 1 || active[0].Zone != "shown" {
+		t.Errorf("the active zones are %v", active)
+	}
+}

@@ -1,0 +1,12 @@
+variable "previous" {
+  type    = string
+  default = null
+}
+
+provider "proxmox" {
+  previous_cluster = var.previous
+}
+
+resource "proxmox_pool" "web" {
+  name = "web"
+}

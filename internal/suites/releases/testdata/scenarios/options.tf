@@ -1,0 +1,3 @@
+resource "proxmox_cluster_options" "this" {
+  keyboard = "de"
+}
