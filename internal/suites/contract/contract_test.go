@@ -36,10 +36,6 @@ type job struct {
 func TestContract(t *testing.T) {
 	tier.Long(t)
 	isFiltered := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	seed := sampleSeed(t)
-	if !*everything && !isFiltered {
-		t.Logf("-seed=%d repeats this sample", seed)
-	}
 	todo := make(chan job)
 	results := &tally{excused: map[*exception]int{}}
 	var group sync.WaitGroup
@@ -58,7 +54,7 @@ func TestContract(t *testing.T) {
 		})
 	}
 	for _, each := range jobs(t) {
-		if *everything || isFiltered || each.always || sampled(seed, each.name) {
+		if *everything || isFiltered || each.always || sampled(*sampleSeed, each.name) {
 			todo <- each
 		}
 	}
