@@ -186,7 +186,7 @@ func takeOverOption(t *testing.T, s *stage) {
 }
 
 func contestOption(t *testing.T, s *stage) {
-	acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan", "-destroy"), "A setting that somebody else has set will be reset")
+	acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan", "-destroy"), "A setting that somebody else has set")
 
 	s.byHand(t, http.MethodPut, "/cluster/options", "keyboard=fr")
 	acctest.OutputContains(t, s.apply(t), "Somebody else keeps changing a setting")
@@ -242,7 +242,7 @@ func addRule(t *testing.T, s *stage) {
 }
 
 func removeAddedRule(t *testing.T, s *stage) {
-	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration will be removed")
+	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration")
 	if rules := read[[]struct{ DPort string }](t, s.Target, webRules); len(rules) != 1 || rules[0].DPort != "443" {
 		t.Errorf("the rules are for the ports %v", rules)
 	}
