@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -26,6 +27,7 @@ import (
 // with exactly the listed privileges. Without any one of them it must fail, and that privilege must
 // be named.
 func TestCapabilities(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	for name := range exercises {

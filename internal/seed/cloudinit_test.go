@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/child"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -31,6 +32,7 @@ json.dump({"found": found, "instance": source.get_instance_id(), "host": source.
 // TestYAMLIsReadAsWritten checks that strings stay strings for cloud-init, whose parser has its own
 // rules for dates, booleans and base 60 numbers.
 func TestYAMLIsReadAsWritten(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")
@@ -62,6 +64,7 @@ func TestYAMLIsReadAsWritten(t *testing.T) {
 
 // TestCloudInitAcceptsSeed validates the generated files with the real cloud-init.
 func TestCloudInitAcceptsSeed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")
@@ -143,6 +146,7 @@ json.dump({"default": ug_util.extract_default(users)[0], "users": sorted(users),
 // TestCloudInitLogin checks that the login adds to user data and vendor data without dropping any
 // of their settings.
 func TestCloudInitLogin(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/child"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -138,6 +139,7 @@ json.dump([prints(each) for each in scripts] + [writes(each) for each in lists],
 `
 
 func TestScriptAndKeyWarningsAgreeWithCloudInit(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")

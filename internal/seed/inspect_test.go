@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/child"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/seed"
 )
 
@@ -181,6 +182,7 @@ json.dump([finds(base64.b64decode(each)) for each in json.load(sys.stdin)], sys.
 
 // TestWarningsAgreeWithCloudInit expects a warning exactly when cloud-init drops the probe.
 func TestWarningsAgreeWithCloudInit(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("cloud-init"); err != nil {
 		t.Skip("cloud-init is not installed: apt-get install cloud-init")

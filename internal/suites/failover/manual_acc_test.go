@@ -12,10 +12,14 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
-func TestMain(m *testing.M) { acctest.Main(m) }
+func TestMain(m *testing.M) {
+	tier.LongPackage()
+	acctest.Main(m)
+}
 
 // blocksOf returns the code blocks of a guide in one language.
 func blocksOf(t *testing.T, guide, language string) string {

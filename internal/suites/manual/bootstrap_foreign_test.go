@@ -98,6 +98,7 @@ func TestBootstrapUninstallKeepsUnmanagedObjects(t *testing.T) {
 
 // The script stops if an unmanaged role, token or file has a name that it uses.
 func TestBootstrapStopsOnNameConflict(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")

@@ -83,6 +83,7 @@ func TestAccPrintedLeastTokenHasWhatTheScriptGrants(t *testing.T) {
 }
 
 func TestBootstrapStepsForHAAndFences(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")
@@ -115,6 +116,7 @@ func TestBootstrapStepsForHAAndFences(t *testing.T) {
 }
 
 func TestBootstrapRejectsMissingStoragesAndBridges(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	n := newNode(t, "9.2")

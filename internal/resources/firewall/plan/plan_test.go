@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
@@ -168,6 +169,7 @@ func TestNeverMoreOpen(t *testing.T) {
 
 // TestExactNeverBlocksMore checks that an exact plan also never blocks traffic that both lists allow.
 func TestExactNeverBlocksMore(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for seed := range uint64(number) {
 		w := random(seed)
@@ -204,6 +206,7 @@ func TestInactiveListTakesFewerSteps(t *testing.T) {
 
 // TestInterruptedPlanResumesSafely replans from every intermediate list, as after a crash.
 func TestInterruptedPlanResumesSafely(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for seed := range uint64(number / 4) {
 		w := random(seed)

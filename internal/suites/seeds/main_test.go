@@ -1,0 +1,12 @@
+package seeds
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/tier"
+)
+
+func TestMain(m *testing.M) {
+	tier.LongPackage()
+	m.Run()
+}
