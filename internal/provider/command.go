@@ -23,6 +23,7 @@ import (
 // each phase of a command.
 func ServeAsPlugin(ctx context.Context, version string) tfprotov6.ProviderServer {
 	s := &served{command: inspect(ctx, os.Getppid()), notes: notes.Store{Command: processName(ctx, os.Getppid())}}
+	s.notes.State = s.notes.FindState(s.command.StateFile)
 	s.Server = serveIn(s.with(ctx), ".", &proxmoxProvider{version: version, env: os.LookupEnv})
 	return s
 }
@@ -75,7 +76,7 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 		return found
 	}
 	destroys, isKnown := isDestroy(args[1:], os.Getenv)
-	found.Destroys = destroys
+	found.Destroys, found.StateFile = destroys, stateFileIn(args[1:], os.Getenv)
 	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
 		found.ID = fmt.Sprint(processName(ctx, pid), "/", started)
 	}
@@ -85,21 +86,41 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 // shellWord matches one argument in TF_CLI_ARGS.
 var shellWord = regexp.MustCompile(`(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|\S)+`)
 
-// isDestroy reports whether the CLI's arguments ask for a destroy or its plan. That is known for the commands
-// that plan at most once, and so not for `terraform test`.
-func isDestroy(args []string, getenv func(string) string) (destroys, isKnown bool) {
+// splitArguments returns the CLI's subcommand, and its options with those from the environment. The last one of a name counts.
+func splitArguments(args []string, getenv func(string) string) (command string, flags []string) {
 	at := slices.IndexFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
-	if at < 0 || !slices.Contains([]string{"plan", "apply", "destroy"}, args[at]) {
-		return false, false
+	if at < 0 {
+		return "", nil
 	}
-	if args[at] == "destroy" {
-		return true, true
-	}
-	var flags []string
 	for _, word := range shellWord.FindAllString(getenv("TF_CLI_ARGS_"+args[at])+" "+getenv("TF_CLI_ARGS"), -1) {
 		flags = append(flags, strings.NewReplacer(`"`, "", "'", "").Replace(word))
 	}
-	for _, flag := range append(flags, args[at+1:]...) { // The last one counts.
+	return args[at], append(flags, args[at+1:]...)
+}
+
+// stateFileIn returns the value of the option -state, or "".
+func stateFileIn(args []string, getenv func(string) string) (file string) {
+	_, flags := splitArguments(args, getenv)
+	for i, flag := range flags {
+		name, value, hasValue := strings.Cut(flag, "=")
+		if name != "-state" && name != "--state" {
+			continue
+		}
+		if file = value; !hasValue && i+1 < len(flags) {
+			file = flags[i+1]
+		}
+	}
+	return file
+}
+
+// isDestroy reports whether the CLI's arguments ask for a destroy or its plan. That is known for the commands
+// that plan at most once, and so not for `terraform test`.
+func isDestroy(args []string, getenv func(string) string) (destroys, isKnown bool) {
+	command, flags := splitArguments(args, getenv)
+	if command != "plan" && command != "apply" {
+		return command == "destroy", command == "destroy"
+	}
+	for _, flag := range flags {
 		if name, value, hasValue := strings.Cut(flag, "="); name == "-destroy" || name == "--destroy" {
 			isTrue, _ := strconv.ParseBool(value) // The CLI rejects any other value.
 			destroys = isTrue || !hasValue

@@ -3,6 +3,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
+	"terraform-provider-proxmox/internal/server/claims"
 	"terraform-provider-proxmox/internal/server/clusters"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/textfile"
@@ -152,6 +154,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		data.Defaults.Node = nodes[0].Name
 	}
 	clusters.Connect(ctx, cluster)
+	claims.Connect(ctx, cmp.Or(cluster.fingerprint, options.Endpoint))
 	data.Facts.Connect(options.Notes, cluster.status.Identity())
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,

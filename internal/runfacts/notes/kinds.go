@@ -10,6 +10,8 @@ type Kind struct {
 	TTL time.Duration
 	// InDataDir also writes it into the CLI's data directory, which can be copied with a saved plan.
 	InDataDir bool
+	// OfCommand is set if its facts name the CLI's command. Any other note belongs to a [State].
+	OfCommand bool
 }
 
 const day = 24 * time.Hour
@@ -17,10 +19,10 @@ const day = 24 * time.Hour
 var (
 	// Planned connects the provider blocks of one command: one of them will create a file, or an object that
 	// is referred to by name. Packages proxmox and runfacts write and read it.
-	Planned = Kind{Name: "planned", TTL: 12 * time.Hour}
+	Planned = Kind{Name: "planned", TTL: 12 * time.Hour, OfCommand: true}
 	// Shown keeps one command from printing a warning twice. Its content has digests of what the command's
 	// processes have planned and warned of. Package server/repeats writes and reads it.
-	Shown = Kind{Name: "shown", TTL: 12 * time.Hour}
+	Shown = Kind{Name: "shown", TTL: 12 * time.Hour, OfCommand: true}
 	// Recreated lets a create go first: a plan destroys this thing, and creates it again at another address.
 	// Its content is that destroy, without secrets. Package server/claims writes and reads it.
 	Recreated = Kind{Name: "recreated", TTL: 14 * day, InDataDir: true}

@@ -1,6 +1,7 @@
 // Package notes passes facts between processes of the provider on one machine, as files, most of them empty. A
 // saved plan may be applied on another machine, and a discarded one leaves its notes behind. So a
-// change must not need a note to succeed, and a plan must not fail because of one.
+// change must not need a note to succeed, and a plan must not fail because of one. A note serves only the
+// command or the state that wrote it.
 package notes
 
 import (
@@ -25,6 +26,8 @@ type Store struct {
 	// Command identifies the CLI command whose provider blocks share what they plan to create. It is "" if
 	// there are no other processes.
 	Command string
+	// State keeps the notes of other states apart.
+	State State
 }
 
 type storeKey struct{}
@@ -45,22 +48,31 @@ const prefix = "terraform-provider-proxmox"
 
 func (s Store) tempDir() string { return cmp.Or(s.TempDir, os.TempDir()) }
 
-// directories returns the directories for a kind of note, which need not exist.
-func (s Store) directories(kind Kind) []string {
-	all := []string{filepath.Join(s.tempDir(), fmt.Sprint(prefix, "-", os.Getuid()))}
+func (s Store) dataDir() string { return cmp.Or(s.DataDir, os.Getenv("TF_DATA_DIR"), ".terraform") }
+
+// places returns the files of a note, whose directories need not exist.
+func (s Store) places(kind Kind, fact string) []string {
+	state := s.State
+	if kind.OfCommand {
+		state = State{}
+	}
+	all := []string{kind.file(filepath.Join(s.tempDir(), fmt.Sprint(prefix, "-", os.Getuid())), state, fact)}
 	if !kind.InDataDir {
 		return all
 	}
-	data := cmp.Or(s.DataDir, os.Getenv("TF_DATA_DIR"), ".terraform")
-	if _, err := os.Stat(data); err == nil { //nolint:gosec // The user chooses the CLI's data directory.
-		all = append(all, filepath.Join(data, prefix))
+	data := s.dataDir()
+	if filepath.IsLocal(data) { // It is this directory's own, and may be copied to another path with a saved plan.
+		state.dir = ""
+	}
+	if _, err := os.Stat(data); err == nil {
+		all = append(all, kind.file(filepath.Join(data, prefix), state, fact))
 	}
 	return all
 }
 
 // file hashes the fact, which may contain secrets.
-func (k Kind) file(directory, fact string) string {
-	return filepath.Join(directory, fmt.Sprintf("%s-%x", k.Name, sha256.Sum256([]byte(fact))))
+func (k Kind) file(directory string, state State, fact string) string {
+	return filepath.Join(directory, fmt.Sprintf("%s-%x", k.Name, sha256.Sum256([]byte(state.dir+state.name+fact))))
 }
 
 // Add records a fact. It returns an error if no directory has the note afterward.
@@ -78,9 +90,9 @@ func (s Store) Append(kind Kind, fact string, content []byte) error {
 
 func (s Store) write(kind Kind, fact string, content []byte, mode int) error {
 	var failures []error
-	all := s.directories(kind)
-	for _, directory := range all {
-		if err := kind.write(directory, fact, content, mode); err != nil {
+	all := s.places(kind, fact)
+	for _, path := range all {
+		if err := kind.write(path, content, mode); err != nil {
 			failures = append(failures, err)
 		}
 	}
@@ -90,7 +102,8 @@ func (s Store) write(kind Kind, fact string, content []byte, mode int) error {
 	return errors.Join(failures...)
 }
 
-func (k Kind) write(directory, fact string, content []byte, mode int) error {
+func (k Kind) write(path string, content []byte, mode int) error {
+	directory := filepath.Dir(path)
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return err
 	}
@@ -98,7 +111,7 @@ func (k Kind) write(directory, fact string, content []byte, mode int) error {
 		return err
 	}
 	k.sweep(directory)
-	file, err := os.OpenFile(k.file(directory, fact), os.O_WRONLY|os.O_CREATE|mode, 0o600) // This renews an existing note.
+	file, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|mode, 0o600) // This renews an existing note.
 	if err != nil {
 		return err
 	}
@@ -134,12 +147,11 @@ func (s Store) Take(kind Kind, fact string) (taken bool) {
 
 // files returns the trusted places at which a note may be.
 func (s Store) files(kind Kind, fact string) []string {
-	var files []string
-	for _, directory := range s.directories(kind) {
-		if checkDirectory(directory) == nil {
-			files = append(files, kind.file(directory, fact))
-		}
+	files := s.places(kind, fact)
+	if kind == Command || kind == Receipt { // These outlast an upgrade, and earlier releases named no state.
+		files = append(files, Store{TempDir: s.TempDir, DataDir: s.DataDir}.places(kind, fact)...)
 	}
+	files = slices.DeleteFunc(files, func(file string) bool { return checkDirectory(filepath.Dir(file)) != nil })
 	if kind == Receipt { // Earlier releases wrote it into the temporary directory itself.
 		file := filepath.Join(s.tempDir(), prefix+"-volume-"+url.PathEscape(fact))
 		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() && isPrivate(info) {

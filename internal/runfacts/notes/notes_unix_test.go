@@ -37,7 +37,7 @@ func TestNoteLastsUntilItIsTakenOrExpires(t *testing.T) {
 		}
 		must(t, s.Add(kind, "fact"))
 		old := time.Now().Add(-15 * day)
-		must(t, os.Chtimes(kind.file(directory, "fact"), old, old))
+		must(t, os.Chtimes(kind.file(directory, State{}, "fact"), old, old))
 		if got := s.Has(kind, "fact"); got != (kind == Receipt) {
 			t.Errorf("%s: an old note is valid: %t", kind.Name, got)
 		}
@@ -52,8 +52,8 @@ func TestExpiredNotesAreDeleted(t *testing.T) {
 	s, directory := newStore(t)
 	must(t, os.Mkdir(directory, 0o700))
 	for _, kind := range []Kind{VMID, Receipt} {
-		must(t, os.WriteFile(kind.file(directory, "old"), nil, 0o600))
-		must(t, os.Chtimes(kind.file(directory, "old"), time.Time{}, time.Now().Add(-15*day)))
+		must(t, os.WriteFile(kind.file(directory, State{}, "old"), nil, 0o600))
+		must(t, os.Chtimes(kind.file(directory, State{}, "old"), time.Time{}, time.Now().Add(-15*day)))
 	}
 	must(t, s.Add(VMID, "new"))
 	if left, _ := os.ReadDir(directory); len(left) != 2 || !s.Has(Receipt, "old") {

@@ -2,6 +2,8 @@ package claims_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -144,4 +146,53 @@ func TestAccElementLeavesAList(t *testing.T) {
 	write(`for_each = toset(["bob@pve"])`, "each.key", "moved {\n from = proxmox_user.all[1]\n to = proxmox_user.all[\"bob@pve\"]\n}")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 0 changed, 1 destroyed")
 	acctest.EmptyPlan(t, workspace)
+}
+
+// rotatedToken has a dependent, for which the CLI holds the old token's destroy back until the new one exists.
+const rotatedToken = `
+variable "year" { default = "2030" }
+resource "proxmox_user_token" "ci" {
+  for_each = toset([var.year])
+  user_id  = "terraform@pve"
+  name     = "deploy"
+  lifecycle { create_before_destroy = true }
+}
+resource "terraform_data" "vault" { input = proxmox_user_token.ci[var.year].secret }
+`
+
+func TestAccAnotherWorkspacesPlanDeletesNothing(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "creates a token")
+	workspace := target.Workspace(t)
+	workspace.StayOnOneMachine()
+	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider.
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	for _, command := range []string{
+		"apply -auto-approve", "workspace new other", "plan -out=other", "workspace select default", "plan -var=year=2031 -out=own", "workspace select other",
+	} {
+		acctest.MustRun(t, workspace, strings.Fields(command)...)
+	}
+	wantFailure(t, workspace, "already exists", "apply", "other")
+	acctest.MustRun(t, workspace, "workspace", "select", "default")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "own"), "1 added, 1 changed, 1 destroyed")
+}
+
+// TestAccRotationsInTwoClusters swaps the state file, so that only the cluster tells the two plans apart.
+func TestAccRotationsInTwoClusters(t *testing.T) {
+	t.Parallel()
+	sites := []*acctest.Target{acctest.OnlyLab(t, "needs two clusters"), acctest.OnlyLab(t, "needs two clusters", pvelab.Options{Standalone: true})}
+	workspace := sites[0].Workspace(t)
+	workspace.StayOnOneMachine()
+	state := filepath.Join(workspace.Dir(), "terraform.tfstate")
+	for step, command := range []string{"apply -auto-approve", "plan -var=year=2031 -out=SITE", "apply SITE"} {
+		for i, site := range sites {
+			if step > 0 {
+				acctest.Must(t, os.Rename(fmt.Sprint(state, i), state))
+			}
+			workspace.Setenv("PROXMOX_ENDPOINT", site.Endpoint)
+			acctest.Must(t, workspace.Write(strings.Replace(site.Provider(), "endpoint ", "# endpoint ", 1)+rotatedToken))
+			acctest.MustRun(t, workspace, strings.Fields(strings.ReplaceAll(command, "SITE", fmt.Sprint("plan", i)))...)
+			acctest.Must(t, os.Rename(state, fmt.Sprint(state, i)))
+		}
+	}
 }

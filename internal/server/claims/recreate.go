@@ -19,8 +19,11 @@ import (
 // create that comes first waits for the destroy. The CLI may hold that back until the create has ended, so the
 // plan leaves the destroy in a note, and the create then applies it. The later destroy leaves the new thing.
 //
-// Only that note allows a create to delete anything. Every plan of the create takes it, and only a plan that
-// also has the destroy writes it again. So the apply never finds the note of a discarded plan.
+// The destroy cannot be the only one to delete: with create_before_destroy and a dependent, the create has to return a
+// token's new secret first, and no request of the apply has mentioned the old token by then.
+//
+// Only that note allows a create to delete anything, so it belongs to one state and one cluster. Every plan of the create
+// takes it, and only a plan that also has the destroy writes it again. So the apply finds that of its state's latest plan.
 
 // recreation is the part of an [entry] that concerns a recreatable thing.
 type recreation struct {
@@ -38,12 +41,22 @@ type destruction struct{ State, Private []byte }
 // recreationNotes passes destroys from a plan to its apply.
 type recreationNotes struct {
 	store notes.Store
-	// endpoint keeps the provider blocks of different clusters apart.
+	// cluster is set by [Connect]. endpoint keeps apart the provider blocks of cloned clusters, which share a CA.
+	cluster  string
 	endpoint rawvalue.Value
 }
 
+type notesKey struct{}
+
+// Connect names the cluster of the run. The provider calls it with the context of its Configure.
+func Connect(ctx context.Context, cluster string) {
+	if n, isWrapped := ctx.Value(notesKey{}).(*recreationNotes); isWrapped {
+		n.cluster = cluster
+	}
+}
+
 func (n *recreationNotes) fact(thing claim.Thing) string {
-	return fmt.Sprintf("%x %s", n.endpoint, thing.Name)
+	return fmt.Sprintf("%s %x %s", n.cluster, n.endpoint, thing.Name)
 }
 
 func (n *recreationNotes) put(thing claim.Thing, d *destruction) {

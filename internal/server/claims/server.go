@@ -99,9 +99,10 @@ func (s *server) configuredThing(typeName string, state, config *tfprotov6.Dynam
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.things.Clear()
 	s.applying.Store(false)
-	s.notes.Store(&recreationNotes{notes.StoreOf(ctx), rawvalue.Of(req.Config).At("endpoint")})
+	recreations := &recreationNotes{store: notes.StoreOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
+	defer s.notes.Store(recreations)
 	s.unchecked.Store(s.neverChecks || handover.CommandOf(ctx).Destroys)
-	return s.Server.ConfigureProvider(ctx, req)
+	return s.Server.ConfigureProvider(context.WithValue(ctx, notesKey{}, recreations), req)
 }
 
 // UpgradeResourceState records a state. The CLI asks for it before it plans any stored resource.

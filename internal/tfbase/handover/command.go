@@ -8,6 +8,8 @@ type Command struct {
 	ID string
 	// Destroys is set for a destroy or its plan. The CLI then refreshes with an ordinary plan, which it discards.
 	Destroys bool
+	// StateFile is the value of the option -state, or "".
+	StateFile string
 }
 
 type commandKey struct{}
