@@ -43,7 +43,6 @@ func TestAccForgottenGuest(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "it leaves a protected guest")
 	workspace := target.Workspace(t)
-	workspace.Setenv("PROXMOX_CHECK_KEYS", "") // In a process of its own, the provider finds the configuration's files.
 	const protected = `resource "proxmox_vm" %q {
   name       = "acc-db"
   template   = 9000

@@ -1,0 +1,111 @@
+package destroying
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/cli"
+)
+
+// asPlugin returns a workspace whose provider the CLI starts, so that it sees the files and the command.
+func asPlugin(t *testing.T, target *acctest.Target, blocks string) *cli.Workspace {
+	t.Helper()
+	workspace := target.Workspace(t)
+	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	acctest.Must(t, workspace.Write(target.Provider()+blocks))
+	return workspace
+}
+
+func TestAccThirtyVMsGetNewKeys(t *testing.T) {
+	t.Parallel()
+	target := *acctest.OnlyLab(t, "It runs sixty VMs.")
+	target.Last = target.First + 99
+	workspace := asPlugin(t, &target, `
+variable "generation" { default = "a" }
+resource "proxmox_vm" "web" {
+  for_each = toset([for i in range(30) : "${var.generation}${i}"])
+  name     = "web-${each.key}"
+  template = 9000
+  wait_for = "agent"
+  lifecycle { create_before_destroy = true }
+}`)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	workspace.Setenv("TF_VAR_generation", "b")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "30 added, 0 changed, 30 destroyed")
+	if all := strings.Join(guestsOf(t, &target), " "); strings.Count(all, "web-b") != 30 || strings.Contains(all, "web-a") {
+		t.Errorf("want thirty new VMs, got %s", all)
+	}
+	acctest.EmptyPlan(t, workspace)
+}
+
+// TestAccNewKeyInTwoApplies follows the guide's safe way, with a new guest that is broken at first.
+func TestAccNewKeyInTwoApplies(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "It breaks a template.")
+	breakTemplate(target)
+	workspace := asPlugin(t, target, `
+variable "releases" { type = map(number) }
+resource "proxmox_vm" "app" {
+  for_each        = var.releases
+  name            = "app-${each.key}"
+  template        = each.value
+  agent           = { enabled = true }
+  wait_for        = "agent"
+  on_wait_timeout = "fail"
+  timeouts        = { create = each.value == 9001 ? "5s" : "5m" }
+}`)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=releases={blue=9000}")
+	if output, err := workspace.Apply(t.Context(), "-var=releases={blue=9000,green=9001}"); err == nil {
+		t.Fatalf("the apply succeeds with a broken guest:\n%s", output)
+	}
+	target.One(t, "app-blue")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=releases={blue=9000,green=9000}")
+	workspace.Setenv("TF_VAR_releases", "{green=9000}")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 0 changed, 1 destroyed")
+	acctest.EmptyPlan(t, workspace)
+}
+
+func TestAccReplacementWarnsOnceOfItsFirewall(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "It needs two templates.")
+	workspace := asPlugin(t, target, fmt.Sprintf(`
+variable "template" { default = 9000 }
+resource "proxmox_vm" "db" {
+  name     = "db"
+  vmid     = %d
+  template = var.template
+  power    = "stopped"
+  network  = { net0 = { bridge = "vmbr0", firewall = true } }
+}
+resource "proxmox_firewall" "db" {
+  scope = { vm = proxmox_vm.db.vmid }
+  rules = [{ direction = "in", action = "ACCEPT", macro = "SSH" }]
+}`, target.First))
+	for _, flags := range []string{"-replace=proxmox_vm.db", "-replace=proxmox_vm.db -target=proxmox_vm.db", "-var=template=9001 -target=proxmox_vm.db"} {
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		output := acctest.MustRun(t, workspace, strings.Fields("apply -auto-approve -json "+flags)...)
+		if strings.Count(output, "Warning: A replaced guest may lose its firewall") != 1 {
+			t.Errorf("%s: want the warning once:\n%s", flags, output)
+		}
+	}
+	workspace.Setenv("TF_VAR_template", "9001")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
+}
+
+func TestAccLostStateIsWarnedOfWithCreateBeforeDestroy(t *testing.T) {
+	t.Parallel()
+	workspace := asPlugin(t, acctest.OnlyLab(t, "It leaves a VM."), `
+resource "proxmox_vm" "db" {
+  name     = "db"
+  template = 9000
+  lifecycle { create_before_destroy = true }
+}`)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.MustRun(t, workspace, "state", "rm", "proxmox_vm.db")
+	acctest.Eventually(t, "the plan warns", func() bool {
+		return strings.Contains(acctest.MustRun(t, workspace, "plan"), "Another VM has the same name")
+	})
+}
