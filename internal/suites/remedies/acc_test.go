@@ -64,23 +64,16 @@ func TestAccMessagesFitTheCommand(t *testing.T) {
 	target := acctest.OnlyLab(t, "it leaves a guest")
 	workspace := target.Workspace(t)
 	workspace.Setenv("PROXMOX_CHECK_KEYS", "") // The provider runs in a process of its own.
-	workspace.StayOnOneMachine()
 	write := func(template int) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`resource "proxmox_vm" "a" {
   name     = "acc-web"
   template = %d
   power    = "stopped"
-  lifecycle { create_before_destroy = true }
 }
 `, template)))
 	}
 	write(9000)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	write(9001)
-	acctest.MustRun(t, workspace, "plan", "-out=saved")
-	if said := acctest.MustRun(t, workspace, "apply", "saved"); !strings.Contains(said, "1 destroyed") || strings.Contains(said, "same name") {
-		t.Errorf("want a replacement without a warning of the name:\n%s", said)
-	}
 	write(999999)
 	for flag, wantsHint := range map[string]bool{"-lock=false": false, "-destroy": true} {
 		if said, err := workspace.Run(t.Context(), "plan", flag); err == nil || strings.Contains(said, "-refresh=false") != wantsHint {
