@@ -165,3 +165,12 @@ func TestFirstGuestThatFailedItsWaitCanBeReplaced(t *testing.T) {
 		r.settle(t, workingVM)
 	})
 }
+
+func TestRevertedKeyDoesNotBlockALaterReplacement(t *testing.T) {
+	t.Parallel()
+	onFakeClock(t, "its successor was never created", func(t *testing.T) {
+		r := newCreateFirst(t, newLab(t), vmType, workingVM)
+		r.SetPrivate(t, "kept_for", []object{{"vmid": 0, "uid": "", "name": "green"}})
+		r.settle(t, merged(workingVM, object{"template": 9001}))
+	})
+}

@@ -46,6 +46,8 @@ func checkSuccessor(ctx context.Context, r *guests.Resource, d *Deletion) {
 	var member *rolling.Deposed
 	var err error
 	if isDeposed {
+		// A successor without a VMID is that of a new key which was reverted.
+		s.keptFor = slices.DeleteFunc(s.keptFor, func(guest guests.Successor) bool { return guest.VMID == 0 })
 		member = d.depose()
 		s.findForDeposed()
 	} else {

@@ -51,9 +51,9 @@ func planRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 	for _, successor := range guests.PrivateKeptFor.Get(ctx, req.Private, diags) {
 		name := guestName{r.Kind, successor.Name}
 		isPlanned := tfbase.AwaitOtherPlans(ctx, r.Data, func() bool {
-			waitFor, isPlanned := plannedWaits.Get(facts, name)
+			waitFor, isSeen := plannedWaits.Get(facts, name)
 			successor.WaitFor = cmp.Or(waitFor, successor.WaitFor)
-			return isPlanned
+			return isSeen
 		})
 		if !isPlanned && r.Data.IsDestroyed("guest", strconv.Itoa(successor.VMID)) {
 			continue
@@ -63,7 +63,8 @@ func planRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 			created = append(created, successor.Name)
 		}
 		keptFor = append(keptFor, successor)
-		if _, exists, err := r.Data.Client.View.Guest(ctx, successor.VMID); exists || err != nil || isCreated || successor.VMID == 0 {
+		_, exists, err := r.Data.Client.View.Guest(ctx, successor.VMID)
+		if isGone := successor.VMID != 0 && !exists && err == nil; isCreated || !isGone {
 			diags.AddWarning("An old guest is kept until its successor is ready",
 				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which no apply has seen yet.", r.Kind.Describe(state), successor.Describe(r.Kind)))
 		}

@@ -95,6 +95,24 @@ resource "proxmox_firewall" "db" {
 	acctest.EmptyPlan(t, workspace)
 }
 
+func TestAccDeposedGuestWarnsOfItsFirewallUnderTarget(t *testing.T) {
+	t.Parallel()
+	workspace := asPlugin(t, acctest.OnlyLab(t, "It leaves a VM."), `
+resource "proxmox_vm" "db" {
+  name     = "db"
+  template = 9000
+  power    = "stopped"
+  network  = { net0 = { bridge = "vmbr0", firewall = true } }
+  lifecycle { create_before_destroy = true }
+}
+resource "proxmox_firewall" "db" {
+  scope = { vm = proxmox_vm.db.vmid }
+  rules = [{ direction = "in", action = "ACCEPT", macro = "SSH" }]
+}`)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_vm.db", "-target=proxmox_vm.db"), "loses its firewall")
+}
+
 func TestAccLostStateIsWarnedOfWithCreateBeforeDestroy(t *testing.T) {
 	t.Parallel()
 	workspace := asPlugin(t, acctest.OnlyLab(t, "It leaves a VM."), `

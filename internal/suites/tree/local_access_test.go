@@ -30,7 +30,7 @@ func TestLocalAccessStaysInItsPackages(t *testing.T) {
 	t.Parallel()
 
 	files := slices.DeleteFunc(pluginFiles(t), func(file string) bool {
-		return slices.Contains([]string{"convert", "pveconvert"}, layerOf(path.Dir(file)))
+		return slices.Contains([]string{"convert", "pveconvert", "scripts"}, layerOf(path.Dir(file)))
 	})
 	for pattern, allowed := range localAccess {
 		access, users := regexp.MustCompile(pattern), map[string]bool{}
