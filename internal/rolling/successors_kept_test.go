@@ -88,7 +88,10 @@ resource "proxmox_vm" "web" {
 				}
 			}
 			configure(test.lastRelease)
-			acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			if output, err := workspace.Apply(t.Context()); err != nil { // The CLI no longer puts a destroy last once it has failed.
+				acctest.OutputContains(t, output, keptForSuccessor, "takes one more apply")
+				acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			}
 			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 		})
