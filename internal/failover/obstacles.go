@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // obstacle is why a guest would not start, or why that is not known. The zero value is none.
@@ -86,13 +85,12 @@ func (c *Cluster) checkShared(ctx context.Context, g Guest, n need, storage prox
 }
 
 func (c *Cluster) checkStorage(ctx context.Context, name, content, node string) (proxmox.StorageConfig, obstacle) {
-	storage, isVisible, err := c.client.View.StorageConfig(ctx, name)
+	storage, isVisible, err := c.client.View.StorageConfig(c.seeing(ctx), name)
 	switch {
 	case err != nil:
 		return storage, unknown("the storages cannot be listed: %v.", err)
 	case !isVisible:
 		return storage, unknown("the storage %s does not exist, or the token lacks Datastore.Audit on it.", name)
-	case c.replicas == nil && runfacts.Storages.Expects(c.client.Facts, name, node):
 	case bool(storage.Disabled), len(storage.Nodes) > 0 && !slices.Contains(storage.Nodes, node):
 		return storage, problem("the storage %s is not enabled. Enable it for the node.", name)
 	case content != "" && !slices.Contains(storage.Content, content):
@@ -231,25 +229,21 @@ func (c *Cluster) checkMTU(ctx context.Context, n need, node string) obstacle {
 }
 
 func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error) {
-	switch {
-	case c.replicas == nil && runfacts.Bridges.Expects(c.client.Facts, name, node):
-		return true, nil
-	case !c.canRead(ctx, node):
+	if !c.canRead(ctx, node) {
 		return false, errors.New("the node is offline")
 	}
-	bridges, err := c.client.View.Bridges(ctx, node)
+	bridges, err := c.client.View.Bridges(c.seeing(ctx), node)
 	return slices.ContainsFunc(bridges, func(each proxmox.Interface) bool { return each.Name == name && (each.Active || each.Type == "vnet") }), err
 }
 
 func (c *Cluster) checkMapping(ctx context.Context, n need, node string) obstacle {
 	kind, name, _ := strings.Cut(n.name, "/")
-	mappings, err := c.client.View.List(ctx, proxmox.ObjectPath("/cluster/mapping/"+kind), nil, nil)
-	switch i := slices.IndexFunc(mappings, func(mapping proxmox.Object) bool { return mapping["id"] == name }); {
+	switch mapping, err := c.client.View.Object(c.seeing(ctx), proxmox.ObjectPath("/cluster/mapping/"+kind), "id", name); {
 	case err != nil:
 		return unknown("the resource mappings cannot be listed: %v.", err)
-	case i < 0:
+	case mapping == nil:
 		return unknown("the resource mapping %s does not exist, or the token lacks Mapping.Audit on it.", name)
-	case !slices.Contains(strings.FieldsFunc(mappings[i]["map"], func(r rune) bool { return r == ',' || r == '\n' }), "node="+node):
+	case !mapping.MapsNode(node):
 		return problem("the resource mapping %s of %s has no entry. Add one for the node.", name, n.key)
 	}
 	return obstacle{}

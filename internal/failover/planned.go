@@ -3,27 +3,13 @@ package failover
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// Run is the run fact of the rules that the run has planned.
-type Run struct {
-	mu    sync.Mutex
-	rules proxmox.HARules
-}
-
 // PlannedGuests has the HA guests that the run creates or changes, by VMID.
 var PlannedGuests runfacts.Map[int, Guest]
-
-// PlanRule records a rule or group as the run leaves it.
-func (r *Run) PlanRule(rule proxmox.HARule) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rules = r.rules.With(rule)
-}
 
 // plannedManager returns the manager with the cluster's rules, as far as the run has planned changes to them.
 func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error) {
@@ -31,13 +17,7 @@ func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error
 	if err != nil {
 		return manager{}, err
 	}
-	rules, err := client.View.HARules(ctx)
-	run := runfacts.Of[Run](client.Facts)
-	run.mu.Lock()
-	defer run.mu.Unlock()
-	for _, rule := range run.rules {
-		rules = rules.With(rule)
-	}
+	rules, err := client.View.HARules(proxmox.WithPlanned(ctx))
 	return manager{status, rules.InEffect()}, err
 }
 
@@ -85,4 +65,12 @@ func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
 		risk.Problems, risk.IsCertain = append(risk.Problems, found.text), true
 	}
 	return risk
+}
+
+// seeing returns the context in which objects are read. A check for a plan sees the planned ones, also in the refresh before it.
+func (c *Cluster) seeing(ctx context.Context) context.Context {
+	if c.replicas != nil {
+		return ctx
+	}
+	return proxmox.WithPlanned(ctx)
 }

@@ -34,7 +34,9 @@ func AnnounceStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.
 // asks the node only about storages that the cluster does not list as available for content.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
-		if c.View.Offers(ctx, config.Node, storage, content) || runfacts.Storages.ExpectsHere(c.Facts, storage, config.Node) {
+		// The refresh before a destroy, in another process, plans storages that are never created.
+		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
+		if c.View.Offers(ctx, config.Node, storage, content) || isAdded {
 			continue
 		}
 		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {

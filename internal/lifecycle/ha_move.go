@@ -124,7 +124,7 @@ func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.G
 		return "", err
 	}
 	if _, listed := binding.Priorities[target]; binding.Strict && !listed {
-		return fmt.Sprintf("HA keeps it on %s (%s), and would move it back", strings.Join(slices.Sorted(maps.Keys(binding.Priorities)), ", "), binding.Name), nil
+		return fmt.Sprintf("HA keeps it on %s (%s), and would move it back. %s", strings.Join(slices.Sorted(maps.Keys(binding.Priorities)), ", "), binding.Name, howToMoveWith(binding)), nil
 	}
 	nodes, err := c.View.Nodes(ctx)
 	var online []string
@@ -138,6 +138,17 @@ func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	if !started || !binding.Failback || len(preferred) == 0 || slices.Contains(preferred, target) {
 		return "", err
 	}
-	return fmt.Sprintf("HA prefers %s (%s), and would move it back. To prevent that, change the priorities, or turn off failback "+
-		"(ha.failback; on PVE 8, the group's nofailback) in a separate apply first", strings.Join(preferred, ", "), binding.Name), nil
+	return fmt.Sprintf("HA prefers %s (%s), and would move it back. %s. Or turn off failback "+
+		"(ha.failback; on PVE 8, the group's nofailback) in a separate apply first", strings.Join(preferred, ", "), binding.Name, howToMoveWith(binding)), nil
+}
+
+// howToMoveWith returns the ways to move a guest together with its rule or group. A guest refers to its group, but a rule
+// to its guests, so the CLI gets to a rule only after them.
+func howToMoveWith(binding proxmox.HABinding) string {
+	if binding.IsGroup {
+		return fmt.Sprintf("To move it, change the nodes of the HA group %s too, and let ha.group refer to that resource. "+
+			"To give it another group, apply that first, and node afterwards", binding.Name)
+	}
+	return fmt.Sprintf("To move it, first apply the new nodes of the HA rule %s, which makes HA migrate it, and change node in a second apply. "+
+		"With both nodes in allowed_nodes, one apply does both", binding.Name)
 }

@@ -55,7 +55,10 @@ func (s *HAService) Affinity(ctx context.Context, kind guestconfig.Kind, node st
 			}
 		}
 	}
-	return affinity, err
+	if err != nil {
+		return affinity, err
+	}
+	return s.c.View.withPlannedRules(ctx, vmid, affinity)
 }
 
 // ParseHASID is the inverse of [HASID]. It also accepts a bare VMID.
@@ -76,6 +79,8 @@ type HABinding struct {
 	// Strict is set if the guest may not run on other nodes. Failback is set if the manager moves
 	// the started guest to a node of the highest priority.
 	Strict, Failback bool
+	// IsGroup is set for a group.
+	IsGroup bool
 }
 
 // Preferred returns the sorted nodes that have the highest priority among the given ones.
@@ -110,9 +115,9 @@ func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int
 	for i, node := range nodes {
 		names[i] = node.Node
 	}
-	rule := HARules(rules).InEffect().NodeRuleOf(vmid, resource.Group)
+	rule := HARules(rules).after(s.c.View.savedHARules(ctx)).InEffect().NodeRuleOf(vmid, resource.Group)
 	failback := !rule.NoFailback && (resource.Failback == nil || bool(*resource.Failback))
-	return HABinding{rule.Name, rule.NodesAmong(names), rule.Strict, failback}, cmp.Or(rulesErr, nodesErr)
+	return HABinding{rule.Name, rule.NodesAmong(names), rule.Strict, failback, resource.Group != "" && resource.Group == rule.Name}, cmp.Or(rulesErr, nodesErr)
 }
 
 // HAGroup is a group of nodes for HA guests, as used before PVE 9.
@@ -124,11 +129,10 @@ type HAGroup struct {
 	NoFailback codec.Bool `json:"nofailback"`
 }
 
-// Preferred returns the group's nodes with the highest priority. Guests are placed on these as long
+// Preferred returns the nodes with the highest priority. Guests are placed on these as long
 // as one is available.
-func (g HAGroup) Preferred() []string {
-	priorities := haPriorities(g.Nodes)
-	return HABinding{Priorities: priorities}.Preferred(slices.Collect(maps.Keys(priorities)))
+func (r HARule) Preferred() []string {
+	return HABinding{Priorities: r.Priorities}.Preferred(slices.Collect(maps.Keys(r.Priorities)))
 }
 
 // Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call, because it has

@@ -73,7 +73,7 @@ func TestHAGroupPreferred(t *testing.T) {
 	for nodes, want := range map[string]string{
 		"pve1": "[pve1]", "pve1,pve2": "[pve1 pve2]", "pve1:1,pve2:2,pve3": "[pve2]", "pve1,pve2:2,pve3:2": "[pve2 pve3]",
 	} {
-		if got := fmt.Sprint(HAGroup{Nodes: nodes}.Preferred()); got != want {
+		if got := fmt.Sprint(HARule{Priorities: haPriorities(nodes)}.Preferred()); got != want {
 			t.Errorf("%s prefers %s", nodes, got)
 		}
 	}

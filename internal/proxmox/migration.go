@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // Migration is the result of PVE's precondition check for migrating a VM.
@@ -53,7 +54,47 @@ func (d LocalDisk) SnapshotNames() string {
 func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, target string) (Migration, error) {
 	var m Migration
 	err := s.c.get(ctx, s.path(node, vmid, "migrate"), url.Values{"target": {target}}, &m)
-	return m, err
+	view := s.c.View
+	return m.Without(target,
+		func(storage string) bool { return view.plansStorageOn(ctx, storage, target) },
+		func(slot string) bool { return view.plansMappingOn(ctx, Guest{Node: node, VMID: vmid}, slot, target) }), err
+}
+
+// Without returns the result without some of the storages and mapped devices that the target node lacks.
+func (m Migration) Without(target string, isStorage, isSlot func(string) bool) Migration {
+	lacks := m.Refused[target]
+	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+		return m
+	}
+	lacks.UnavailableResources = slices.DeleteFunc(slices.Clone(lacks.UnavailableResources), isSlot)
+	lacks.UnavailableStorages = slices.DeleteFunc(slices.Clone(lacks.UnavailableStorages), isStorage)
+	m.Refused = maps.Clone(m.Refused)
+	m.Refused[target] = lacks
+	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+		delete(m.Refused, target)
+	}
+	return m
+}
+
+// plansStorageOn reports whether the plan enables a storage on a node.
+func (v *View) plansStorageOn(ctx context.Context, storage, node string) bool {
+	if !v.seesPlanned(ctx, StoragesPath, storage) {
+		return false
+	}
+	config, isVisible, _ := v.StorageConfig(ctx, storage) // After an error, PVE's response stands.
+	return isVisible && bool(config.on(node).Enabled)
+}
+
+// plansMappingOn reports whether the plan gives the mapping of a VM's device an entry for a node.
+func (v *View) plansMappingOn(ctx context.Context, vm Guest, slot, node string) bool {
+	kind := map[string]ObjectPath{"usb": "usb", "hostpci": "pci", "virtiofs": "dir"}[strings.TrimRight(slot, "0123456789")]
+	return slices.ContainsFunc(v.planned(ctx, "/cluster/mapping/"+kind), func(mapping runfacts.Object) bool {
+		config, err := v.VMConfig(ctx, vm.Node, vm.VMID)
+		namesIt := func(property string) bool {
+			return slices.Contains([]string{"mapping=" + mapping.ID, "dirid=" + mapping.ID, mapping.ID}, property)
+		}
+		return err == nil && Object(mapping.Values).MapsNode(node) && slices.ContainsFunc(strings.Split(config.Get(slot), ","), namesIt)
+	})
 }
 
 // Refusal returns why the VM cannot migrate to a node, or "" if it can. storage is the target for

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // MachineTypes lists the versions of machine types that a node's QEMU has, such as pc-q35-10.0+pve1.
@@ -46,7 +44,7 @@ func (v *View) LargestMTU(ctx context.Context, node, bridge string) int {
 			below = append(below, parent)
 		}
 		isScripted := strings.Contains(found["options"], "mtu")
-		if found == nil && !isVLAN || isScripted || runfacts.ChangedInterfaces.Expects(v.c.Facts, names[i], node) {
+		if found == nil && !isVLAN || isScripted || v.ChangesInterface(node, names[i]) {
 			return 0
 		}
 		largest = max(largest, cmp.Or(mtu, DefaultMTU))

@@ -69,6 +69,9 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	}
 	maps.Copy(named, params)
 	defer s.c.View.dropObjects()
+	if strings.HasPrefix(string(path), string(StoragesPath)) {
+		defer s.c.View.dropStorages()
+	}
 	var response json.RawMessage
 	if err := s.c.call(ctx, method, route, named, &response); err != nil {
 		return nil, err

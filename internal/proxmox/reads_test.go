@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // TestHABinding checks that a rule, or before PVE 9 a group, binds a guest.
@@ -78,14 +77,20 @@ func TestPlannedObjectsCountAsExisting(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "9.2")
 	c.post(t, "/pools", byhand.Params{"poolid": "there"})
-	runfacts.Pools.Expect(c.Facts, "planned")
-	runfacts.Bridges.Expect(c.Facts, "vmbr77", "pve2")
+	c.View.PlanObject("/pools", "planned", nil)
+	c.View.PlanObject("/nodes/{node}/network", "pve2/vmbr77", map[string]string{"type": "bridge"})
 	for pool, want := range map[string]bool{"there": true, "planned": true, "vmbr77": false} {
-		if exists, err := c.View.PoolExists(t.Context(), pool); err != nil || exists != want {
+		if exists, err := c.View.PoolExists(proxmox.WithPlanned(t.Context()), pool); err != nil || exists != want {
 			t.Errorf("pool %s exists: %t, %v", pool, exists, err)
 		}
 	}
-	if runfacts.Bridges.Expects(c.Facts, "vmbr77", "pve1") || !runfacts.Bridges.Expects(c.Facts, "vmbr77", "pve2") {
-		t.Error("want the planned bridge to be expected on pve2 and not on pve1")
+	for node, want := range map[string]bool{"pve1": false, "pve2": true} {
+		bridges, err := c.View.Bridges(proxmox.WithPlanned(t.Context()), node)
+		if has := slices.ContainsFunc(bridges, func(each proxmox.Interface) bool { return each.Name == "vmbr77" }); err != nil || has != want {
+			t.Errorf("%s has the planned bridge: %t, %v", node, has, err)
+		}
+	}
+	if exists, err := c.View.PoolExists(t.Context(), "planned"); err != nil || exists {
+		t.Errorf("the planned pool exists outside a plan: %t, %v", exists, err)
 	}
 }

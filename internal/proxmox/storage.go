@@ -44,6 +44,9 @@ type NodeStorage struct {
 	// Unprobed is set if the node did not report the storage in time. The sizes are then 0, and an
 	// enabled storage is assumed to be active.
 	Unprobed bool `json:"-"`
+
+	// awaited has the content types of [NodeStorage.Awaits].
+	awaited []string
 }
 
 // NodeStorages is the storages of one node that the token can see. Each name occurs once.

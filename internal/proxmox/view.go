@@ -16,7 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // viewTTL is the default lifetime of a cache entry.
@@ -89,7 +88,7 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 // PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in
 // the cached resource list.
 func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
-	if runfacts.Pools.Expects(v.c.Facts, id, "") {
+	if v.seesPlanned(ctx, poolsPath, id) {
 		return true, nil
 	}
 	found, err := v.Inventory(ctx)
@@ -151,7 +150,11 @@ func (v *View) TagsKeepCase(ctx context.Context) (bool, error) {
 
 // StorageConfigs lists the storages that the token can see, on all nodes.
 func (v *View) StorageConfigs(ctx context.Context) ([]StorageConfig, error) {
-	return shared(ctx, v, viewKey[[]StorageConfig]{viewID{what: "storage configs"}}, v.c.Storage.Configs)
+	configs, err := shared(ctx, v, viewKey[[]StorageConfig]{viewID{what: "storage configs"}}, v.c.Storage.Configs)
+	if err != nil {
+		return nil, err
+	}
+	return v.withPlannedConfigs(ctx, configs), nil
 }
 
 // StorageConfig looks up a storage by name. One that is not visible may exist, hidden from the token.
@@ -165,9 +168,10 @@ func (v *View) StorageConfig(ctx context.Context, name string) (_ StorageConfig,
 
 // Bridges lists the bridges and VNets on a node that guests can be attached to.
 func (v *View) Bridges(ctx context.Context, node string) ([]Interface, error) {
-	return shared(ctx, v, viewKey[[]Interface]{viewID{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
+	bridges, err := shared(ctx, v, viewKey[[]Interface]{viewID{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
 		return v.c.Nodes.Bridges(ctx, node)
 	})
+	return v.withPlannedBridges(ctx, node, bridges), err
 }
 
 // Appliances lists the container templates that a node can download from PVE's appliance index.
@@ -333,7 +337,7 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	proving := wire.RequiresQuorum(ctx)
 	if !ok || !entry.fresh(key, now) || entry.Ended() && entry.Err != nil || proving && !entry.proven {
 		v.sweep(now)
-		entry = &viewEntry{sharedread.Begin(ctx, nil, load), now, proving}
+		entry = &viewEntry{sharedread.Begin(WithoutPlanned(ctx), nil, load), now, proving}
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()

@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,7 +19,7 @@ const slowStoragesTTL = 10 * time.Minute
 // The node probes every storage for that list, so a single slow one makes it time out. The list
 // then comes from the cluster's configuration, and is [NodeStorage.Unprobed].
 func (v *View) Storages(ctx context.Context, node string) (NodeStorages, error) {
-	return shared(ctx, v, storagesKey(node), func(ctx context.Context) (NodeStorages, error) {
+	storages, err := shared(ctx, v, storagesKey(node), func(ctx context.Context) (NodeStorages, error) {
 		v.mu.Lock()
 		timedOut := v.slowStorages[node]
 		v.mu.Unlock()
@@ -37,6 +38,10 @@ func (v *View) Storages(ctx context.Context, node string) (NodeStorages, error) 
 		v.mu.Unlock()
 		return v.configuredStorages(ctx, node)
 	})
+	if err != nil {
+		return nil, err
+	}
+	return v.withPlannedStorages(ctx, node, storages)
 }
 
 func storagesKey(node string) viewKey[NodeStorages] {
@@ -56,19 +61,33 @@ func (v *View) configuredStorages(ctx context.Context, node string) (NodeStorage
 	configs, err := v.c.Storage.Configs(ctx)
 	storages := make(NodeStorages, len(configs))
 	for i, c := range configs {
-		enabled := !c.Disabled && codec.Bool(len(c.Nodes) == 0 || slices.Contains(c.Nodes, node))
-		storages[i] = NodeStorage{
-			Storage: c.Storage, Type: c.Type, Content: c.Content, Shared: c.Shared, Formats: c.formats(),
-			Enabled: enabled, Active: enabled, Unprobed: true,
-		}
+		storages[i] = c.on(node)
 	}
 	return storages, err
+}
+
+// on returns the storage as a node would list it.
+func (c StorageConfig) on(node string) NodeStorage {
+	enabled := !c.Disabled && codec.Bool(includesNode(c.Nodes, node))
+	return NodeStorage{
+		Storage: c.Storage, Type: c.Type, Content: c.Content, Shared: c.Shared, Formats: c.formats(),
+		Enabled: enabled, Active: enabled, Unprobed: true,
+	}
+}
+
+// dropStorages invalidates the lists of storages and of their files, after a storage has changed.
+func (v *View) dropStorages() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool {
+		return slices.Contains([]string{"storages", "storage configs", "files"}, key.of().what)
+	})
 }
 
 // formats returns the formats of VM disks that the storage's type supports.
 func (c StorageConfig) formats() codec.DiskFormats {
 	switch {
-	case c.Path != "" && !FeaturesOf(c.Type).RawImages:
+	case FeaturesOf(c.Type).Files, c.Path != "" && !FeaturesOf(c.Type).RawImages:
 		return codec.DiskFormats{"qcow2", "raw", "vmdk"}
 	case bool(c.VolumeChains):
 		return codec.DiskFormats{"qcow2", "raw"}

@@ -22,12 +22,6 @@ func TestKindsOfFactsAreSeparate(t *testing.T) {
 	if some.Delete(&run, 1); some.Has(&run, 1) {
 		t.Error("a deleted fact remains")
 	}
-	runfacts.Bridges.Expect(&run, "one", "pve2")
-	runfacts.Bridges.Expect(&run, "all")
-	if bridges := &runfacts.Bridges; bridges.Expects(&run, "one", "pve1") || !bridges.Expects(&run, "one", "pve2") ||
-		!bridges.Expects(&run, "all", "pve1") || runfacts.Pools.Expects(&run, "all", "") {
-		t.Error("an object must be expected only on its nodes, and as its type")
-	}
 }
 
 func TestBranchSharesAllButTypedValues(t *testing.T) {
@@ -61,10 +55,11 @@ func TestBlocksOfOneCommandAndClusterShareCreatedObjects(t *testing.T) {
 		s.Connect(notes.Store{TempDir: directory, Command: command}, cluster)
 		return s
 	}
-	runfacts.Pools.Expect(block("plan", "east"), "web")
+	block("plan", "east").PlanObject("/pools", "web", map[string]string{"comment": "old"})
+	block("plan", "east").PlanObject("/pools", "web", map[string]string{"comment": "new"})
 	for other, want := range map[[2]string]bool{{"plan", "east"}: true, {"plan", ""}: true, {"plan", "west"}: false, {"next", "east"}: false} {
 		s := block(other[0], other[1])
-		if runfacts.Pools.Expects(s, "web", "") != want || runfacts.Pools.ExpectsHere(s, "web", "") || runfacts.Storages.Expects(s, "web", "") {
+		if pool := s.Objects("/pools")["web"]; (pool.Values["comment"] == "new") != want || pool.IsOwn || len(s.Objects("/storage")) > 0 {
 			t.Errorf("%q must expect at most the pool, and that: %t", other, want)
 		}
 	}

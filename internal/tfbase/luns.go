@@ -53,7 +53,7 @@ func SameLUN(volume, other string) string {
 // CheckLUN adds an error unless a VM on a node can use a LUN. The token needs Datastore.Allocate to see it.
 func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, at path.Path, diags *diag.Diagnostics) {
 	name := codec.Disk{Volume: volid}.Storage()
-	if node == "" || runfacts.Storages.Expects(client.Facts, name, node) {
+	if node == "" {
 		return
 	}
 	storages, err := client.View.Storages(ctx, node)
@@ -61,7 +61,7 @@ func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, a
 		explain.AddAttributeError(diags, at, "list the storages of node "+node, err)
 		return
 	}
-	if _, usable := findUsableStorage(ctx, client, storages, node, name, "images", at, diags); !usable {
+	if storage, usable := findUsableStorage(ctx, client, storages, node, name, "images", at, diags); !usable || storage.Awaits("images") {
 		return
 	}
 	volumes, err := client.Storage.Content(ctx, node, name, "images")

@@ -7,11 +7,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
+// ifProvidedLater ends a refusal that another resource may end. A plan sees only the resources that it depends on.
+const ifProvidedLater = " If this apply creates or changes it, refer to its resource, or name that in depends_on."
+
 // Missing returns the error for a name that neither the cluster nor the run has. It is only a warning if the
 // provider cannot learn what its other blocks create.
 func Missing(client *proxmox.Client, at path.Path, summary, detail string) diag.Diagnostic {
 	if client.Facts.KnowsAllCreated() {
-		return diag.NewAttributeErrorDiagnostic(at, summary, detail)
+		return diag.NewAttributeErrorDiagnostic(at, summary, detail+ifProvidedLater)
 	}
 	const unless = "The apply fails unless another provider block creates it. To find that out, the provider needs a directory of its own in TMPDIR (TMP on Windows)."
 	return unconfirmed{

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -44,7 +43,7 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 }
 
 // FindStorage returns the named storage if the node can use it for the content type, and otherwise
-// adds an attribute error. For a storage that this run creates, only the name is set.
+// adds an attribute error. For a storage that another provider block may create, only the name is set.
 func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
@@ -59,8 +58,6 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	var summary, detail string
 	storage, listed := storages.Lookup(name)
 	switch {
-	case !listed && runfacts.Storages.Expects(client.Facts, name, node):
-		return proxmox.NodeStorage{Storage: name}, true
 	case !listed && !client.Facts.KnowsAllCreated():
 		diags.Append(Missing(client, at, fmt.Sprintf("There is no storage %q on node %s", name, node), "Create it first, or choose another storage."))
 		return proxmox.NodeStorage{Storage: name}, true
@@ -74,16 +71,16 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 			"token can see there: %s.", needed, name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
 	case !listed:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
-		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "."
+		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "." + ifProvidedLater
 	case !bool(storage.Enabled):
 		summary = fmt.Sprintf("Storage %q is not enabled on node %s", name, node)
-		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another."
+		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another." + ifProvidedLater
 	case !bool(storage.Active):
 		summary = fmt.Sprintf("Storage %q is not active on node %s", name, node)
 		detail = "The storage is enabled, but the node cannot reach it right now. Check it with `pvesm status`, or choose another storage."
 	case !storage.Allows(content):
 		summary = fmt.Sprintf("Storage %q does not allow %s", name, contentNames[content])
-		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storage.Content, ", "), contentNames[content], content)
+		detail = fmt.Sprintf("It allows %s; %s need the content type %s.", strings.Join(storage.Content, ", "), contentNames[content], content) + ifProvidedLater
 	default:
 		return storage, true
 	}

@@ -83,7 +83,7 @@ var backup = &operation{
 			return
 		}
 		if name := stringAttr(ctx, config, "storage"); name != "" {
-			if found, _ := tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags); found.Type != "" { // Otherwise this run creates it.
+			if found, _ := tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags); found.Type != "" && !found.Awaits("backup") {
 				checkBackup(ctx, client, config, guest, diags)
 			}
 		}

@@ -64,8 +64,7 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	case err != nil:
 		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up the pool %q", pool), err)
 	case !exists:
-		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool. If the same apply "+
-			"creates it, refer to its resource, such as pool = proxmox_pool.web.name."))
+		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool."))
 	}
 }
 

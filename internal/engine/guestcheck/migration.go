@@ -118,3 +118,6 @@ func withoutMigration(c *guestplan.Change) string {
 	}
 	return remedy
 }
+
+// IfAddsNode ends the refusal of a node that lacks a storage or a mapping.
+const IfAddsNode = "If this apply provides it on that node, refer to its resource, or name that in depends_on"

@@ -17,7 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -202,7 +201,7 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		all = append(all, each.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if !slices.Contains(all, name) && !runfacts.Bridges.Expects(c.Client.Facts, name, c.Node) && canUseBridge(ctx, c, f, name) {
+		if !slices.Contains(all, name) && canUseBridge(ctx, c, f, name) {
 			f.Append(tfbase.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+"."))
 		}

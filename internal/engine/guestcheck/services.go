@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -134,20 +133,16 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 // checkGroup rejects an HA group that does not exist, and warns if the group will move the guest.
 func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name string) {
 	here := settings.At(guestschema.HA.Name).AtName("group")
-	groups, err := c.Client.HA.Groups(ctx)
+	group, exists, err := c.Client.View.HAGroup(ctx, name)
 	if err != nil {
 		explain.AddAttributeError(&f.Diagnostics, here, "list the HA groups", err)
 		return
 	}
-	i := slices.IndexFunc(groups, func(g proxmox.HAGroup) bool { return g.Name == name })
-	if i < 0 && runfacts.HAGroups.Expects(c.Client.Facts, name, "") {
-		return
-	}
-	if i < 0 {
+	if !exists {
 		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
 		return
 	}
-	if nodes := groups[i].Preferred(); c.Node != "" && !slices.Contains(nodes, c.Node) {
+	if nodes := group.Preferred(); c.Node != "" && len(nodes) > 0 && !slices.Contains(nodes, c.Node) {
 		f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied",
 			fmt.Sprintf("The HA manager moves the %s to %s, which restarts a running container. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back. "+
 				"The HA group %s prefers them over %s.", c.Kind, strings.Join(nodes, " or "), name, c.Node))

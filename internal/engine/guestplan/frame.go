@@ -67,7 +67,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	if d.isBlockedByLostMarker() {
 		d.rejectLostMarker()
 	}
-	d.check(ctx, planner)
+	d.checkWhereItIs(ctx, planner)
 	d.warnOfLoss(ctx, resp.Private)
 
 	planner.Report()

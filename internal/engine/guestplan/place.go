@@ -165,6 +165,27 @@ func (c *Change) HasLeft(ctx context.Context) bool {
 	return apierrors.IsNotFound(err)
 }
 
+// checkWhereItIs runs the checks. An HA rule or group that the apply has changed first makes HA migrate the guest at any
+// moment. If they fail because it has reached its planned node, they run again there.
+func (d *Draft) checkWhereItIs(ctx context.Context, planner Planner) {
+	earlier := len(*d.Diags)
+	d.check(ctx, planner)
+	isMovedByHA := d.Moves() && d.Plan.Node() != "" && guests.Recovers(d.State)
+	if !isMovedByHA || d.Client == nil || !(*d.Diags)[earlier:].HasError() {
+		return
+	}
+	if _, err := d.Client.Pending(ctx, d.Kind.Kind, d.Plan.Node(), d.State.VMID()); err != nil {
+		return
+	}
+	*d.Diags = (*d.Diags)[:earlier]
+	arrived := *d
+	arrived.Change = d.copied()
+	arrived.State.SetNode(d.Plan.Node())
+	arrived.prediction = d.prediction.reset()
+	arrived.check(ctx, planner)
+	d.Decided = arrived.Decided
+}
+
 // explainDeparture replaces the errors of the steps that could not read a guest because it was
 // migrated or destroyed after the refresh. The plan that an apply repeats has no refresh of its own.
 func (d *Draft) explainDeparture(ctx context.Context) {

@@ -30,7 +30,7 @@ func ChecksFailover(d settings.Document) bool {
 // AnnounceUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover.
 func AnnounceUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
 	if vmid != 0 && !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
-		runfacts.UncheckedGuests.Expect(client.Facts, strconv.Itoa(vmid))
+		runfacts.UncheckedGuests.Add(client.Facts, strconv.Itoa(vmid))
 	}
 }
 

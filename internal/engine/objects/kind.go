@@ -104,6 +104,9 @@ type Kind struct {
 	// Adjust corrects the plan of a new or existing object where that needs the cluster. Unlike Check,
 	// it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
+	// Planned returns what the plans of other resources are to see of a new or changed object in List, such as
+	// [PlannedKeys]. It must return no secret.
+	Planned func(*Change) proxmox.Object
 	// Check reports what would fail at apply.
 	Check func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.

@@ -113,6 +113,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	r.Kind.checkVersions(ctx, change)
+	r.Kind.recordPlanned(change)
 	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}
@@ -187,12 +188,6 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 // plannedObjects has the objects that this run plans to create, each with the id of the object
 // that it replaces, or "".
 var plannedObjects runfacts.Map[string, string]
-
-// IsCreated reports whether this provider block has planned to create an object of another kind.
-func (c *Change) IsCreated(k *Kind, id string) bool {
-	_, planned := plannedObjects.Get(c.data.Facts, k.Noun+" "+id)
-	return planned
-}
 
 // reserve reports whether no other resource plans to create the object. The CLI may plan a replacement
 // twice, which the replaced object's id shows. For a tainted resource, the refresh in between ends the reservation.

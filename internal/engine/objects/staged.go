@@ -24,7 +24,7 @@ var plannedKeys runfacts.Set[stagedKey]
 // as in messages: "VNet web". With the key "", it asks for the creation or deletion of the object.
 func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	return plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) ||
-		runfacts.StagedWrites.Expects(client.Facts, object, key)
+		runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
 // AwaitOtherPlans calls [tfbase.AwaitOtherPlans].
@@ -67,7 +67,7 @@ func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string 
 // announceWrite comes before the request, so that whoever sees the pending change knows its author.
 func (k *Kind) announceWrite(client *proxmox.Client, object settings.Document, key string) {
 	if k.Staged {
-		runfacts.StagedWrites.Expect(client.Facts, k.describe(object), key)
+		runfacts.StagedWrites.Add(client.Facts, k.describe(object)+" "+key)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -33,13 +32,12 @@ var pool = objects.Kind{
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Check: checkPool, Deletion: objects.Deletion{Affects: warnOfPoolACL, UsedBy: membersOfPool},
+	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Affects: warnOfPoolACL, UsedBy: membersOfPool},
 }
 
 // checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("name")
-	runfacts.Pools.Expect(c.Client.Facts, name)
 	leaf := name[strings.LastIndex(name, "/")+1:]
 	if leaf == "" || name == c.State.Text("name") || unicode.IsLetter(rune(leaf[0])) {
 		return

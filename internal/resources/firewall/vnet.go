@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 var vnetName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`)
@@ -21,7 +20,7 @@ func vnetNotApplied(name string) string {
 
 // vnet rejects a VNet that is neither applied nor about to be.
 func (c *check) vnet(ctx context.Context) {
-	if c.scope.Kind != proxmox.FirewallVNet || runfacts.Bridges.Expects(c.client.Facts, c.scope.VNet, "") {
+	if c.scope.Kind != proxmox.FirewallVNet || c.client.View.IsPlanned(proxmox.VNetsPath, c.scope.VNet) {
 		return
 	}
 	if _, err := c.client.Firewall.Options(ctx, c.scope); apierrors.IsVNetNotApplied(err) {

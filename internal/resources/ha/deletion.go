@@ -2,12 +2,10 @@ package ha
 
 import (
 	"context"
-	"net/url"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -16,7 +14,7 @@ import (
 var ruleDeletion = objects.Deletion{Refuse: refuseDeletion, AllowedInDestroy: true, Warn: warnOfDeletion}
 
 // asDeleted is a change that has the same effect on the manager as a deletion.
-var asDeleted = url.Values{"disable": {"1"}}
+var asDeleted = proxmox.DeletedHARule.Params()
 
 func refuseDeletion(ctx context.Context, change *objects.Change) {
 	name := change.State.Text("name")
@@ -44,7 +42,12 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
 	}
-	c.warnOfMoves(change.Diags, "deleted", runfacts.Of[plannedChanges](change.Client.Facts).add(name, asDeleted))
+	if !change.IsRecreated() {
+		change.Client.View.PlanObject(proxmox.HARulesPath, name, proxmox.DeletedHARule)
+	}
+	planned := change.Client.View.PlannedHARules(proxmox.WithPlanned(ctx))
+	planned[name] = asDeleted
+	c.warnOfMoves(change.Diags, "deleted", planned)
 	if !change.Plan.Exists() && !change.IsInDestroy() {
 		c.warnOfFailover(ctx, change.Diags)
 	}

@@ -25,7 +25,6 @@ const unlessDeliberate = "If that is deliberate, set the guests' ha.check_failov
 // node on which they can start.
 func (c *cluster) warnOfFailover(ctx context.Context, diags *diag.Diagnostics) {
 	rule := c.after[0]
-	runfacts.Of[failover.Run](c.client.Facts).PlanRule(rule)
 	checker, err := failover.ForPlan(ctx, c.client)
 	if err != nil || slices.ContainsFunc(c.before, func(old proxmox.HARule) bool { return isSame(old, rule) }) {
 		return
@@ -96,7 +95,7 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 func (c *cluster) isChecked(vmid int) bool {
 	_, isPlanned := failover.PlannedGuests.Get(c.client.Facts, vmid)
 	isLeftAlone := slices.Contains([]string{proxmox.HAIgnored, proxmox.HADisabled}, c.status.Service(vmid).Requested)
-	return isPlanned || !isLeftAlone && !runfacts.UncheckedGuests.Expects(c.client.Facts, strconv.Itoa(vmid), "")
+	return isPlanned || !isLeftAlone && !runfacts.UncheckedGuests.Has(c.client.Facts, strconv.Itoa(vmid))
 }
 
 // guestAfterRun returns a guest as the run has planned it, or else as it is.

@@ -19,11 +19,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -33,9 +31,9 @@ var haRule = objects.Kind{
 		"(`affinity` alone).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
 		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
 		"one no longer holds them back. The plan names them, and fails if that would restart several containers of a `rolling_update` group at once.",
-	List: "/cluster/ha/rules", Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
+	List: proxmox.HARulesPath, Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
-	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
+	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Planned: plannedRule(ruleSettings), Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
 	Settings: settings.Group{Arrange: planRuleType, Settings: ruleSettings},
 }
 
@@ -68,7 +66,7 @@ var haGroup = objects.Kind{
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
-	Encode:   encodeHAGroup, Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
+	Encode:   encodeHAGroup, Planned: plannedRule(groupSettings), Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
 	Settings: settings.Group{Settings: groupSettings},
 }
 
@@ -139,7 +137,6 @@ func encodeHAGroup(ctx context.Context, req objects.Request) error {
 }
 
 func checkHAGroup(ctx context.Context, c *objects.Change) {
-	runfacts.HAGroups.Expect(c.Client.Facts, c.Plan.Text("name"))
 	if !c.Plan.Exists() {
 		return
 	}
@@ -148,8 +145,6 @@ func checkHAGroup(ctx context.Context, c *objects.Change) {
 	}
 	if c.State.Exists() && !c.Deletes {
 		checkMoves(ctx, c, groupSettings)
-	} else if params, known := plannedParams(groupSettings, c.Plan); known {
-		runfacts.Of[failover.Run](c.Client.Facts).PlanRule(proxmox.HARule{Name: c.Plan.Text("name")}.After(params))
 	}
 }
 

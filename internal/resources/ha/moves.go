@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -21,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -59,10 +57,7 @@ func readCluster(ctx context.Context, client *proxmox.Client, name string, param
 // changed returns the rules after a request for the named one, which comes first. If the manager has
 // ignored that one, the rules that may have contradicted it count as in effect again.
 func changed(rules []proxmox.HARule, name string, params url.Values) []proxmox.HARule {
-	own := proxmox.HARule{Name: name}
-	if i := slices.IndexFunc(rules, func(rule proxmox.HARule) bool { return rule.Name == name }); i >= 0 {
-		own = rules[i]
-	}
+	own, _ := proxmox.HARules(rules).Named(name)
 	var revived []string
 	if own.Conflicts {
 		revived = linkedTo(name, rules)
@@ -75,23 +70,6 @@ func changed(rules []proxmox.HARule, name string, params url.Values) []proxmox.H
 		}
 	}
 	return after
-}
-
-// plannedChanges is the run fact of the parameters that each rule or group is planned with.
-type plannedChanges struct {
-	mu     sync.Mutex
-	byName map[string]url.Values
-}
-
-// add records a change, and returns all so far.
-func (p *plannedChanges) add(name string, params url.Values) map[string]url.Values {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.byName == nil {
-		p.byName = map[string]url.Values{}
-	}
-	p.byName[name] = params
-	return maps.Clone(p.byName)
 }
 
 // services returns the guests that HA keeps running, or will once the change is made, and the
@@ -215,6 +193,18 @@ func plannedParams(rows []settings.Setting, plan settings.Document) (_ url.Value
 	return params, true
 }
 
+// plannedRule returns the [objects.Kind.Planned] of rules or groups. It has no keys while a value is unknown.
+func plannedRule(rows []settings.Setting) func(*objects.Change) proxmox.Object {
+	return func(c *objects.Change) proxmox.Object {
+		params, _ := plannedParams(rows, c.Plan)
+		planned := proxmox.Object{}
+		for key := range params {
+			planned[key] = params.Get(key)
+		}
+		return planned
+	}
+}
+
 // checkMoves names the guests that a new or changed rule or group moves, and rejects one that takes a
 // rolling update group down. That includes a replacement: the CLI drops the warnings of its second plan.
 func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
@@ -234,7 +224,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	}
 	c.afterUpdates = true
 	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
-		c.warnOfMoves(change.Diags, "saved", runfacts.Of[plannedChanges](change.Client.Facts).add(name, params))
+		c.warnOfMoves(change.Diags, "saved", change.Client.View.PlannedHARules(ctx))
 		c.warnOfFailover(ctx, change.Diags)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -279,7 +278,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	file := d.plan.file()
 	found, there, err := client.View.File(ctx, node, file.VolID())
-	if _, listed := storages.Lookup(storage); err != nil && listed && !runfacts.Storages.Expects(client.Facts, storage, node) {
+	if of, listed := storages.Lookup(storage); err != nil && listed && !of.Awaits(content) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
 	switch {
@@ -299,8 +298,9 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 	}
 	file := d.plan.file()
 	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.replacedVolume == file.VolID()}
-	if file.Node != "" && !runfacts.Storages.Expects(client.Facts, file.Storage, file.Node) {
-		if shared, err := client.View.IsShared(ctx, file.Node, file.Storage); err == nil && !shared {
+	if file.Node != "" {
+		storages, _ := client.View.Storages(ctx, file.Node) // The check of the storage reports an error.
+		if storage := storages.Named(file.Storage); storage.Type != "" && !bool(storage.Shared) {
 			planned.Node = file.Node
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -36,12 +35,6 @@ func checkPlannedInterface(ctx context.Context, c *objects.Change) {
 	checkBond(c)
 	checkOVSPort(c)
 	node := c.Plan.Text("node")
-	if !settings.IsNull(c.Plan.Values["bridge"]) || !settings.IsNull(c.Plan.Values["ovs_bridge"]) {
-		runfacts.Bridges.Expect(c.Client.Facts, c.Plan.Text("name"), node)
-	}
-	if !c.State.Exists() || !c.Plan.Equal(c.State) {
-		runfacts.ChangedInterfaces.Expect(c.Client.Facts, c.Plan.Text("name"), node)
-	}
 	if node == "" {
 		return
 	}

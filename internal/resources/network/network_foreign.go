@@ -10,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -120,6 +119,6 @@ func checkForeignChangesFor(ctx context.Context, c *objects.Change, object setti
 // activatesFirst reports whether another resource of the run may activate the pending changes before this one.
 func activatesFirst(c *objects.Change, network proxmox.NetworkConfig, node, name string) bool {
 	return netreload.IsAccepted(c.Client, node) || slices.ContainsFunc(network.Interfaces, func(other proxmox.Object) bool {
-		return other["iface"] != name && runfacts.ChangedInterfaces.Expects(c.Client.Facts, other["iface"], node) && len(foreignChanges(network, other["iface"])) == 0
+		return other["iface"] != name && c.Client.View.ChangesInterface(node, other["iface"]) && len(foreignChanges(network, other["iface"])) == 0
 	})
 }

@@ -34,7 +34,7 @@ var networkInterface = objects.Kind{
 	HideInQuery: func(each proxmox.Object) bool {
 		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
 	},
-	Reconcile: reconcileApplied, Inspect: warnOfReload, Check: checkInterface, Deletion: interfaceDeletion,
+	Reconcile: reconcileApplied, Inspect: warnOfReload, Planned: objects.PlannedKeys(), Check: checkInterface, Deletion: interfaceDeletion,
 }
 
 var typeGroups = []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"}

@@ -28,7 +28,7 @@ var acmeAccount = objects.Kind{
 		"Only `root@pam`, logged in with its password, can manage accounts; an API token cannot.",
 	List: "/cluster/acme/account", Item: "/cluster/acme/account/{name}", Lookup: objects.ItemAlways,
 	Decode: decodeAccount, Reconcile: reconcileAccount, Encode: encodeAccount, Deletion: objects.Deletion{Warn: warnOfDeactivation},
-	Check: checkAccount, Tasks: []string{"acmeregister", "acmeupdate", "acmedeactivate"},
+	Planned: objects.PlannedKeys(), Check: checkAccount, Tasks: []string{"acmeregister", "acmeupdate", "acmedeactivate"},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{configID}},
@@ -127,6 +127,7 @@ var acmePlugin = objects.Kind{
 	Doc: "Manages an ACME challenge plugin, which validates domains by a DNS record (`dns`) or by a web server on the node (`standalone`).\n\n" +
 		"A plugin named `standalone` always exists.",
 	List: "/cluster/acme/plugins", Item: "/cluster/acme/plugins/{id}", Updates: objects.WithDigest, Types: []string{"dns", "standalone"},
+	Planned:     objects.PlannedKeys(),
 	Decode:      decodePlugin,
 	HideInQuery: func(plugin proxmox.Object) bool { return plugin["plugin"] == "standalone" },
 	Encode:      encodePlugin, ShownSecrets: []string{"data"},

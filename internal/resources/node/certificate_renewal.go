@@ -3,13 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // warnOfFailingRenewal warns of an account or a plugin that the certificate's renewal needs, and that was deleted.
@@ -20,8 +18,7 @@ func warnOfFailingRenewal(ctx context.Context, c *objects.Change) {
 	}
 	planned := orderOf(c.Plan.Values["acme"])
 	warn := func(k *objects.Kind, key, name, remedy string) {
-		all, err := c.Client.View.List(ctx, k.List, nil, nil)
-		if err != nil || c.IsCreated(k, name) || slices.ContainsFunc(all, func(each proxmox.Object) bool { return each[key] == name }) {
+		if found, err := c.Client.View.Object(ctx, k.List, key, name); err != nil || found != nil {
 			return
 		}
 		c.Diags.AddWarning("A certificate cannot be renewed: its "+k.Noun+" does not exist",

@@ -16,7 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -100,7 +99,6 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
 	if !c.State.Exists() || c.Deletes {
-		runfacts.SDNZones.Expect(c.Client.Facts, name)
 		return
 	}
 	vnets, err := vnetsOf(ctx, c.Client, "", name)
@@ -212,13 +210,12 @@ var vnetDeletion = objects.Deletion{
 }
 
 // checkVNet rejects settings that the VNet's zone does not allow, and warns of changes that its
-// subnets block. A VNet that is created or updated may be used in the same run.
+// subnets block.
 func checkVNet(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
 	name := c.Plan.Text("name")
-	runfacts.Bridges.Expect(c.Client.Facts, name)
 	checkVNetInZone(ctx, c)
 	moves := !settings.IsSame(c.Plan.Values["zone"], c.State.Values["zone"])
 	turnsAware := settings.IsTrue(c.Plan.Values["vlan_aware"]) && !settings.IsTrue(c.State.Values["vlan_aware"])
@@ -238,15 +235,11 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 // maxVLAN is the highest tag that PVE accepts in a VLAN zone.
 const maxVLAN = 4096
 
-// checkVNetInZone checks a VNet against its zone, unless this run creates the zone.
+// checkVNetInZone checks a VNet against its zone.
 func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("zone")
-	zones, _ := c.Client.View.List(ctx, inuse.ZonesPath, nil, nil) // PVE checks again.
-	at := slices.IndexFunc(zones, func(zone proxmox.Object) bool { return zone["zone"] == name })
-	if at < 0 || runfacts.SDNZones.Expects(c.Client.Facts, name, "") {
-		return
-	}
-	kind, tag := zones[at]["type"], c.Plan.Values["tag"]
+	zone, _ := c.Client.View.Object(ctx, inuse.ZonesPath, "zone", name) // PVE checks again.
+	kind, tag := zone["type"], c.Plan.Values["tag"]
 	refuse := func(attribute, rule string) {
 		c.Diags.AddAttributeError(path.Root(attribute), "Invalid VNet for this type of zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
 	}
@@ -271,14 +264,13 @@ var subnetDeletion = objects.Deletion{
 	},
 }
 
-// checkSubnet rejects a new subnet on a VLAN-aware VNet that this run does not change.
+// checkSubnet rejects a new subnet on a VLAN-aware VNet.
 func checkSubnet(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("vnet")
-	if name == "" || runfacts.Bridges.Expects(c.Client.Facts, name, "") {
+	if name == "" {
 		return
 	}
-	aware, _ := inuse.NamesWhere(ctx, c.Client, vnetsPath, "", "vnet", func(vnet proxmox.Object) bool { return vnet["vlanaware"] == "1" }) // PVE checks again.
-	if slices.Contains(aware, name) {
+	if vnet, _ := c.Client.View.Object(ctx, vnetsPath, "vnet", name); vnet["vlanaware"] == "1" { // PVE checks again.
 		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another VNet.")
 	}
 }

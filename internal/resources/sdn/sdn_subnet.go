@@ -50,7 +50,7 @@ var dhcpRange = settings.Group{Settings: []settings.Setting{
 }}
 
 const (
-	vnetsPath   = "/cluster/sdn/vnets"
+	vnetsPath   = proxmox.VNetsPath
 	subnetsPath = vnetsPath + "/{vnet}/subnets"
 	subnetPath  = subnetsPath + "/{subnet}"
 )

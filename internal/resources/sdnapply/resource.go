@@ -12,7 +12,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -117,9 +116,11 @@ func (r *Resource) recordPending(ctx context.Context, resp *resource.ModifyPlanR
 
 // expectPendingVNets lets guests that are planned later use the VNets that an earlier run left pending.
 func expectPendingVNets(ctx context.Context, client *proxmox.Client) error {
-	all, err := client.Objects.Read(ctx, "/cluster/sdn/vnets", nil, nil)
+	all, err := client.Objects.Read(ctx, proxmox.VNetsPath, nil, nil)
 	for _, each := range all {
-		runfacts.Bridges.Expect(client.Facts, each["vnet"])
+		if !client.View.IsPlanned(proxmox.VNetsPath, each["vnet"]) {
+			client.View.PlanObject(proxmox.VNetsPath, each["vnet"], nil)
+		}
 	}
 	return err
 }

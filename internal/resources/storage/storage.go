@@ -12,11 +12,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-const storagesPath = "/storage"
+const storagesPath = proxmox.StoragesPath
 
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
@@ -26,7 +27,7 @@ var storage = objects.Kind{
 		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
-	Validate: validateStorage, Adjust: adjustStorage, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion, Inspect: warnIfInactive,
+	Validate: validateStorage, Adjust: adjustStorage, Planned: plannedStorage, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion, Inspect: warnIfInactive,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{

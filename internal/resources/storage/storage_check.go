@@ -23,7 +23,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -169,12 +168,12 @@ func adoptCurrent(ctx context.Context, c *objects.Change, name string, current f
 var directoryPath = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
 
 // checkStorage rejects a new storage that PVE would reject, and warns of a change that hides
-// volumes from guests. A storage that is created or updated may be used in the same run.
+// volumes from guests.
 func checkStorage(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	runfacts.Storages.Expect(c.Client.Facts, c.Plan.Text("name"), c.Plan.List("nodes")...)
+	ctx = proxmox.WithoutPlanned(ctx) // The volumes are where the storage is now.
 	name := storageTypeOf(c.Plan)
 	planned, isNew := settings.Fields(c.Plan.Values[name]), !c.State.Exists() || c.Deletes
 	if dir := settings.TextOf(planned["path"]); isNew && dir != "" && !directoryPath.MatchString(dir) {

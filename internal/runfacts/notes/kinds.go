@@ -17,8 +17,8 @@ type Kind struct {
 const day = 24 * time.Hour
 
 var (
-	// Planned connects the provider blocks of one command: one of them will create a file, or an object that
-	// is referred to by name. Packages proxmox and runfacts write and read it.
+	// Planned connects the provider blocks of one command: one of them will create a file, or create or change an
+	// object. Its content has the settings of such objects that other plans check. Packages proxmox and runfacts write and read it.
 	Planned = Kind{Name: "planned", TTL: 12 * time.Hour, OfCommand: true}
 	// Shown keeps one command from printing a warning twice. Its content has digests of what the command's
 	// processes have planned and warned of. Package server/repeats writes and reads it.

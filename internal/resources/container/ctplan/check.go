@@ -182,7 +182,7 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		guestcheck.ExplainNode(ctx, c, f, err)
 		return
 	}
-	if _, ok := tfbase.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, &f.Diagnostics); !ok {
+	if found, ok := tfbase.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, &f.Diagnostics); !ok || found.Awaits("vztmpl") {
 		return
 	}
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -102,7 +103,7 @@ func volumesToCopy(mounts map[string]codec.Mount, storages proxmox.NodeStorages)
 		mount := mounts[slot]
 		storage := storages.Usable(mount.Storage())
 		if !storage.Allows(ctmodel.Kind.Content) {
-			return nil, fmt.Sprintf("the target node has no storage %s for container volumes", mount.Storage())
+			return nil, fmt.Sprintf("the target node has no storage %s for container volumes. %s", mount.Storage(), guestcheck.IfAddsNode)
 		}
 		if !bool(storage.Shared) {
 			copied = append(copied, mount.Volume)

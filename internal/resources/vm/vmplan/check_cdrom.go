@@ -141,7 +141,7 @@ func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 		return
 	}
 	found, ok := findStorage(ctx, c, f, storage, "iso", here)
-	if !ok {
+	if !ok || found.Awaits("iso") {
 		return
 	}
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {

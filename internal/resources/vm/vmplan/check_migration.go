@@ -83,6 +83,9 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 			refusal += `. A mapped device can follow only a stopped VM: set power = "stopped" for this apply`
 		}
 	}
+	if lacks := migration.Refused[target]; refusal != "" && len(lacks.UnavailableStorages)+len(lacks.UnavailableResources) > 0 {
+		refusal += ". " + guestcheck.IfAddsNode
+	}
 	if refusal == "" && len(foreign) > 0 {
 		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first. %s",
 			strings.Join(foreign, ", "), howToEject(c, foreign))

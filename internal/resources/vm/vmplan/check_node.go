@@ -112,6 +112,9 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		explain.AddAttributeError(&f.Diagnostics, at, "use the snippet "+volid, err)
 		return
 	}
+	if c.Client.View.Awaits(ctx, c.Node, storage, "snippets") {
+		return
+	}
 	snippets, err := c.Client.View.Snippets(ctx, c.Node, storage)
 	if err != nil && !apierrors.IsPermission(err) {
 		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)

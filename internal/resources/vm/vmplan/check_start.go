@@ -3,7 +3,6 @@ package vmplan
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -66,8 +65,8 @@ func checkMediated(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	if name == "" || !settings.IsKnown(device["mdev"]) {
 		return
 	}
-	mappings, err := c.Client.View.List(ctx, "/cluster/mapping/pci", nil, nil)
-	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && slices.ContainsFunc(mappings, func(m proxmox.Object) bool { return m["id"] == name && m["mdev"] != "1" }) {
+	mapping, err := c.Client.View.Object(ctx, "/cluster/mapping/pci", "id", name)
+	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && mapping != nil && mapping["mdev"] != "1" && mapping["mdev"] != proxmox.UnknownValue {
 		f.AddAttributeWarning(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
 			fmt.Sprintf("The PCI mapping %s is not mediated, so Proxmox VE would not start the VM. Remove mdev, or use a mapping with mediated = true.", name))
 	}

@@ -87,7 +87,7 @@ func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	storage := storages.Usable(cmp.Or(settings.TextOf(volume["storage"]), otherwise))
-	if storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
+	if storage.Type != "" && storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
 		f.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
 			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
 	}

@@ -127,7 +127,7 @@ func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	volume, exists, err := c.Client.View.Importable(ctx, c.Node, image)
 	isListed := err == nil && exists
 	switch {
-	case copies && !isListed: // Copying another VM's disk does not require the privilege to list it.
+	case !isListed && (copies || found.Awaits("import")): // Copying another VM's disk does not require the privilege to list it.
 	case err != nil:
 		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
 	case !exists:
@@ -153,7 +153,7 @@ func checkOwnerOfSource(ctx context.Context, c *guestplan.Change, f *guestplan.F
 func checkOVA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, archive string, storage proxmox.NodeStorage) {
 	var err error
 	_, exists := c.Client.View.PlannedFile(c.Node, archive)
-	if !exists {
+	if exists = exists || storage.Awaits("import"); !exists {
 		_, exists, err = c.Client.View.File(ctx, c.Node, archive)
 	}
 	switch {

@@ -90,18 +90,8 @@ func afterReleases(c *guestplan.Change, query migrationQuery) proxmox.Migration 
 	migration, target := query.Migration, query.target
 	isUnplugged := func(slot string) bool { return slices.Contains(c.Decided.Unplugs, slot) }
 	migration.LocalResources = slices.DeleteFunc(slices.Clone(migration.LocalResources), isUnplugged)
-	lacks := migration.Refused[target]
-	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
-		return migration
-	}
-	lacks.UnavailableResources = slices.DeleteFunc(slices.Clone(lacks.UnavailableResources), isUnplugged)
-	lacks.UnavailableStorages = slices.DeleteFunc(slices.Clone(lacks.UnavailableStorages), func(storage string) bool {
+	isLeft := func(storage string) bool {
 		return ejectsAll(c, func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
-	})
-	migration.Refused = maps.Clone(migration.Refused)
-	migration.Refused[target] = lacks
-	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
-		delete(migration.Refused, target)
 	}
-	return migration
+	return migration.Without(target, isLeft, isUnplugged)
 }

@@ -1,0 +1,131 @@
+package proxmox
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// The CLI plans and applies a resource after those that it refers to. So in a plan, the view has PVE's objects with
+// the changes that the run has planned so far. A planned deletion hides nothing, because the CLI may plan it at any time.
+
+// The lists whose planned objects the view interprets.
+const (
+	StoragesPath   ObjectPath = "/storage"
+	InterfacesPath ObjectPath = "/nodes/{node}/network"
+	VNetsPath      ObjectPath = "/cluster/sdn/vnets"
+	HARulesPath    ObjectPath = "/cluster/ha/rules"
+	haGroupsPath   ObjectPath = "/cluster/ha/groups"
+	zonesPath      ObjectPath = "/cluster/sdn/zones"
+	poolsPath      ObjectPath = "/pools"
+)
+
+// UnknownValue stands for a planned value that is unknown until apply. It permits whatever it could turn out to permit.
+const UnknownValue = "?"
+
+type plannedKey struct{}
+
+// WithPlanned returns the context of a plan, in which the view includes the planned objects.
+func WithPlanned(ctx context.Context) context.Context {
+	return context.WithValue(ctx, plannedKey{}, true)
+}
+
+// WithoutPlanned returns a context in which the view shows the cluster as it is.
+func WithoutPlanned(ctx context.Context) context.Context {
+	return context.WithValue(ctx, plannedKey{}, false)
+}
+
+// PlanObject records that the run creates or changes an object. A key that it lacks keeps its value.
+func (v *View) PlanObject(list ObjectPath, id string, values Object) {
+	v.c.Facts.PlanObject(string(list), id, values)
+}
+
+// IsPlanned reports whether the command creates or changes an object.
+func (v *View) IsPlanned(list ObjectPath, id string) bool {
+	_, isPlanned := v.c.Facts.Objects(string(list))[id]
+	return isPlanned
+}
+
+func isInPlan(ctx context.Context) bool { return ctx.Value(plannedKey{}) == true }
+
+func (v *View) seesPlanned(ctx context.Context, list ObjectPath, id string) bool {
+	return isInPlan(ctx) && v.IsPlanned(list, id)
+}
+
+// planned returns the planned objects of a list that the context sees, sorted by ID.
+func (v *View) planned(ctx context.Context, list ObjectPath) []runfacts.Object {
+	if !isInPlan(ctx) {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(v.c.Facts.Objects(string(list))), func(a, b runfacts.Object) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// Object returns the entry of a list whose key has an ID, with its planned changes, or nil if there is none.
+func (v *View) Object(ctx context.Context, list ObjectPath, key, id string) (Object, error) {
+	all, err := v.List(ctx, list, nil, nil)
+	var found Object
+	if i := slices.IndexFunc(all, func(each Object) bool { return each[key] == id }); i >= 0 {
+		found = all[i]
+	}
+	for _, planned := range v.planned(ctx, list) {
+		if planned.ID == id {
+			changed := Object{key: id}
+			maps.Copy(changed, found)
+			maps.Copy(changed, planned.Values)
+			return changed, nil
+		}
+	}
+	return found, err
+}
+
+// MapsNode reports whether a resource mapping has an entry for a node.
+func (o Object) MapsNode(node string) bool {
+	return o["map"] == UnknownValue || slices.Contains(strings.FieldsFunc(o["map"], func(r rune) bool { return r == ',' || r == '\n' }), "node="+node)
+}
+
+// plannedNodes parses the planned nodes of an object. None means all.
+func plannedNodes(list string) []string {
+	if list == UnknownValue {
+		return nil
+	}
+	return codec.SplitList(list)
+}
+
+func includesNode(nodes []string, node string) bool {
+	return len(nodes) == 0 || slices.Contains(nodes, node)
+}
+
+// withPlannedBridges adds the planned bridges and VNets to those of a node.
+func (v *View) withPlannedBridges(ctx context.Context, node string, bridges []Interface) []Interface {
+	add := func(name, kind string) {
+		others := slices.DeleteFunc(slices.Clone(bridges), func(each Interface) bool { return each.Name == name })
+		bridges = slices.Concat(others, []Interface{{Name: name, Type: kind, Active: true}})
+	}
+	for _, planned := range v.planned(ctx, InterfacesPath) {
+		of, name, _ := strings.Cut(planned.ID, "/")
+		if isOnNode := of == node || of == UnknownValue; isOnNode && strings.HasSuffix(planned.Values["type"], "bridge") {
+			add(name, "bridge")
+		}
+	}
+	for _, planned := range v.planned(ctx, VNetsPath) {
+		add(planned.ID, "vnet")
+	}
+	for _, zone := range v.planned(ctx, zonesPath) {
+		vnets, _ := v.List(ctx, VNetsPath, nil, nil) // A VNet that is not listed counts as missing.
+		for _, vnet := range vnets {
+			if vnet["zone"] == zone.ID && includesNode(plannedNodes(zone.Values["nodes"]), node) {
+				add(vnet["vnet"], "vnet")
+			}
+		}
+	}
+	return bridges
+}
+
+// ChangesInterface reports whether the command creates or changes an interface of a node.
+func (v *View) ChangesInterface(node, name string) bool {
+	return v.IsPlanned(InterfacesPath, node+"/"+name) || v.IsPlanned(InterfacesPath, UnknownValue+"/"+name)
+}
