@@ -13,7 +13,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var (
@@ -138,11 +137,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if client == nil {
 		return
 	}
-	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
-		return
-	}
-	if handover.ClusterOf(ctx) == handover.ClusterRebuilt { // Its creation changes no object, so any token will do.
-		resp.State.RemoveResource(ctx)
+	if r.Data.KeepsState(ctx, &resp.Diagnostics) || r.Data.DropIfRebuilt(ctx, resp, tfbase.OnlyAdds) {
 		return
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.timeouts().Read, &resp.Diagnostics)

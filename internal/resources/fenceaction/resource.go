@@ -217,8 +217,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	fence := state.Fence(ctx, &resp.Diagnostics)
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	if r.Data.IsRebuilt(ctx) {
-		resp.State.RemoveResource(ctx)
+	if r.Data.DropIfRebuilt(ctx, resp, tfbase.ChangesCluster) {
 		return
 	}
 	if state.is(fencing.Attested) && fencing.CheckReachable(ctx, client, fence) != nil {

@@ -46,8 +46,10 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.AddWarning("A firewall is gone: another guest has its VMID",
 			"The firewall of "+j.scope.String()+" is gone: another guest has its VMID.\n\n"+err.Error())
 		fallthrough
-	case gone, j.isGoneWithNode(ctx, err), err == nil && j.isBlank(has) && r.Data.IsRebuilt(ctx):
+	case gone, j.isGoneWithNode(ctx, err):
 		resp.State.RemoveResource(ctx)
+		return
+	case err == nil && j.isBlank(has) && r.Data.DropIfRebuilt(ctx, resp, tfbase.ChangesCluster):
 		return
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the firewall of "+j.scope.String(), err)

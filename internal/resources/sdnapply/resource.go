@@ -141,8 +141,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
 	defer cancel()
-	if r.Data.IsRebuilt(ctx) {
-		resp.State.RemoveResource(ctx)
+	if r.Data.DropIfRebuilt(ctx, resp, tfbase.ChangesCluster) {
 		return
 	}
 	var now status

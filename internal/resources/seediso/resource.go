@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -70,11 +69,11 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	state.identify(ctx, resp.Identity, &resp.Diagnostics)
 	stored, there := state.current()
-	isRebuilt := handover.ClusterOf(ctx) == handover.ClusterRebuilt
-	if !there && isRebuilt {
-		resp.State.RemoveResource(ctx)
+	if !there {
+		r.Data.DropIfRebuilt(ctx, resp, tfbase.OnlyAdds)
+		return
 	}
-	if !there || r.Data.KeepsState(ctx, &resp.Diagnostics) {
+	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, &resp.Diagnostics)
@@ -91,8 +90,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the seed "+stored.VolID, err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the seed "+stored.VolID, err)
-	case size == 0 && isRebuilt:
-		resp.State.RemoveResource(ctx)
+	case size == 0 && r.Data.DropIfRebuilt(ctx, resp, tfbase.OnlyAdds):
+		return
 	case size != state.Size.ValueInt64(), written != 0 && written != ctime:
 		r.drifted(ctx, state, size, resp)
 	case written == 0:
