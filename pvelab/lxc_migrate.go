@@ -27,11 +27,15 @@ func migrateCT(c *call) (any, error) {
 	if g.run != nil && !c.params.boolean("online") && !c.params.boolean("restart") {
 		return nil, fail("can't migrate running container without --online or --restart")
 	}
+	storages, err := c.storageMap(g, "target-storage", target)
+	if err != nil {
+		return nil, err
+	}
 	if c.lab.haManages(g) {
 		return c.migrateByHA(g, target)
 	}
 	m := &ctMigration{
-		migration: migration{lab: c.lab, vmid: g.vmid, from: c.node, to: target, storage: c.params.str("target-storage")},
+		migration: migration{lab: c.lab, vmid: g.vmid, from: c.node, to: target, storages: storages},
 		online:    c.params.boolean("online"), shutdownTimeout: migrateShutdown,
 	}
 	if c.params.has("timeout") {
@@ -134,8 +138,8 @@ func (m *ctMigration) checkVolume(volid string) error {
 		return err
 	}
 	target := s
-	if m.storage != "" && !s.shared {
-		if target, err = l.storageConfig(m.storage); err != nil {
+	if !s.shared {
+		if target, err = l.storageConfig(m.storages.of(id)); err != nil {
 			return err
 		}
 	}

@@ -146,7 +146,7 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 				return err
 			})
 			if err != nil {
-				return fmt.Errorf("storage migration for '%s' to storage '%s' failed - %w", v.volid, orDefault(m.storage, v.storageID), err)
+				return fmt.Errorf("storage migration for '%s' to storage '%s' failed - %w", v.volid, m.storages.of(v.storageID), err)
 			}
 		}
 		return t.sleep(switchTime)
@@ -174,7 +174,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	if v.replicated {
 		return m.replicaOnTarget(v.volume)
 	}
-	s, err := m.lab.storage(m.to, orDefault(m.storage, v.storageID))
+	s, err := m.lab.storage(m.to, m.storages.of(v.storageID))
 	if err != nil {
 		return nil, err
 	}

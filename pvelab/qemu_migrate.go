@@ -106,53 +106,29 @@ func migrateVM(c *call) (any, error) {
 	if g.run != nil && !c.params.boolean("online") {
 		return nil, fail("can't migrate running VM without --online")
 	}
-	storage := c.params.str("targetstorage")
-	if storage == "1" { // Each volume keeps its storage ID.
-		storage = ""
-	}
-	if err := c.checkTargetStorage(g, storage, target); err != nil {
+	storages, err := c.storageMap(g, "targetstorage", target)
+	if err != nil {
 		return nil, err
+	}
+	if missing := c.lab.unusableStorages(g.conf, target); len(storages) == 0 && len(missing) > 0 {
+		return nil, fail("storage '%s' is not available on node '%s'", missing[0], target)
 	}
 	if c.lab.haManages(g) {
 		return c.migrateByHA(g, target)
 	}
 	m := &migration{
 		lab: c.lab, vmid: g.vmid, from: c.node, to: target, online: g.run != nil,
-		withDisks: c.params.boolean("with-local-disks"), storage: storage, force: c.params.boolean("force"),
+		withDisks: c.params.boolean("with-local-disks"), storages: storages, force: c.params.boolean("force"),
 	}
 	return c.lab.startTask(c, c.node, migrateTask[g.kind], strconv.Itoa(g.vmid), m.work), nil
-}
-
-// checkTargetStorage checks the storage that local volumes are copied to. An empty id means the
-// storages with the same names.
-func (c *call) checkTargetStorage(g *guest, id, target string) error {
-	if id == "" {
-		if missing := c.lab.unusableStorages(g.conf, target); len(missing) > 0 {
-			return fail("storage '%s' is not available on node '%s'", missing[0], target)
-		}
-		return nil
-	}
-	if err := c.requireVM(g.vmid, "", "VM.Config.Disk"); err != nil {
-		return err
-	}
-	s, err := c.lab.storage(target, id)
-	if err != nil {
-		return err
-	}
-	if err := c.require("/storage/"+id, "Datastore.AllocateSpace"); err != nil {
-		return err
-	}
-	if !s.allows("images") {
-		return fail("storage '%s' does not support vm images", id)
-	}
-	return nil
 }
 
 // migration moves a guest to another node.
 type migration struct {
 	lab               *Lab
 	vmid              int
-	from, to, storage string
+	from, to          string
+	storages          storageMap
 	online, withDisks bool
 	force             bool
 	began             time.Time
@@ -207,7 +183,7 @@ func (m *migration) prepare() error {
 		err = g.checkLock()
 	}
 	if err == nil {
-		err = cmp.Or(m.checkReplication(g), m.checkDevices(g))
+		err = cmp.Or(m.checkReplication(g), m.checkDevices(g), m.checkStorages(g))
 	}
 	if err == nil && !m.lab.reaches(m.lab.nodes[m.to]) {
 		err = fail("Can't connect to destination address using public key")

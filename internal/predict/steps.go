@@ -15,6 +15,8 @@ type Steps struct {
 	// Migrates tells whether it moves to Node, which is "" if it is unknown.
 	Migrates Fact
 	Node     string
+	// StorageMap has the storages whose volumes the migration puts on another.
+	StorageMap map[string]string
 	// Swap is a VM's reinstall, and Recreate a container's.
 	Swap     Swap
 	Recreate Recreate

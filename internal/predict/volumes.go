@@ -211,7 +211,11 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 	}
 	storage, disk := device.Storage(), codec.Disk{Volume: device.Volume()}
 	mayBeSwitched := len(r.detached) > 1 && slices.Contains(r.detached, slot) // Proxmox VE detaches volumes in any order.
+	carriedTo := r.steps.StorageMap[storage]
+	v.Storage = cmp.Or(v.Storage, carriedTo)
 	switch {
+	case device.IsCloudInit() && carriedTo != "":
+		return device.withVolume(carriedTo + ":" + Unnamed + "/cloudinit").Without("size")
 	case device.IsCloudInit() && (r.course.migrates || v.Renamed):
 		return device.Without("size")
 	case !r.Owns(slot, device):

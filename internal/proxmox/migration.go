@@ -173,6 +173,7 @@ func (m Migration) Images() []string {
 
 // Migrate starts migrating a VM to another node, online if it is running. Volumes on non-shared
 // storage are copied to storage or, if that is "", to the storage of the same name on the target.
+// storage may be a [StorageMap.Parameter].
 func (s *VMService) Migrate(ctx context.Context, own *Owned, target, storage string, running bool) (codec.UPID, error) {
 	params := url.Values{"target": {target}, "with-local-disks": {codec.FormatBool(true)}}
 	setNonEmpty(params, "targetstorage", storage)

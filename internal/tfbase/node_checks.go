@@ -61,7 +61,7 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	case !listed && !client.Facts.KnowsAllCreated():
 		diags.Append(Missing(client, at, fmt.Sprintf("There is no storage %q on node %s", name, node), "Create it first, or choose another storage."))
 		return proxmox.NodeStorage{Storage: name}, true
-	case !listed && mayBeHidden(ctx, client, name):
+	case !listed && MayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
 		needed := "Datastore.Audit and Datastore.AllocateSpace"
 		if slices.Contains([]string{"iso", "import", "vztmpl"}, content) {
@@ -88,8 +88,8 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	return proxmox.NodeStorage{}, false
 }
 
-// mayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
-func mayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bool {
+// MayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
+func MayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bool {
 	granted, err := client.View.Permissions(ctx)
 	return err != nil || !granted.Holds("/storage/"+storage, "Datastore.Audit") && !granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }

@@ -25,7 +25,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 		return err
 	}
 	target := a.Plan.Node()
-	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, storage, a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, a.Decided.StorageMap.Parameter(storage), a.PowerOptions(ctx)); err != nil {
 		return err
 	}
 	a.Guest.Node = target

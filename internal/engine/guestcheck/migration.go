@@ -3,6 +3,7 @@ package guestcheck
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
@@ -121,3 +123,17 @@ func withoutMigration(c *guestplan.Change) string {
 
 // IfAddsNode ends the refusal of a node that lacks a storage or a mapping.
 const IfAddsNode = "If this apply provides it on that node, refer to its resource, or name that in depends_on"
+
+// HowToLeaveStorage is [IfAddsNode] for a storage.
+const HowToLeaveStorage = IfAddsNode + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply"
+
+// describeStorageMap names the storages that the migration changes, also for volumes that are not configured.
+func describeStorageMap(c *guestplan.Change) string {
+	var how string
+	for _, source := range slices.Sorted(maps.Keys(c.Decided.StorageMap)) {
+		if target := c.Decided.StorageMap[source]; target != predict.Unnamed {
+			how += fmt.Sprintf(" Those on %s go to %s.", source, target)
+		}
+	}
+	return how
+}

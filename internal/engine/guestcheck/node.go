@@ -58,6 +58,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		return
 	}
 	how, refusal, err := describe(ctx, c)
+	refusal = cmp.Or(c.StorageRefusal, refusal)
 	from, target := c.State.Node(), c.Plan.Node()
 	here := settings.At("node")
 	var move lifecycle.HAMove
@@ -86,7 +87,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target),
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", refusal, withoutMigration(c)))
 	default:
-		f.Migration = guestplan.Migration{How: how, IsTied: move.IsTied()}
+		f.Migration = guestplan.Migration{How: how + describeStorageMap(c), IsTied: move.IsTied()}
 		warnOfMovedAlong(c, f, move)
 		return
 	}

@@ -64,6 +64,8 @@ type Change struct {
 	Reinstall Reinstall
 	// MayStopToMove is set if an unknown value decides whether the guest is stopped while its volumes move.
 	MayStopToMove bool
+	// StorageRefusal is why the migration cannot take volumes off a storage that its target lacks, or "".
+	StorageRefusal string
 	// Targets are the nodes among which the apply chooses the one that the guest migrates to, or nil.
 	Targets []string
 	// Decided is the decision so far. [Draft.Record] completes it.

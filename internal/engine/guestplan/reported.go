@@ -92,10 +92,11 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	}
 }
 
-// PlanStopToMove decides whether a running guest is stopped, and started again, for a move of volumes that Proxmox VE
+// planStopToMove decides whether a running guest is stopped, and started again, for a move of volumes that Proxmox VE
 // makes only in a stopped guest. moves tells whether the update has such a move.
-func (d *Draft) PlanStopToMove(moves predict.Fact) {
-	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan)
+func (d *Draft) planStopToMove(moves predict.Fact) {
+	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.Moves() && (d.Plan.Node() != "" || d.Targets != nil)
+	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
 	runs := d.State.Status() == guests.PowerRunning && d.Plan.Power() != guests.PowerStopped
 	if moves == predict.No || !isAllowed || !runs || d.RunsReinstall || len(d.Replaces) > 0 {
 		return

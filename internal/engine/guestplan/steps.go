@@ -16,7 +16,7 @@ import (
 func (c *Change) steps(start predict.Guest) predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
-		Swap: c.Swap, Write: c.WriteSettings, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
+		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Write: c.WriteSettings, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)

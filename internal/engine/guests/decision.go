@@ -56,6 +56,8 @@ type Decision struct {
 	OldDisks OldDisks
 	// StopsToMove is set if a running guest is stopped while its volumes move.
 	StopsToMove bool
+	// StorageMap has the changes of storage that the migration makes itself.
+	StorageMap proxmox.StorageMap `json:",omitempty"`
 	// Ejects are the drives whose local images a VM gives up before its migration, and Unplugs the devices of its
 	// node that it does. The update would change or remove them afterwards anyway.
 	Ejects, Unplugs []string
@@ -86,6 +88,7 @@ func (d Decision) Clone() Decision {
 	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor} {
 		*list = slices.Clone(*list)
 	}
+	d.StorageMap = maps.Clone(d.StorageMap)
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
 	return d
 }

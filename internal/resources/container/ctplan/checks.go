@@ -44,6 +44,7 @@ var checks = guestplan.Checks{
 		guestcheck.DroppedBootDisk,
 		guestcheck.RecordNew,
 		checkWaitHasAddress,
+		guestcheck.SourceStorages,
 		guestcheck.Migration(describeMigration),
 		guestcheck.Pool,
 		checkMovedVolumes,

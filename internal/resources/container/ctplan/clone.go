@@ -172,7 +172,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	storage, mounts := ctmodel.StorageOfClone(c.Config, c.Defaults), c.Source.Mounts()
 	refusal := firstBindMount(mounts)
 	if refusal == "" && storage == "" {
-		_, refusal = volumesToCopy(mounts, storages)
+		_, refusal = volumesToCopy(mounts, storages, nil)
 	}
 	if refusal != "" {
 		f.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", c.Source.VMID, c.Node), "PVE would reject it: "+refusal+".")

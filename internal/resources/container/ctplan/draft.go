@@ -68,7 +68,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planVolumes()
 	d.planUndo(ctx)
 	d.planResumedDeletions(ctx)
-	d.PlanStopToMove(movesVolume(d.Change))
+	d.PlanMoves(ctx, movesVolume)
 }
 
 // Report plans the default of unprivileged.

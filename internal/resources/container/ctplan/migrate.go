@@ -27,7 +27,7 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal s
 	if refusal := firstBindMount(mounts); refusal != "" {
 		return "", refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet", nil
 	}
-	copied, refusal := volumesToCopy(mounts, storages)
+	copied, refusal := volumesToCopy(mounts, storages, c.Decided.StorageMap)
 	if refusal == "" {
 		refusal, err = unmigratableVolume(ctx, c, mounts, storages)
 	}
@@ -98,12 +98,12 @@ func firstBindMount(mounts map[string]codec.Mount) string {
 
 // volumesToCopy returns the volumes that are copied when a container moves to a node with these storages,
 // or why it cannot move.
-func volumesToCopy(mounts map[string]codec.Mount, storages proxmox.NodeStorages) (copied []string, refusal string) {
+func volumesToCopy(mounts map[string]codec.Mount, storages proxmox.NodeStorages, mapped proxmox.StorageMap) (copied []string, refusal string) {
 	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
 		mount := mounts[slot]
 		storage := storages.Usable(mount.Storage())
-		if !storage.Allows(ctmodel.Kind.Content) {
-			return nil, fmt.Sprintf("the target node has no storage %s for container volumes. %s", mount.Storage(), guestcheck.IfAddsNode)
+		if !storage.Allows(ctmodel.Kind.Content) && mapped[mount.Storage()] == "" {
+			return nil, fmt.Sprintf("the target node has no storage %s for container volumes. %s", mount.Storage(), guestcheck.HowToLeaveStorage)
 		}
 		if !bool(storage.Shared) {
 			copied = append(copied, mount.Volume)

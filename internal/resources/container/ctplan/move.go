@@ -44,7 +44,8 @@ func keepsVolume(c *guestplan.Change, slot string) bool {
 func movesVolume(c *guestplan.Change) predict.Fact {
 	moves := predict.No.Unless(c.HasUnknown("root_volume") || c.HasUnknown("mount_points"))
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
-		isElsewhere := ctmodel.IsElsewhere(codec.ParseMount(c.Device(slot)), storage)
+		mount := codec.ParseMount(c.Device(slot))
+		isElsewhere := ctmodel.IsElsewhere(mount, storage) && !c.MigratesTo(mount.Storage(), settings.TextOf(storage))
 		moves = max(moves, predict.Known(isElsewhere).Unless(c.Device(slot) != "" && settings.IsUnknown(storage)))
 	}
 	return moves
@@ -72,7 +73,7 @@ func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		case settings.IsKnown(given):
 			f.AddAttributeError(here.AtName("storage"), slot+" cannot move to another storage while its volume attribute is set",
 				fmt.Sprintf("It is on storage %s. To move it, remove the volume attribute.", actual.Storage()))
-		case c.KeepsRunning() && !c.Decided.StopsToMove:
+		case c.KeepsRunning() && !c.Decided.StopsToMove && !c.MigratesTo(actual.Storage(), settings.TextOf(storage)):
 			f.AddAttributeError(here.AtName("storage"), slot+" cannot move while the container runs",
 				fmt.Sprintf("It is on %s, and Proxmox VE cannot move a volume of a running container. "+
 					"Set reboot = \"auto\" to stop the container for the move and start it again, or power = %q, with enforce_power = true if it was started outside Terraform.",

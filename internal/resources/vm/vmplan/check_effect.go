@@ -51,7 +51,7 @@ func warnOfUnmovedVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	drive, cloudInit := vmmodel.DriveInState(c.State), c.Config.Values[vmsettings.CloudInitGroup.Name]
 	hasOwnStorage := settings.IsUnknown(cloudInit) || !settings.IsNull(settings.Fields(cloudInit)[vmsettings.DriveStorageName])
 	stays := drive.Slot != "" && settings.IsNull(c.Config.Values["seed"]) // A VM with a seed cannot configure the drive.
-	if stays && !hasOwnStorage && drive.Storage != c.Plan.Text("storage") {
+	if stays && !hasOwnStorage && c.Decided.StorageMap.Of(drive.Storage) != c.Plan.Text("storage") {
 		volumes = append(volumes, fmt.Sprintf("its cloud-init drive %s on %s", drive.Slot, drive.Storage))
 		remedy += ` To move the cloud-init drive, set cloud_init.drive_storage, with reboot = "auto" if the VM runs.`
 	}

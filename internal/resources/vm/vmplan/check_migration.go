@@ -83,7 +83,9 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 			refusal += `. A mapped device can follow only a stopped VM: set power = "stopped" for this apply`
 		}
 	}
-	if lacks := migration.Refused[target]; refusal != "" && len(lacks.UnavailableStorages)+len(lacks.UnavailableResources) > 0 {
+	if lacks := migration.Refused[target]; refusal != "" && len(lacks.UnavailableStorages) > 0 && !c.Kind.OnlyTemplates {
+		refusal += ". " + guestcheck.HowToLeaveStorage
+	} else if refusal != "" && len(lacks.UnavailableStorages)+len(lacks.UnavailableResources) > 0 {
 		refusal += ". " + guestcheck.IfAddsNode
 	}
 	if refusal == "" && len(foreign) > 0 {
@@ -148,9 +150,13 @@ func cloudInitNameTaken(ctx context.Context, c *guestplan.Change, migration prox
 		if !volume.IsCloudInit() || c.Unfinished() {
 			continue
 		}
-		listed, _ := c.Client.Storage.VolumesOf(ctx, c.Plan.Node(), volume.Storage(), vmmodel.Kind.Kind, c.State.VMID()) // The task reports a storage that fails.
-		if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == disk.VolID }) {
-			return fmt.Sprintf("that node has an old copy of its cloud-init drive, so run \"pvesm free %s\" there first", disk.VolID)
+		listed, _ := c.Client.Storage.VolumesOf(ctx, c.Plan.Node(), c.Decided.StorageMap.Of(volume.Storage()), vmmodel.Kind.Kind, c.State.VMID()) // The task reports a storage that fails.
+		isNamesake := func(v proxmox.Volume) bool {
+			other := codec.Disk{Volume: v.VolID}
+			return other.IsCloudInit() && other.VolumeFormat() == volume.VolumeFormat()
+		}
+		if i := slices.IndexFunc(listed, isNamesake); i >= 0 {
+			return fmt.Sprintf("that node has an old copy of its cloud-init drive, so run \"pvesm free %s\" there first", listed[i].VolID)
 		}
 	}
 	return ""

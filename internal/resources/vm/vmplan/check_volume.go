@@ -104,7 +104,7 @@ func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 	tpm := c.Config.Values[vmsettings.TPMGroup.Name]
 	state, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
 	storage := settings.Field(tpm, "storage")
-	if vmmodel.MovesCloudInitDrive(c.Config, c.State) || hasTPM && settings.IsKnown(storage) && settings.TextOf(storage) != state.Storage() {
+	if recreatesCloudInitDrive(c) || hasTPM && settings.IsKnown(storage) && settings.TextOf(storage) != c.Decided.StorageMap.Of(state.Storage()) {
 		return predict.Yes
 	}
 	hasUnknownDrive := hasUnknownDriveLocation(c.Config) || c.HasUnknown(vmsettings.CloudInitGroup.Name)
@@ -116,7 +116,7 @@ func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, disk codec.Disk, target string) {
 	var reason string
 	switch {
-	case !keepsRunning(c):
+	case !keepsRunning(c), c.MigratesTo(disk.Storage(), target):
 		return
 	case slot == vmsettings.TPMGroup.Device:
 		reason = `Proxmox VE does not move the TPM state of a running VM. With reboot = "auto", the apply stops the VM for a move to another storage.`

@@ -54,6 +54,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.RecordNew,
 			checkAddressConfigured,
 			checkHeld,
+			guestcheck.SourceStorages,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
 			checkDiskRemovals,

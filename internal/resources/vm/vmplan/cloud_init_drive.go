@@ -30,7 +30,7 @@ func checkCloudInitDrive(_ context.Context, c *guestplan.Change, f *guestplan.Fi
 		return
 	}
 	checkDriveSlot(c, f, c.Device(slot))
-	if vmmodel.MovesCloudInitDrive(c.Config, c.State) && keepsRunning(c) {
+	if recreatesCloudInitDrive(c) && keepsRunning(c) {
 		f.AddAttributeError(here, fmt.Sprintf("Cannot move the cloud-init drive while VM %d is running", c.State.VMID()), howToMoveDrive(c))
 	}
 }
@@ -59,10 +59,17 @@ func checkDriveSlot(c *guestplan.Change, f *guestplan.Findings, device string) {
 
 // planCloudInitDrive records the slots that a move of the drive touches. PVE recreates the drive.
 func (d *vmDraft) planCloudInitDrive() {
-	if !vmmodel.MovesCloudInitDrive(d.Config, d.State) {
+	if !recreatesCloudInitDrive(d.Change) {
 		return
 	}
 	from := vmmodel.DriveInState(d.State).Slot
 	d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, from)
 	d.Decided.Touches = append(d.Decided.Touches, from, cmp.Or(vmmodel.DriveLocationIn(d.Config).Slot, from))
+}
+
+// recreatesCloudInitDrive reports whether the drive is configured elsewhere than a migration leaves it.
+func recreatesCloudInitDrive(c *guestplan.Change) bool {
+	drive := vmmodel.DriveInState(c.State)
+	drive.Storage = c.Decided.StorageMap.Of(drive.Storage)
+	return drive.Slot != "" && vmmodel.DriveLocationIn(c.Config).DiffersFrom(drive)
 }

@@ -48,7 +48,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.PlanUnfinished()
 	}
 	d.planSwap()
-	d.PlanStopToMove(movesStoppedOnly(d.Change))
+	d.PlanMoves(ctx, movesStoppedOnly)
 	d.planCloudInitDrive()
 	d.touchSeedDrive()
 	d.planBootOrder()
@@ -99,6 +99,11 @@ func storagesOf(c *guestplan.Change) map[string]path.Path {
 	own := targetStorage(c)
 	if c.Creates() && inherits(c.Plan) && own != "" {
 		wanted[own] = settings.At("storage")
+	}
+	for _, storage := range c.Decided.StorageMap {
+		if storage == c.Config.Text("storage") {
+			wanted[storage] = settings.At("storage")
+		}
 	}
 	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
 		storage := volume["storage"]

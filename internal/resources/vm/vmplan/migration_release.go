@@ -66,7 +66,10 @@ func removedAmong(c *guestplan.Change, slots []string) []string {
 func ejectsAll(c *guestplan.Change, matches func(medium string) bool) bool {
 	media := mediaOf(c)
 	slots := slices.DeleteFunc(slices.Collect(maps.Keys(media)), func(slot string) bool { return !matches(media[slot]) })
-	return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool { return !slices.Contains(c.Decided.Ejects, slot) })
+	return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool {
+		isRenewedSeed := isOwnSeed(c, media[slot]) && settings.IsUnknown(c.Plan.Seed()["volume_id"])
+		return !slices.Contains(c.Decided.Ejects, slot) && !isRenewedSeed
+	})
 }
 
 // ejectsImage reports whether an image leaves all drives before the migration.
@@ -91,7 +94,7 @@ func afterReleases(c *guestplan.Change, query migrationQuery) proxmox.Migration 
 	isUnplugged := func(slot string) bool { return slices.Contains(c.Decided.Unplugs, slot) }
 	migration.LocalResources = slices.DeleteFunc(slices.Clone(migration.LocalResources), isUnplugged)
 	isLeft := func(storage string) bool {
-		return ejectsAll(c, func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
+		return c.Decided.StorageMap[storage] != "" || ejectsAll(c, func(medium string) bool { return strings.HasPrefix(medium, storage+":") })
 	}
 	return migration.Without(target, isLeft, isUnplugged)
 }

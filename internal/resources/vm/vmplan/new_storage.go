@@ -63,7 +63,7 @@ func volumesElsewhere(c *guestplan.Change, actual attr.Value) []string {
 		for slot, volume := range g.Devices(settings.Fields(actual)[g.Name]) {
 			storage, given := settings.TextOf(settings.Fields(volume)["storage"]), settings.Fields(g.Devices(c.Config.Values[g.Name])[slot])
 			isOwn := storage != "" && (c.Kind.OnlyTemplates || codec.MayBelongTo(codec.VolumeIn(c.Device(slot)), c.State.VMID())) // A template's state has no devices.
-			if isOwn && storage != c.Plan.Text("storage") && settings.IsNull(given["storage"]) {
+			if isOwn && c.Decided.StorageMap.Of(storage) != c.Plan.Text("storage") && settings.IsNull(given["storage"]) {
 				found = append(found, slot+" on "+storage)
 			}
 		}

@@ -23,7 +23,7 @@ func (v *vmFacts) usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use 
 	var uses []tfbase.Use
 	drive, seen := cloudInitDrive(c)
 	addsDrive := seen && drive == "" && !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name])
-	if addsDrive || vmmodel.MovesCloudInitDrive(c.Config, c.State) {
+	if addsDrive || recreatesCloudInitDrive(c) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init", Action: "add a cloud-init drive"})
 	}
 	if image := c.Plan.Seed()["volume_id"]; image != nil && image.IsUnknown() {

@@ -1,0 +1,167 @@
+package guestplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// A guest that changes node and storage is migrated with a map of storages, so that its volumes are copied once. Where
+// that is impossible and the target has the old storage too, they go there first, and move afterwards.
+
+// StoredVolume is a volume that a migration takes along.
+type StoredVolume struct {
+	codec.Disk
+	Slot string
+	// Wanted is its configured storage: "" if there is none, and [predict.Unnamed] if that is unknown.
+	Wanted string
+}
+
+// Leaves reports whether the volume is configured on another storage, or may be.
+func (v StoredVolume) Leaves() bool { return v.Wanted != "" && v.Wanted != v.Storage() }
+
+// StoredVolumes returns the guest's own volumes and its cloud-init drive, sorted by slot.
+func (c *Change) StoredVolumes() []StoredVolume {
+	var volumes []StoredVolume
+	devices := c.State.Devices()
+	for _, slot := range slices.Sorted(maps.Keys(devices)) {
+		disk := codec.Disk{Volume: codec.VolumeIn(settings.TextOf(devices[slot]))}
+		switch {
+		case guestconfig.DiskSlots.Has(slot) && disk.IsCloudInit():
+			volumes = append(volumes, StoredVolume{disk, slot, storageIn(c.Config.Values["cloud_init"], "drive_storage")})
+		case c.OwnVolume(slot) != "" && !codec.RequestsVolume(disk.Volume):
+			volumes = append(volumes, StoredVolume{disk, slot, storageIn(c.Kind.DeviceIn(c.Config, slot), "storage")})
+		}
+	}
+	return volumes
+}
+
+func storageIn(object attr.Value, name string) string {
+	if settings.IsUnknown(object) {
+		return predict.Unnamed
+	}
+	return storageName(settings.Field(object, name))
+}
+
+func storageName(value attr.Value) string {
+	if settings.IsUnknown(value) {
+		return predict.Unnamed
+	}
+	return settings.TextOf(value)
+}
+
+// PlanMoves decides how volumes get to their configured storages. stoppedOnly tells whether a move is left after the
+// migration that Proxmox VE makes only in a stopped guest.
+func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict.Fact) {
+	d.planStorageMap(ctx)
+	if d.planStopToMove(stoppedOnly(d.Change)); d.Decided.StopsToMove {
+		d.planStorageMap(ctx) // Less is possible without the running VM.
+	}
+}
+
+func (d *Draft) planStorageMap(ctx context.Context) {
+	d.Decided.StorageMap, d.StorageRefusal = nil, ""
+	isUnconfiguredClone := d.Unfinished() && len(d.Applied) == 0
+	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || d.Recreates() || isUnconfiguredClone || d.Kind.IsTemplate(d.State) {
+		return
+	}
+	bySource := map[string][]StoredVolume{}
+	for _, volume := range d.StoredVolumes() {
+		bySource[volume.Storage()] = append(bySource[volume.Storage()], volume)
+	}
+	d.Decided.StorageMap = proxmox.StorageMap{}
+	for _, source := range slices.Sorted(maps.Keys(bySource)) {
+		t, exists := d.transferOf(ctx, bySource[source])
+		if !exists || !t.isNeeded && !t.isShortcut(ctx, d.Change) {
+			continue
+		}
+		if obstacle := t.obstacle(ctx, d.Change); obstacle == "" {
+			d.Decided.StorageMap[source] = t.to.Storage
+		} else if t.isNeeded {
+			d.StorageRefusal = cmp.Or(d.StorageRefusal, "the target node has no storage "+source+", and "+obstacle)
+		}
+	}
+}
+
+// MigratesTo reports whether the migration takes the volumes of a storage to another, so that they need no move.
+func (c *Change) MigratesTo(source, target string) bool {
+	return target != "" && c.Decided.StorageMap[source] == target
+}
+
+// transfer is the copy of all volumes of one storage to another on the target node.
+type transfer struct {
+	volumes  []StoredVolume
+	from, to proxmox.NodeStorage
+	// isNeeded is set if the target node cannot use the old storage.
+	isNeeded bool
+}
+
+// transferOf returns the transfer that the configuration asks for, if any. Volumes without a storage of their own
+// follow the first that has one, or else the VM's. The checks report what cannot be read.
+func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume) (t transfer, exists bool) {
+	source, target := volumes[0].Storage(), storageName(c.Config.Values["storage"])
+	if i := slices.IndexFunc(volumes, StoredVolume.Leaves); i >= 0 {
+		target = volumes[i].Wanted
+	}
+	nodes := c.Targets
+	if c.Plan.Node() != "" {
+		nodes = []string{c.Plan.Node()}
+	}
+	if target == "" || target == source {
+		return t, false
+	}
+	for _, node := range nodes {
+		storages, err := c.Client.View.Storages(ctx, node)
+		from, isListed := storages.Lookup(source)
+		if err == nil && isListed {
+			t = transfer{volumes, from, storages.Named(target), t.isNeeded || !storages.Usable(source).Allows(c.Kind.Content)}
+			t.to.Storage, exists = target, true
+		}
+	}
+	return t, exists
+}
+
+// isShortcut reports whether the transfer has the same result as a move of each volume after the migration.
+func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
+	goElsewhere := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return v.Wanted != t.to.Storage })
+	isSettled := !c.RunsReinstall && !c.Unfinished() && len(c.State.RebootRequired()) == 0
+	if goElsewhere || !isSettled || !t.to.Features().OpenedByPath {
+		return false
+	}
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	return err == nil && !slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == c.State.VMID() })
+}
+
+// obstacle returns why Proxmox VE cannot make the transfer, with the way out, or "".
+func (t transfer) obstacle(ctx context.Context, c *Change) string {
+	const detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
+	if t.from.Shared {
+		return "a migration copies no volume from a shared storage. " + detour
+	}
+	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
+	for _, v := range t.volumes {
+		isMirrored := isLive && !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
+		switch {
+		case v.Wanted == t.from.Storage:
+			return v.Slot + " is configured to stay there. Give it a storage of the target node too"
+		case !isMirrored && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
+			return fmt.Sprintf("Proxmox VE cannot copy %s (%s) from a storage of type %s to one of type %s: it converts only the attached disks of a running VM. %s",
+				v.Slot, v.Volume, t.from.Type, t.to.Type, detour)
+		}
+	}
+	if status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err != nil && !t.isNeeded || bool(status.HA.Managed) {
+		return "HA's migrations cannot change a storage. " + detour + ". Or take the guest out of HA in the first"
+	}
+	return ""
+}
