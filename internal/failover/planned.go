@@ -33,6 +33,8 @@ type Risk struct {
 	NeedsRule bool
 	// IsFinal is set if no rule that the CLI plans after the guest can end the risk.
 	IsFinal bool
+	// IsConfined is set if the only problem is that the rules permit no other node.
+	IsConfined bool
 }
 
 // Judge returns a guest's risk under the cluster's rules. It judges the configuration, and so counts on the
@@ -64,6 +66,7 @@ func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
 	if found := c.checkCluster(ctx, m.status, len(c.nodes)); found.text != "" && !found.isUnknown {
 		risk.Problems, risk.IsCertain = append(risk.Problems, found.text), true
 	}
+	risk.IsConfined = len(chosen) == 0 && len(risk.Problems) == 1
 	return risk
 }
 

@@ -44,7 +44,10 @@ func performOn(
 // but no line is marked as one.
 func warningsOf(r proxmox.TaskResult) []string {
 	lines := r.Log.Warnings()
-	if len(lines) == 0 && r.Warnings > 0 {
+	if r.Warnings == 0 { // The exit status decides, but PVE 8 does not count a volume that it could not delete.
+		return slices.DeleteFunc(lines, func(line string) bool { return !proxmox.IsAboutLeftover(line) })
+	}
+	if len(lines) == 0 {
 		return slices.Clone(r.Log.Tail())
 	}
 	return lines

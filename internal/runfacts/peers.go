@@ -22,6 +22,10 @@ var StagedWrites = Shared{noun: "staged write"}
 // of an HA rule needs them also when the apply repeats it, without those of unchanged guests.
 var UncheckedGuests = Shared{noun: "unchecked guest"}
 
+// ConfinedByGuest and ConfinedByRule have the VMIDs of the guests that HA has no other node for, if their own plan or
+// that of their rule has warned of it. The other one is then silent.
+var ConfinedByGuest, ConfinedByRule = Shared{noun: "confined, says guest"}, Shared{noun: "confined, says rule"}
+
 // Add records a name.
 func (f *Shared) Add(s *Store, name string) {
 	if f.names.Add(s, name) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -15,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // neededValues returns the resulting guest's configuration, without the devices of which it is unknown what they need
@@ -122,6 +124,12 @@ func plannedName(c *guestplan.Change) string {
 func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk failover.Risk, advice string) {
 	if len(risk.Problems) == 0 {
 		return
+	}
+	if vmid := strconv.Itoa(c.Plan.VMID()); risk.IsConfined {
+		if runfacts.ConfinedByRule.Has(c.Client.Facts, vmid) {
+			return
+		}
+		runfacts.ConfinedByGuest.Add(c.Client.Facts, vmid)
 	}
 	outcome := "If %s fails, HA may move %s to a node where it cannot start."
 	if risk.IsCertain {

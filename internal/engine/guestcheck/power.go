@@ -13,6 +13,10 @@ import (
 // PowerDrift warns of a guest that somebody has started or stopped against its power attribute, because the plan
 // shows no diff for that. Any value of enforce_power is a choice, and ends the warning.
 func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if wasConverted(c) {
+		warnOfConversion(c, f)
+		return
+	}
 	power := c.Config.Power()
 	isKept := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall && !c.MayChangePower()
 	if power == "" || !isKept || !settings.IsNull(c.Config.Values["enforce_power"]) || guests.WasSeenUp(c.State) == (power != guests.PowerStopped) {
@@ -25,4 +29,20 @@ func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	f.AddAttributeWarning(settings.At("power"), summary,
 		fmt.Sprintf("%s is %s. Set enforce_power = true to let the apply %s it, or enforce_power = false to leave it without this warning. "+
 			"power = %q acts only when its value changes.", consequences.Capitalized(c.Kind.Describe(c.State)), c.State.Status(), verb, power))
+}
+
+// wasConverted reports whether the refresh has found that somebody has converted the guest to a template.
+func wasConverted(c *guestplan.Change) bool {
+	if c.Client == nil || !c.UpdatesInPlace() || c.Kind.IsTemplate(c.State) || c.Kind.IsTemplate(c.Plan) {
+		return false
+	}
+	config, wasRead := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID())
+	return wasRead && config.Template()
+}
+
+// warnOfConversion adds no error, because that would also stop the plan of -replace.
+func warnOfConversion(c *guestplan.Change, f *guestplan.Findings) {
+	f.AddWarning("A guest cannot run, because it was converted to a template",
+		fmt.Sprintf("%s is a template now, which Proxmox VE can neither start nor convert back. To get a new %s, which destroys the template, apply with -replace. "+
+			"To keep the template, replace the resource with a removed block that has destroy = false.", consequences.Capitalized(c.Kind.Describe(c.State)), c.Kind))
 }

@@ -66,11 +66,32 @@ func (c *Change) restart() consequences.Statement {
 	default:
 		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, c.Kind, allowed)
 	}
-	unread := slices.DeleteFunc(c.State.RebootRequired(), func(key string) bool { return !c.Kind.IsCloudInitKey(key) })
-	if len(unread) > 0 && !guests.RebootsForCloudInit(c.Plan) {
-		s.Detail += " cloud-init then also reads the pending change of " + strings.Join(unread, ", ") + ", which may run the user data again."
-	}
+	s.Detail += c.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf))
 	return s
+}
+
+const pendingChangeOf = "the pending change of "
+
+// describeEarlierChanges names the pending changes that a restart puts into effect although the diff does not show them.
+// areNamed is set if they are named as its cause.
+func (c *Change) describeEarlierChanges(areNamed bool) (detail string) {
+	var waiting, unread []string
+	for _, key := range c.State.RebootRequired() {
+		isInDiff := len(c.changedAttributes(func(other string) bool { return other == key })) > 0
+		switch isForCloudInit := c.Kind.IsCloudInitKey(key); {
+		case isForCloudInit && !guests.RebootsForCloudInit(c.Plan):
+			unread = append(unread, key)
+		case !areNamed && !isInDiff:
+			waiting = append(waiting, key)
+		}
+	}
+	if len(waiting) > 0 {
+		detail = " That also puts " + pendingChangeOf + strings.Join(waiting, ", ") + " into effect."
+	}
+	if len(unread) > 0 {
+		detail += " cloud-init then also reads " + pendingChangeOf + strings.Join(unread, ", ") + ", which may run the user data again."
+	}
+	return detail
 }
 
 // describeCauseOfReboot names what calls for the reboot at the end of the update.
@@ -84,7 +105,7 @@ func (c *Change) describeCauseOfReboot() string {
 	case len(names) > 0:
 		return "the change of " + strings.Join(names, ", ")
 	case len(pending) > 0:
-		return "the pending change of " + strings.Join(pending, ", ")
+		return pendingChangeOf + strings.Join(pending, ", ")
 	}
 	return "the change"
 }
@@ -118,7 +139,7 @@ func (c *Change) migrationWithDowntime(f *Findings) consequences.Statement {
 	}
 	return consequences.Statement{
 		Of: consequences.MigrationWithDowntime, Holds: c.After().MigratesWithDowntime, At: settings.At("node"),
-		Detail: fmt.Sprintf("It is shut down, moved %s, and started there. %s%s", c.describeRoute(), cause, f.Migration.How),
+		Detail: fmt.Sprintf("It is shut down, moved %s, and started there. %s%s", c.describeRoute(), cause, f.Migration.How) + c.describeEarlierChanges(false),
 	}
 }
 

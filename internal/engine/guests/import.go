@@ -184,7 +184,8 @@ func (s *search) byUID(ctx context.Context, uid string) (proxmox.Guest, error) {
 
 func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Guest, error) {
 	if !s.bounds.Contains(vmid) && s.client.ManagesTemplates() {
-		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's template_range, %s: widen the range to manage it. A template can also be cloned unmanaged", vmid, s.bounds)
+		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's template_range, %s: widen the range to manage it, and narrow vmid_range if that has the VMID, "+
+			"because the two must not overlap. A template can also be cloned unmanaged", vmid, s.bounds)
 	}
 	if !s.bounds.Contains(vmid) {
 		return proxmox.Guest{}, fmt.Errorf("guest %d is outside the provider's vmid_range, %s, so the provider cannot manage it: "+

@@ -74,7 +74,8 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 		case risk.NeedsRule:
 			usable := append([]string{g.Node}, without(checker.Online(risk.Fit), c.status.InMaintenance)...)
 			lines = append(lines, fmt.Sprintf("Guest %d can start only on %s. %s", g.VMID, strings.Join(usable, ", "), strings.Join(risk.Problems, " ")))
-		case len(permitted) == 1 && rule.Strict:
+		case len(permitted) == 1 && rule.Strict && !runfacts.ConfinedByGuest.Has(c.client.Facts, strconv.Itoa(g.VMID)):
+			runfacts.ConfinedByRule.Add(c.client.Facts, strconv.Itoa(g.VMID))
 			diags.AddWarning("HA has no other node to recover guests on",
 				fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
 					"To let them fail over, permit a second node. %s", rule.Name, permitted[0], unlessDeliberate))

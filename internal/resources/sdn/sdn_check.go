@@ -217,6 +217,7 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 	}
 	name := c.Plan.Text("name")
 	checkVNetInZone(ctx, c)
+	warnOfNewTag(ctx, c)
 	moves := !settings.IsSame(c.Plan.Values["zone"], c.State.Values["zone"])
 	turnsAware := settings.IsTrue(c.Plan.Values["vlan_aware"]) && !settings.IsTrue(c.State.Values["vlan_aware"])
 	if !c.State.Exists() || c.Deletes || !moves && !turnsAware {
@@ -230,6 +231,21 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 	if turnsAware {
 		warnOfSubnets(ctx, c, subnets, "make VNet "+name+" VLAN-aware", "Destroy them first, or remove vlan_aware.")
 	}
+}
+
+// warnOfNewTag names the running guests that a VNet's new tag puts into another VLAN or VXLAN.
+func warnOfNewTag(ctx context.Context, c *objects.Change) {
+	tag, name := c.Plan.Values["tag"], c.State.Text("name")
+	if !c.State.Exists() || c.Deletes || settings.IsSame(tag, c.State.Values["tag"]) {
+		return
+	}
+	summary := "A VNet's new tag puts running guests into another network"
+	if settings.IsUnknown(tag) {
+		summary = "A VNet's tag is unknown until apply, and may put running guests into another network"
+	}
+	use := inuse.AttachedTo(name)
+	use.OnlyRunning = true
+	use.Warn(ctx, c, summary, "VNet "+name, "Once the SDN is applied, they reach only what has the new tag. To move them one by one, add a second VNet instead.")
 }
 
 // maxVLAN is the highest tag that PVE accepts in a VLAN zone.
