@@ -55,6 +55,9 @@ func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, t
 	var m Migration
 	err := s.c.get(ctx, s.path(node, vmid, "migrate"), url.Values{"target": {target}}, &m)
 	view := s.c.View
+	if m.lacksNothing(target) && len(view.savedHARules(ctx)) > 0 {
+		delete(m.Refused, target) // Only HA objects, and [HAService.Affinity] tells whether it still will.
+	}
 	return m.Without(target,
 		func(storage string) bool { return view.plansStorageOn(ctx, storage, target) },
 		func(slot string) bool { return view.plansMappingOn(ctx, Guest{Node: node, VMID: vmid}, slot, target) }), err
@@ -62,18 +65,22 @@ func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, t
 
 // Without returns the result without some of the storages and mapped devices that the target node lacks.
 func (m Migration) Without(target string, isStorage, isSlot func(string) bool) Migration {
-	lacks := m.Refused[target]
-	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+	if m.lacksNothing(target) {
 		return m
 	}
+	lacks := m.Refused[target]
 	lacks.UnavailableResources = slices.DeleteFunc(slices.Clone(lacks.UnavailableResources), isSlot)
 	lacks.UnavailableStorages = slices.DeleteFunc(slices.Clone(lacks.UnavailableStorages), isStorage)
 	m.Refused = maps.Clone(m.Refused)
 	m.Refused[target] = lacks
-	if len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 {
+	if m.lacksNothing(target) {
 		delete(m.Refused, target)
 	}
 	return m
+}
+
+func (m Migration) lacksNothing(target string) bool {
+	return len(m.Refused[target].UnavailableResources)+len(m.Refused[target].UnavailableStorages) == 0
 }
 
 // plansStorageOn reports whether the plan enables a storage on a node.

@@ -29,11 +29,11 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 	}), nil
 }
 
-// WarnOfACLEntries warns about the ACL entries that are deleted with an object, and not by the plan.
-func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) {
+// ACLEntriesOf returns the ACL entries that are deleted with an object.
+func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) ([]objects.User, objects.Effect) {
 	all, err := entriesFor(ctx, c)
 	if err != nil {
-		return
+		return nil, objects.Effect{}
 	}
 	var entries []objects.User
 	for _, line := range all {
@@ -44,11 +44,11 @@ func WarnOfACLEntries(ctx context.Context, c *objects.Change, what string, names
 			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
 		}
 	}
-	c.WarnOfUsers(ctx, entries, objects.Effect{
+	return entries, objects.Effect{
 		Summary:     "ACL entries are deleted with the object that they refer to",
 		Consequence: "Proxmox VE deletes these ACL entries with the " + what,
 		Remedy:      "Grant again what is still needed, also if the object is created again.",
-	})
+	}
 }
 
 // entriesFor reads the ACL entries once for all deletions of an apply, each of which invalidates the cached list.

@@ -89,18 +89,26 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	return slices.DeleteFunc(found, func(user objects.User) bool { return user.Name == "" }), err
 }
 
-// Warn warns of the guests that use the object, and that the plan does not destroy. The summary is
-// the consequence for them.
-func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
+// Find returns the guests that use the object. The summary is the consequence for them.
+func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, remedy string) ([]objects.User, objects.Effect) {
 	guests, err := u.guests(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
-	c.WarnOfUsers(ctx, guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy})
+	return guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy}
 }
+
+// Warn warns of the guests of [GuestUse.Find] that the plan does not destroy.
+func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
+	guests, effect := u.Find(ctx, c, summary, object, remedy)
+	c.WarnOfUsers(ctx, guests, effect)
+}
+
+// UnlessChanged ends the summary about guests that can leave a deleted object in the same apply.
+const UnlessChanged = ", unless this plan changes them"
 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
 func MoveGuestsFirst(c *objects.Change) string {
 	if !c.Plan.Exists() {
-		return "Change them in an earlier apply, so that they no longer use it."
+		return "Change them so that they no longer use it, which works in the same apply."
 	}
 	return "For a rename, refer to this resource in the guests' configuration and give it `lifecycle { create_before_destroy = true }`, so that the " +
 		"guests move to the new object before the old one is deleted. That needs a new name."
@@ -118,9 +126,8 @@ func RemovedNodes(c *objects.Change) func(node string) bool {
 	}
 }
 
-// NamesWhere returns the names of the list entries that match a condition. Each name is the noun
-// followed by the value of key.
-func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, noun, key string, holds func(proxmox.Object) bool) ([]string, error) {
+// NamesWhere returns the names of the list entries that match a condition. Each name is the value of key.
+func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, key string, holds func(proxmox.Object) bool) ([]string, error) {
 	all, err := client.View.List(ctx, list, nil, nil)
 	if apierrors.IsPermission(err) {
 		return nil, nil // Omit what the token may not see, as PVE does in most lists.
@@ -128,7 +135,7 @@ func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.Object
 	var names []string
 	for _, each := range all {
 		if holds(each) {
-			names = append(names, strings.TrimSpace(noun+" "+each[key]))
+			names = append(names, each[key])
 		}
 	}
 	slices.Sort(names)

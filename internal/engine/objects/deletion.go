@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -28,18 +27,11 @@ type Deletion struct {
 	AllowedInDestroy bool
 	// Warn has the checks that run only in the plan. The apply of a forced replacement repeats their warnings.
 	Warn func(context.Context, *Change)
-	// Affects reports with [Change.WarnOfUsers] what is deleted with the object, or breaks without it. It
-	// runs again before the request, without a Plan: a user that the plan did not find stops the deletion.
-	Affects func(context.Context, *Change)
+	// Users lists what uses the object. The plan warns from it, and the deletion reads it again, without a Plan.
+	Users []Use
 	// Options returns the keys that may have been set outside Terraform, because no setting manages them
 	// unless it is configured. A replacement names those that it drops.
 	Options func(found proxmox.Object) []string
-	// UsedBy names the objects that keep PVE from deleting this one, such as "VNet web". The plan
-	// of a replacement and the error of a failed deletion list them, with the remedy.
-	UsedBy func(context.Context, *Change) ([]string, error)
-	// Breaks is a sentence on what happens to those objects if PVE deletes this one anyway. It is
-	// empty if PVE rejects the deletion.
-	Breaks string
 	// Remedy replaces the advice to set create_before_destroy where that does not help.
 	Remedy string
 }
@@ -64,7 +56,7 @@ func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase
 
 // hasChecks reports whether there is anything to check.
 func (d *Deletion) hasChecks() bool {
-	return d.Refuse != nil || d.Warn != nil || d.Affects != nil || d.UsedBy != nil || d.Options != nil
+	return d.Refuse != nil || d.Warn != nil || d.Users != nil || d.Options != nil
 }
 
 // allows reports whether the object's attributes turn [Deletion.Refuse] off.
@@ -91,29 +83,9 @@ func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
 	}
 	c.users = &shownUsers{Of: k.id(c.State), Recreated: k.id(c.Plan) == k.id(c.State)}
 	k.warnOfLosses(ctx, c)
-	if k.Deletion.Affects != nil && !c.Diags.HasError() {
-		k.Deletion.Affects(ctx, c)
+	if !c.Diags.HasError() {
+		k.warnOfUsers(ctx, c)
 	}
-	// In a destroy, the objects that use this one are usually destroyed first, in the same run.
-	if k.Deletion.UsedBy == nil || !c.Plan.Exists() {
-		return
-	}
-	users, err := k.Deletion.UsedBy(ctx, c)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+k.describe(c.State), err)
-	if len(users) == 0 {
-		return
-	}
-	remedy := createFirst
-	if k.id(c.Plan) == k.id(c.State) {
-		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
-			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
-	}
-	summary := "The apply may fail to replace " + k.withArticle() + " that is in use"
-	if k.Deletion.Breaks != "" {
-		summary = "Replacing " + k.withArticle() + " that is in use interrupts its users"
-	}
-	c.Diags.AddWarning(summary, fmt.Sprintf("%s\n\nThe %s is used by %s. Without create_before_destroy, Terraform would delete it before updating the resources that depend on it. %s",
-		cmp.Or(k.Deletion.Remedy, remedy), k.describe(c.State), JoinNames(users), cmp.Or(k.Deletion.Breaks, "Proxmox VE refuses to delete it while it is in use.")))
 }
 
 const createFirst = "Add this to the resource if it is missing, so that dependent resources switch to the replacement first:\n  " +
@@ -122,7 +94,7 @@ const createFirst = "Add this to the resource if it is missing, so that dependen
 // mayDelete checks right before the request that the object may be deleted, and adds an error if
 // not.
 func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateReader) bool {
-	k.checkLateUsers(ctx, c, private)
+	k.recheckUsers(ctx, c, private)
 	allowed := privateAllowed.Get(ctx, private, c.Diags)
 	if k.Deletion.Refuse != nil && !allowed && !k.Deletion.allows(c.State) {
 		k.Deletion.Refuse(ctx, c)
@@ -133,17 +105,14 @@ func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateR
 
 // addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.
 func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state settings.Document, refusal error, diags *diag.Diagnostics) {
-	action := "delete " + k.describe(state)
-	if refusal != nil && k.Deletion.UsedBy != nil && k.Deletion.Breaks == "" && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
-		users, _ := k.Deletion.UsedBy(ctx, &Change{Client: client, State: state, Diags: diags, Deletes: true, kind: k})
-		if len(users) > 0 {
-			diags.AddError("Cannot "+action+": it is in use",
-				fmt.Sprintf("It is used by %s. To destroy it, first remove the objects that use it. To rename or replace it: %s\n\n%v",
-					JoinNames(users), cmp.Or(k.Deletion.Remedy, createFirst), refusal))
+	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
+		c := &Change{Client: client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: k}
+		if blocked := k.blockedByPVE(ctx, c); len(blocked.Users) > 0 {
+			blocked.Refuse(diags, refusal)
 			return
 		}
 	}
-	explain.AddError(diags, action, refusal)
+	explain.AddError(diags, "delete "+k.describe(state), refusal)
 }
 
 // maxListed is the maximum number of names in a message.

@@ -222,7 +222,7 @@ type Change struct {
 	waived bool
 	// isForced is set in a replacement whose warnings the CLI discards.
 	isForced bool
-	// users is nil unless [Deletion.Affects] runs.
+	// users is nil unless [Deletion.Users] is read.
 	users *shownUsers
 	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object

@@ -10,7 +10,7 @@ import (
 // privateUsers passes the users and losses that the plan of a destroy or replacement found to its Delete.
 const privateUsers tfbase.PrivateKey[shownUsers] = "users"
 
-// shownUsers is what [Deletion.Affects] has found.
+// shownUsers is what [Deletion.Users] has found.
 type shownUsers struct {
 	// Of is the object's id. The plan of a tainted resource knows only the configured one.
 	Of    string   `json:"of"`
@@ -50,7 +50,7 @@ func (k *Kind) repeatLosses(ctx context.Context, c *Change, private tfbase.Priva
 	}
 }
 
-// IsRecreated tells [Deletion.Affects] whether the object is replaced under the same name.
+// IsRecreated tells [Deletion.Users] whether the object is replaced under the same name.
 func (c *Change) IsRecreated() bool { return c.users.Recreated }
 
 // recordUsers passes the users to the apply. The second plan of a replacement, which has no state,
@@ -64,21 +64,34 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 	}
 }
 
-// checkLateUsers adds an error if a deletion would affect a user that its plan did not find.
-func (k *Kind) checkLateUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
+// recheckUsers adds an error if a deletion would strand a user, or affect one that its plan did not find. The deletion of a
+// tainted object gets nothing from its plan, and is part of a replacement.
+func (k *Kind) recheckUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
 	shown, checked := privateUsers.Lookup(ctx, private, c.Diags)
-	if !checked || shown.Of != k.id(c.State) || k.Deletion.Affects == nil {
+	if !checked || shown.Of != k.id(c.State) {
 		return
 	}
 	c.users = &shownUsers{Recreated: shown.Recreated}
-	k.Deletion.Affects(ctx, c)
 	slices.Sort(shown.Names)
-	late := slices.DeleteFunc(c.users.Names, func(name string) bool {
-		_, isShown := slices.BinarySearch(shown.Names, name)
-		return isShown
-	})
-	if len(late) > 0 {
+	var late []string
+	blocked := k.blocked(c)
+	for _, use := range k.Deletion.Users {
+		if use.IsGuardedByPVE {
+			continue
+		}
+		users, effect := use.Find(ctx, c)
+		blocked.take(use, users, effect)
+		for _, user := range users {
+			if _, isShown := slices.BinarySearch(shown.Names, user.Name); !isShown {
+				late = append(late, user.Name)
+			}
+		}
+	}
+	switch {
+	case len(blocked.Users) > 0:
+		blocked.Refuse(c.Diags, nil)
+	case len(late) > 0:
 		c.Diags.AddError("Cannot delete "+k.describe(c.State)+": it has changed since the plan",
-			"The deletion would affect what the plan did not show: "+JoinNames(late)+". Nothing was deleted. Plan again to delete it anyway.")
+			"The deletion would affect what the plan did not show: "+JoinNames(slices.Compact(late))+". Nothing was deleted. Plan again to delete it anyway.")
 	}
 }

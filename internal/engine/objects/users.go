@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -20,9 +21,13 @@ type User struct {
 	Name string
 	// Label stands for it in a warning's list: "110 (web)".
 	Label string
+	// IsStranded is set for a managed guest that the deletion would leave unable to start or move. The provider then refuses it.
+	IsStranded bool
 }
 
-func (u User) resources() []tfbase.ResourceID { return []tfbase.ResourceID{u.Resource, u.Part} }
+func (u User) isDestroyed(data *tfbase.ProviderData) bool {
+	return data.IsDestroyed(u.Resource.Type, u.Resource.ID) || data.IsDestroyed(u.Part.Type, u.Part.ID)
+}
 
 // Users returns the objects of a resource type with the given import IDs.
 func Users(resourceType, noun string, ids []string) []User {
@@ -43,15 +48,11 @@ func Guest(vmid int, name string) User {
 func (c *Change) Staying(users []User) []string {
 	var labels []string
 	for _, user := range users {
-		if !c.isDestroyed(user) {
+		if !user.isDestroyed(c.data) {
 			labels = append(labels, user.Label)
 		}
 	}
 	return slices.Compact(labels)
-}
-
-func (c *Change) isDestroyed(user User) bool {
-	return slices.ContainsFunc(user.resources(), func(id tfbase.ResourceID) bool { return c.data.IsDestroyed(id.Type, id.ID) })
 }
 
 // Effect is the text of a warning about users.
@@ -62,20 +63,55 @@ type Effect struct {
 	Consequence string
 	// Remedy follows the list.
 	Remedy string
+	// IfStranded is [Blocked.Advice] for the users that are stranded.
+	IfStranded string
 }
 
-// WarnOfUsers warns of the users that the plan does not destroy. The apply of a deletion accepts all of them,
-// because it may get to those that are destroyed only later.
-func (c *Change) WarnOfUsers(ctx context.Context, users []User, effect Effect) {
-	if c.users != nil {
-		for _, user := range users {
-			c.users.Names = append(c.users.Names, user.Name)
+// Use is one way in which an object is used.
+type Use struct {
+	// Find returns the users, and what the deletion does to them. It warns of what it cannot read.
+	Find func(context.Context, *Change) ([]User, Effect)
+	// IsGuardedByPVE is set if PVE rejects the deletion while there are such users. The deletion then reads them only after that.
+	IsGuardedByPVE bool
+}
+
+// GuardedByPVE returns the use by those who keep PVE from deleting an object.
+func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
+	return Use{IsGuardedByPVE: true, Find: func(ctx context.Context, c *Change) ([]User, Effect) {
+		users, err := find(ctx, c)
+		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+c.kind.describe(c.State), err)
+		return users, Effect{}
+	}}
+}
+
+// warnOfUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
+func (k *Kind) warnOfUsers(ctx context.Context, c *Change) {
+	blocked := k.blocked(c)
+	for _, use := range k.Deletion.Users {
+		users, effect := use.Find(ctx, c)
+		if !use.IsGuardedByPVE {
+			c.users.Names = append(c.users.Names, NamesOf(users)...)
 		}
-		c.users.Names = slices.Compact(c.users.Names)
+		c.WarnOfUsers(ctx, blocked.take(use, users, effect), effect)
 	}
-	if c.Rechecks {
+	if !c.Plan.Exists() {
+		blocked.WarnOfRemoval(ctx, c.data, c.Diags)
 		return
 	}
+	blocked.WarnOfReplacement(c.data, c.Diags)
+}
+
+// NamesOf returns the names of sorted users, each once.
+func NamesOf(users []User) []string {
+	names := make([]string, len(users))
+	for i, user := range users {
+		names[i] = user.Name
+	}
+	return slices.Compact(names)
+}
+
+// WarnOfUsers warns of the users that the plan does not destroy.
+func (c *Change) WarnOfUsers(ctx context.Context, users []User, effect Effect) {
 	// The CLI has already planned the destroys that it will apply before this one.
 	if staying := c.Staying(users); len(staying) > 0 {
 		c.Diags.AddWarning(effect.Summary, effect.Consequence+": "+JoinNames(staying)+". "+effect.Remedy+c.plannedLater(ctx))

@@ -20,7 +20,7 @@ var group = objects.Kind{
 	Doc: "Manages a group of users, whose members get the permissions granted to the group.\n\nSet membership with `groups` of `proxmox_user`. " +
 		"Destroying a group deletes its ACL entries and memberships, but no users.",
 	List: "/access/groups", Item: "/access/groups/{groupid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Deletion: objects.Deletion{Warn: checkGroupDeletion, Affects: warnOfGroupUsers},
+	Deletion: objects.Deletion{Warn: checkGroupDeletion, Users: []objects.Use{{Find: aclEntriesOfGroup}, {Find: membersOfGroup}}},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "name", Key: "groupid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -38,11 +38,9 @@ func checkGroupDeletion(ctx context.Context, c *objects.Change) {
 	})
 }
 
-// warnOfGroupUsers warns of the ACL entries and memberships that are deleted with a group.
-func warnOfGroupUsers(ctx context.Context, c *objects.Change) {
+// membersOfGroup returns the users that leave a group.
+func membersOfGroup(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
-	inuse.WarnOfACLEntries(ctx, c, "group "+name, func(line proxmox.Object) bool { return line["principal"] == "@"+name })
-
 	found, err := c.Current(ctx)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which users are in group "+name, err)
 	// The list of groups calls them users, and the group itself members.
@@ -51,9 +49,14 @@ func warnOfGroupUsers(ctx context.Context, c *objects.Change) {
 		members[i] = inuse.UserIDs.Decode(id)
 	}
 	slices.Sort(members)
-	c.WarnOfUsers(ctx, objects.Users("user", "user", members), objects.Effect{
+	return objects.Users("user", "user", members), objects.Effect{
 		Summary:     "Users lose the permissions of a deleted group",
 		Consequence: "These users leave group " + name,
 		Remedy:      "Add them to a group that has what they still need. They do not rejoin a group that is created again.",
-	})
+	}
+}
+
+func aclEntriesOfGroup(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	name := c.State.Text("name")
+	return inuse.ACLEntriesOf(ctx, c, "group "+name, func(line proxmox.Object) bool { return line["principal"] == "@"+name })
 }

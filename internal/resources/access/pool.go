@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -14,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -32,7 +34,7 @@ var pool = objects.Kind{
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Affects: warnOfPoolACL, UsedBy: membersOfPool},
+	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool)}},
 }
 
 // checkPool rejects a new name that PVE 9 does not accept.
@@ -47,35 +49,32 @@ func checkPool(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// warnOfPoolACL warns of the ACL entries that are deleted with a pool. PVE keeps those of a nested pool
+// aclEntriesOfPool returns the ACL entries that are deleted with a pool. PVE keeps those of a nested pool
 // until the top-level pool is deleted.
-func warnOfPoolACL(ctx context.Context, c *objects.Change) {
+func aclEntriesOfPool(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	if name := c.State.Text("name"); !strings.Contains(name, "/") {
-		inuse.WarnOfACLEntries(ctx, c, "pool "+name, func(line proxmox.Object) bool { return strings.HasPrefix(line["path"]+"/", "/pool/"+name+"/") })
+		return inuse.ACLEntriesOf(ctx, c, "pool "+name, func(line proxmox.Object) bool { return strings.HasPrefix(line["path"]+"/", "/pool/"+name+"/") })
 	}
+	return nil, objects.Effect{}
 }
 
 // membersOfPool returns the guests, storages and nested pools of a pool that the token can see.
-func membersOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
+func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, error) {
 	name := c.State.Text("name")
 	found, err := c.Client.Objects.Read(ctx, poolPath, map[string]string{"poolid": name}, nil)
 	if err != nil || len(found) != 1 {
 		return nil, err
 	}
-	var members []string
+	var members []objects.User
 	for _, member := range proxmox.NestedObjects(found[0]["members"]) {
 		if member["type"] == "storage" {
-			members = append(members, "storage "+member["storage"])
+			members = append(members, objects.User{Resource: tfbase.ResourceID{Type: "pool_storage", ID: name + ":" + member["storage"]}, Name: "storage " + member["storage"]})
 		} else {
-			members = append(members, "guest "+member["vmid"])
+			vmid, _ := strconv.Atoi(member["vmid"])
+			members = append(members, objects.Guest(vmid, ""))
 		}
 	}
-	all, err := c.Client.View.List(ctx, "/pools", nil, nil)
-	for _, each := range all {
-		if strings.HasPrefix(each["poolid"], name+"/") {
-			members = append(members, "pool "+each["poolid"])
-		}
-	}
-	slices.Sort(members)
-	return slices.Compact(members), err
+	slices.SortFunc(members, func(a, b objects.User) int { return strings.Compare(a.Name, b.Name) })
+	nested, err := inuse.NamesWhere(ctx, c.Client, "/pools", "poolid", func(each proxmox.Object) bool { return strings.HasPrefix(each["poolid"], name+"/") })
+	return append(members, objects.Users("pool", "pool", nested)...), err
 }

@@ -21,7 +21,7 @@ var role = objects.Kind{
 	Doc: "Manages a role: a set of privileges that `proxmox_acl` grants on a path.\n\n" +
 		"Destroying a role deletes all ACL entries that use it.",
 	List: rolesPath, Item: "/access/roles/{roleid}", Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Decode: decodeRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion, Affects: warnOfRoleACL},
+	Decode: decodeRole, Check: checkRole, Deletion: objects.Deletion{Warn: checkRoleDeletion, Users: []objects.Use{{Find: aclEntriesOfRole}}},
 	HideInQuery: func(role proxmox.Object) bool { return role["special"] == "1" },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -57,10 +57,10 @@ func decodeRole(role proxmox.Object) {
 	role["privs"] = strings.Join(held, ",")
 }
 
-// warnOfRoleACL warns of the ACL entries that are deleted with a role.
-func warnOfRoleACL(ctx context.Context, c *objects.Change) {
+// aclEntriesOfRole returns the ACL entries that are deleted with a role.
+func aclEntriesOfRole(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
-	inuse.WarnOfACLEntries(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
+	return inuse.ACLEntriesOf(ctx, c, "role "+name, func(line proxmox.Object) bool { return line["role"] == name })
 }
 
 // checkRoleDeletion rejects a lockout of the provider.

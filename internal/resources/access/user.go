@@ -27,7 +27,7 @@ var user = objects.Kind{
 	Doc: "Manages a user.\n\nDestroying it also deletes its API tokens, its second factors and the ACL entries of the user and its tokens. " +
 		"`root@pam` can be imported and changed, and is never deleted: use a `removed` block to stop managing it.",
 	List: usersPath, Query: withTokens, Item: userPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: rejectRootDeletion, Warn: checkUserDeletion, Affects: warnOfUserACL},
+	Check: checkUser, Encode: changePassword, Deletion: objects.Deletion{Refuse: rejectRootDeletion, Warn: checkUserDeletion, Users: []objects.Use{{Find: aclEntriesOfUser}}},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -100,12 +100,12 @@ func checkUserDeletion(_ context.Context, c *objects.Change) {
 	}
 }
 
-// warnOfUserACL warns of the ACL entries that are deleted with a user and its tokens.
-func warnOfUserACL(ctx context.Context, c *objects.Change) {
+// aclEntriesOfUser returns the ACL entries that are deleted with a user and its tokens.
+func aclEntriesOfUser(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	id := c.State.Text("user_id")
 	own := inuse.UserIDs.Encode(id)
 	ofTokens := own + "!"
-	inuse.WarnOfACLEntries(ctx, c, "user "+id, func(line proxmox.Object) bool {
+	return inuse.ACLEntriesOf(ctx, c, "user "+id, func(line proxmox.Object) bool {
 		principal := line["principal"]
 		return principal == own || strings.HasPrefix(principal, ofTokens)
 	})

@@ -25,7 +25,7 @@ var userToken = objects.Kind{
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
 	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Affects: warnOfTokenACL},
+	Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Users: []objects.Use{{Find: aclEntriesOfToken}}},
 	Settings: settings.Group{Arrange: planSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -118,11 +118,11 @@ func checkTokenDeletion(_ context.Context, c *objects.Change) {
 	}
 }
 
-// warnOfTokenACL warns of the ACL entries that are deleted with a token.
-func warnOfTokenACL(ctx context.Context, c *objects.Change) {
+// aclEntriesOfToken returns the ACL entries that are deleted with a token.
+func aclEntriesOfToken(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	token := tokenID(c.State)
 	own := inuse.UserIDs.Encode(token)
-	inuse.WarnOfACLEntries(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
+	return inuse.ACLEntriesOf(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
 }
 
 // tokenSecret matches the content of a file that saveSecret wrote.

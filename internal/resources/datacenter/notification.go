@@ -29,7 +29,7 @@ var notificationTarget = objects.Kind{
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
 	Lookup: objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
-	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{UsedBy: matchersOfTarget, Options: objects.Keys("header")},
+	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(matchersOfTarget)}, Options: objects.Keys("header")},
 	Settings: settings.Group{
 		Settings: notificationSettings(),
 		Groups: []*settings.Group{
@@ -189,7 +189,7 @@ func checkTarget(_ context.Context, c *objects.Change) {
 
 // matchersOfTarget returns the matchers that send to a target. Deleting a built-in target only
 // resets it, so it has none.
-func matchersOfTarget(ctx context.Context, c *objects.Change) ([]string, error) {
+func matchersOfTarget(ctx context.Context, c *objects.Change) ([]objects.User, error) {
 	target, err := c.Current(ctx)
 	if err != nil || strings.HasSuffix(target["origin"], "builtin") {
 		return nil, err
@@ -198,8 +198,8 @@ func matchersOfTarget(ctx context.Context, c *objects.Change) ([]string, error) 
 	var users []string
 	for _, matcher := range matchers {
 		if slices.Contains(strings.Fields(matcher["target"]), c.State.Text("name")) {
-			users = append(users, "notification matcher "+matcher["name"])
+			users = append(users, matcher["name"])
 		}
 	}
-	return users, err
+	return objects.Users("notification_matcher", "notification matcher", users), err
 }

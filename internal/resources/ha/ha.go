@@ -66,7 +66,7 @@ var haGroup = objects.Kind{
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
-	Encode:   encodeHAGroup, Planned: plannedRule(groupSettings), Check: checkHAGroup, Deletion: objects.Deletion{UsedBy: guestsOfHAGroup},
+	Encode:   encodeHAGroup, Planned: plannedRule(groupSettings), Check: checkHAGroup, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(guestsOfHAGroup)}},
 	Settings: settings.Group{Settings: groupSettings},
 }
 
@@ -149,12 +149,13 @@ func checkHAGroup(ctx context.Context, c *objects.Change) {
 }
 
 // guestsOfHAGroup returns the HA-managed guests in a group.
-func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]string, error) {
+func guestsOfHAGroup(ctx context.Context, c *objects.Change) ([]objects.User, error) {
 	resources, err := c.Client.View.List(ctx, "/cluster/ha/resources", nil, nil)
-	var guests []string
+	var guests []objects.User
 	for _, resource := range resources {
 		if resource["group"] == c.State.Text("name") {
-			guests = append(guests, "guest "+haKind.ReplaceAllString(resource["sid"], ""))
+			_, vmid := proxmox.ParseHASID(resource["sid"])
+			guests = append(guests, objects.Guest(vmid, ""))
 		}
 	}
 	return guests, err

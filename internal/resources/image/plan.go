@@ -26,6 +26,7 @@ import (
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
+		r.warnOfUsers(ctx, new(tfbase.Get[model](ctx, req.State, &resp.Diagnostics)), false, &resp.Diagnostics)
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
@@ -55,8 +56,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.check(ctx, &d)
 		d.announce(ctx, r.Data.Client)
 	}
-	if len(d.replaces) > 0 && !resp.Diagnostics.HasError() && r.Ready() {
-		r.checkDrives(ctx, &d)
+	if len(d.replaces) > 0 {
+		r.warnOfUsers(ctx, &d.state, true, d.diags)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.replaces...)

@@ -267,8 +267,7 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 		}
 		return false
 	}
-	diags.AddError(volid+" is in use", "To replace the image, set create_before_destroy in its lifecycle, and give the new one another file_name. "+
-		"To destroy it, eject it first: keep the image in the configuration for one apply.\n\nIt is in "+joinUsers(users)+".")
+	blockedBy(volid, users).Refuse(diags, nil)
 	return true
 }
 

@@ -60,10 +60,10 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 	return inuse.GuestUse{Slot: m.slot, Property: m.property, Names: []string{name}}
 }
 
-// warnOfDeletion warns of the VMs that cannot start without the mapping.
-func (m mappingUse) warnOfDeletion(ctx context.Context, c *objects.Change) {
+// users returns the VMs that cannot start without the mapping.
+func (m mappingUse) users(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
-	m.byGuests(name).Warn(ctx, c, "Guests cannot start without a deleted mapping", m.noun+" "+name, inuse.MoveGuestsFirst(c))
+	return m.byGuests(name).Find(ctx, c, "Guests cannot start without a deleted mapping"+inuse.UnlessChanged, m.noun+" "+name, inuse.MoveGuestsFirst(c))
 }
 
 // check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that

@@ -180,52 +180,69 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 }
 
 var interfaceDeletion = objects.Deletion{
-	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Affects: warnOfBridgeUsers, UsedBy: dependentInterfaces,
+	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout",
+	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), objects.GuardedByPVE(dependentInterfaces)},
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
 		"those in a separate apply.",
 }
 
 // dependentInterfaces returns the interfaces that depend on the one that is deleted.
-func dependentInterfaces(ctx context.Context, c *objects.Change) ([]string, error) {
+func dependentInterfaces(ctx context.Context, c *objects.Change) ([]objects.User, error) {
 	network, err := c.Client.View.NetworkConfig(ctx, c.State.Text("node"))
 	var users []string
 	for _, each := range network.Interfaces {
 		if slices.Contains(strings.Fields(each["bridge_ports"]+" "+each["slaves"]+" "+each["vlan-raw-device"]), c.State.Text("name")) {
-			users = append(users, "interface "+each["iface"])
+			users = append(users, each["iface"])
 		}
 	}
 	slices.Sort(users)
-	return users, err
+	return interfacesAsUsers(c.State.Text("node"), users), err
 }
 
-// warnOfBridgeUsers warns of what is attached to a bridge, which PVE deletes even when it is in
-// use.
-func warnOfBridgeUsers(ctx context.Context, c *objects.Change) {
-	if settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
-		return
+func interfacesAsUsers(node string, names []string) []objects.User {
+	users := objects.Users("network_interface", "interface", names)
+	for i := range users {
+		users[i].Resource.ID = node + "/" + users[i].Label
 	}
-	name, node := c.State.Text("name"), c.State.Text("node")
-	bridge := "bridge " + name + " of node " + node
-	use := inuse.AttachedTo(name)
-	use.OnNode = func(other string) bool { return other == node }
-	use.Warn(ctx, c, "Guests lose their network and cannot start without a deleted bridge", bridge, inuse.MoveGuestsFirst(c))
+	return users
+}
 
-	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "", "zone", func(zone proxmox.Object) bool {
-		return zone["bridge"] == name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), node))
+type nodeBridge struct{ node, name string }
+
+func (b nodeBridge) String() string { return "bridge " + b.name + " of node " + b.node }
+
+// ofBridge returns a use that only a bridge has. PVE deletes one even when it is in use.
+func ofBridge(find func(context.Context, *objects.Change, nodeBridge) ([]objects.User, objects.Effect)) objects.Use {
+	return objects.Use{Find: func(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+		if settings.IsNull(c.State.Values["bridge"]) && settings.IsNull(c.State.Values["ovs_bridge"]) {
+			return nil, objects.Effect{}
+		}
+		return find(ctx, c, nodeBridge{c.State.Text("node"), c.State.Text("name")})
+	}}
+}
+
+func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
+	use := inuse.AttachedTo(b.name)
+	use.OnNode = func(node string) bool { return node == b.node }
+	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted bridge"+inuse.UnlessChanged, b.String(), inuse.MoveGuestsFirst(c))
+}
+
+func zonesOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
+	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "zone", func(zone proxmox.Object) bool {
+		return zone["bridge"] == b.name && (zone["nodes"] == "" || slices.Contains(strings.Split(zone["nodes"], ","), b.node))
 	})
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which SDN zones use "+bridge, err)
-	c.WarnOfUsers(ctx, objects.Users("sdn_zone", "SDN zone", zones), objects.Effect{
-		Summary: "SDN zones stop working on a node without their bridge", Consequence: "These zones use " + bridge, Remedy: "Move them to another bridge first.",
-	})
-	network, _ := c.Client.View.NetworkConfig(ctx, node) // Reading the bridge reports an error.
-	joined := objects.Users("network_interface", "interface", joinedPorts(network, name))
-	for i := range joined {
-		joined[i].Resource.ID = node + "/" + joined[i].Label
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which SDN zones use "+b.String(), err)
+	return objects.Users("sdn_zone", "SDN zone", zones), objects.Effect{
+		Summary: "SDN zones stop working on a node without their bridge", Consequence: "These zones use " + b.String(), Remedy: "Move them to another bridge first.",
 	}
-	c.WarnOfUsers(ctx, joined, objects.Effect{
+}
+
+func portsOfBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
+	network, _ := c.Client.View.NetworkConfig(ctx, b.node) // Reading the bridge reports an error.
+	return interfacesAsUsers(b.node, joinedPorts(network, b.name)), objects.Effect{
 		Summary:     "Bonds and ports lose their settings with a deleted bridge",
-		Consequence: "Proxmox VE erases the settings and addresses of these interfaces with " + bridge,
+		Consequence: "Proxmox VE erases the settings and addresses of these interfaces with " + b.String(),
 		Remedy:      "Destroy them first, or replace them in the same run (replace_triggered_by).",
-	})
+	}
 }

@@ -101,7 +101,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if !c.State.Exists() || c.Deletes {
 		return
 	}
-	vnets, err := vnetsOf(ctx, c.Client, "", name)
+	vnets, err := vnetsOf(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses SDN zone "+name, err)
 	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
@@ -143,8 +143,8 @@ func replaceSubnets(trigger string) string {
 	return "Destroy them first, or give each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [" + trigger + "] }"
 }
 
-func vnetsOf(ctx context.Context, client *proxmox.Client, noun, zone string) ([]string, error) {
-	return inuse.NamesWhere(ctx, client, vnetsPath, noun, "vnet", func(vnet proxmox.Object) bool { return vnet["zone"] == zone })
+func vnetsOf(ctx context.Context, client *proxmox.Client, zone string) ([]string, error) {
+	return inuse.NamesWhere(ctx, client, vnetsPath, "vnet", func(vnet proxmox.Object) bool { return vnet["zone"] == zone })
 }
 
 // subnetsOf returns the subnets of a VNet that the token can see.
@@ -164,15 +164,13 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 
 var zoneDeletion = objects.Deletion{
 	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning disable-arp-nd-suppression dp-id exitnodes-local-routing rt-import"),
-	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
-		return vnetsOf(ctx, c.Client, "VNet", c.State.Text("name"))
-	},
+	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone)},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		before, after := settings.Fields(c.State.Values["evpn"])["vrf_vxlan"], settings.Fields(c.Plan.Values["evpn"])["vrf_vxlan"]
 		if !settings.IsKnown(before) || !settings.IsSame(before, after) || c.Plan.Text("name") == c.State.Text("name") {
 			return
 		}
-		if vnets, _ := vnetsOf(ctx, c.Client, "", c.State.Text("name")); len(vnets) > 0 {
+		if vnets, _ := vnetsOf(ctx, c.Client, c.State.Text("name")); len(vnets) > 0 {
 			c.Diags.AddWarning("Renaming an EVPN zone needs another vrf_vxlan", "Two zones cannot have the same vrf_vxlan, so "+
 				"create_before_destroy fails for zone "+c.State.Text("name")+" unless vrf_vxlan changes too.")
 		}
@@ -181,32 +179,38 @@ var zoneDeletion = objects.Deletion{
 
 var controllerDeletion = objects.Deletion{
 	Options: objects.Keys("bgp-multipath-as-path-relax ebgp-multihop loopback"),
-	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
-		return inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", func(zone proxmox.Object) bool { return zone["controller"] == c.State.Text("name") })
-	},
-	Remedy: "A cluster can have one EVPN controller only, so create_before_destroy cannot help. Replace its zones, with their VNets and subnets, in the same run (replace_triggered_by).",
+	Users:   []objects.Use{objects.GuardedByPVE(zonesOfController)},
+	Remedy:  "A cluster can have one EVPN controller only, so create_before_destroy cannot help. Replace its zones, with their VNets and subnets, in the same run (replace_triggered_by).",
 }
 
 var vnetDeletion = objects.Deletion{
-	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
-		subnets, err := subnetsOf(ctx, c.Client, c.State.Text("name"))
-		names := make([]string, len(subnets))
-		for i, subnet := range subnets {
-			names[i] = subnet.Name
-		}
-		return names, err
-	},
+	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet)},
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",
-	Affects: func(ctx context.Context, c *objects.Change) {
-		name := c.State.Text("name")
-		use, remedy := inuse.AttachedTo(name), inuse.MoveGuestsFirst(c)
-		if c.Plan.Exists() { // With create_before_destroy, the new VNet's tag would collide with that of the old one.
-			remedy = "For a rename, refer to this resource in their configuration, so that the same apply connects them to the new VNet."
-		}
-		use.Warn(ctx, c, "Guests lose their network and cannot start without a deleted VNet", "VNet "+name, remedy)
-	},
+}
+
+func vnetsOfZone(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	vnets, err := vnetsOf(ctx, c.Client, c.State.Text("name"))
+	return objects.Users("sdn_vnet", "VNet", vnets), err
+}
+
+func zonesOfController(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "zone", func(zone proxmox.Object) bool { return zone["controller"] == c.State.Text("name") })
+	return objects.Users("sdn_zone", "SDN zone", zones), err
+}
+
+func subnetsOfVNet(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	return subnetsOf(ctx, c.Client, c.State.Text("name"))
+}
+
+func guestsOnVNet(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	name := c.State.Text("name")
+	use, remedy := inuse.AttachedTo(name), inuse.MoveGuestsFirst(c)
+	if c.Plan.Exists() { // With create_before_destroy, the new VNet's tag would collide with that of the old one.
+		remedy = "For a rename, refer to this resource in their configuration, so that the same apply connects them to the new VNet."
+	}
+	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted VNet"+inuse.UnlessChanged, "VNet "+name, remedy)
 }
 
 // checkVNet rejects settings that the VNet's zone does not allow, and warns of changes that its

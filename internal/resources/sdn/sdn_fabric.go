@@ -198,22 +198,25 @@ func nodesOf(ctx context.Context, c *objects.Change, match func(proxmox.Object) 
 
 var fabricDeletion = objects.Deletion{
 	Options: objects.Keys("redistribute route_filter"),
-	UsedBy: func(ctx context.Context, c *objects.Change) ([]string, error) {
-		names := func(user proxmox.Object) bool { return user["fabric"] == c.State.Text("name") }
-		zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "SDN zone", "zone", names)
-		controllers, other := inuse.NamesWhere(ctx, c.Client, controllersPath, "SDN controller", "controller", names)
-		return append(zones, controllers...), errors.Join(err, other)
-	},
+	Users:   []objects.Use{{Find: nodesOfFabric}, objects.GuardedByPVE(usersOfFabric)},
 	Remedy: "First give its zones and controllers peers instead of fabric, and apply that. Two fabrics cannot share a prefix, an area " +
 		"or an interface, so create_before_destroy helps only if all of those change.",
-	Affects: func(ctx context.Context, c *objects.Change) {
-		nodes := nodesOf(ctx, c, func(proxmox.Object) bool { return true })
-		remedy := "They lose their addresses and routes in the fabric when the SDN is applied."
-		if c.IsRecreated() {
-			remedy = "To add them again in the same run, give each proxmox_sdn_fabric_node:\n  lifecycle { replace_triggered_by = [proxmox_sdn_fabric.<name>] }"
-		}
-		c.WarnOfUsers(ctx, nodes, objects.Effect{
-			Summary: "Deleting an SDN fabric also removes its nodes", Consequence: "Proxmox VE removes these with fabric " + c.State.Text("name"), Remedy: remedy,
-		})
-	},
+}
+
+func usersOfFabric(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	names := func(user proxmox.Object) bool { return user["fabric"] == c.State.Text("name") }
+	zones, err := inuse.NamesWhere(ctx, c.Client, inuse.ZonesPath, "zone", names)
+	controllers, other := inuse.NamesWhere(ctx, c.Client, controllersPath, "controller", names)
+	return append(objects.Users("sdn_zone", "SDN zone", zones), objects.Users("sdn_controller", "SDN controller", controllers)...), errors.Join(err, other)
+}
+
+func nodesOfFabric(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	nodes := nodesOf(ctx, c, func(proxmox.Object) bool { return true })
+	remedy := "They lose their addresses and routes in the fabric when the SDN is applied."
+	if c.IsRecreated() {
+		remedy = "To add them again in the same run, give each proxmox_sdn_fabric_node:\n  lifecycle { replace_triggered_by = [proxmox_sdn_fabric.<name>] }"
+	}
+	return nodes, objects.Effect{
+		Summary: "Deleting an SDN fabric also removes its nodes", Consequence: "Proxmox VE removes these with fabric " + c.State.Text("name"), Remedy: remedy,
+	}
 }

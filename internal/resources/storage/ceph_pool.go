@@ -49,7 +49,7 @@ var cephPool = objects.Kind{
 	IsSame:      isSamePool,
 	Gradual:     &objects.Gradual{Attribute: "pg_num", IsSent: sendsGroups},
 	Reconcile:   reconcileCephPool, Validate: validateCephPool, Check: checkCephPool, Inspect: warnOfHalfPair,
-	Deletion: objects.Deletion{Warn: checkPoolDeletion, UsedBy: storagesOfPool, Breaks: "They are inactive while the pool is missing."},
+	Deletion: objects.Deletion{Warn: checkPoolDeletion, Users: []objects.Use{{Find: usersOfPool}}},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{Name: "name", Key: "name", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: cephText, Doc: "The pool's name."},
@@ -257,7 +257,7 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 		if storages, _ := storagesOfPool(ctx, c); len(storages) > 0 {
 			if !losesAllVolumes(ctx, c, storages) {
 				c.Diags.AddWarning("The apply may fail to destroy a Ceph pool that contains data",
-					fmt.Sprintf("First delete all of it, with the volumes on %s, unless this plan destroys their guests before the pool. %s.", objects.JoinNames(storages), used.contents()))
+					fmt.Sprintf("First delete all of it, with the volumes on storage %s, unless this plan destroys their guests before the pool. %s.", objects.JoinNames(storages), used.contents()))
 			}
 			return
 		}
@@ -269,7 +269,7 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 func losesAllVolumes(ctx context.Context, c *objects.Change, storages []string) bool {
 	var owners []objects.User
 	for _, storage := range storages {
-		volumes, err := guestVolumesOn(ctx, c.Client, strings.TrimPrefix(storage, "storage "))
+		volumes, err := guestVolumesOn(ctx, c.Client, storage)
 		if err != nil {
 			return false
 		}
@@ -296,10 +296,20 @@ func (p *cephPools) warnOfRules(parts []string, diags *diag.Diagnostics) {
 	}
 }
 
+func usersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	pool := "Ceph pool " + c.State.Text("name")
+	storages, err := storagesOfPool(ctx, c)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+pool, err)
+	return objects.Users("storage", "storage", storages), objects.Effect{
+		Summary: "Storages are inactive while their Ceph pool is missing", Consequence: "These storages are built on " + pool,
+		Remedy: "Remove them, or give them another pool. For a rename, create_before_destroy avoids the interruption.",
+	}
+}
+
 // storagesOfPool returns the storages that are built on the pool.
 func storagesOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
 	name := c.State.Text("name")
-	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", "storage", func(s proxmox.Object) bool {
+	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", func(s proxmox.Object) bool {
 		isOnPool := s["pool"] == name || s["pool"] == "" && name == "rbd" || s["data-pool"] == name || s["data-pool"] == name+dataSuffix
 		return s["type"] == "rbd" && s["monhost"] == "" && isOnPool
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,10 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/textfile"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -225,22 +221,26 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	if !moved && !disabled && !newContent && dropped == nil {
 		return
 	}
-	warnOfVolumes(ctx, c, "Guests lose access to their volumes on a changed storage",
-		"Move the volumes to another storage before you disable this one, or change its location, nodes or content types.",
-		func(volume proxmox.Volume) bool {
-			guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
-			return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
-		})
+	guests := ownersOf(ctx, c, false, func(volume proxmox.Volume) bool {
+		guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
+		return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
+	})
+	c.WarnOfUsers(ctx, guests, objects.Effect{
+		Summary: "Guests lose access to their volumes on a changed storage", Consequence: haveVolumesOn + c.State.Text("name"),
+		Remedy: "Move the volumes to another storage before you disable this one, or change its location, nodes or content types.",
+	})
 }
 
 var storageDeletion = objects.Deletion{
-	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Affects: warnOfStorageDeletion, UsedBy: storagesOn, Options: storageOptions,
+	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions,
+	Users: []objects.Use{{Find: ownersOfVolumes}, {Find: usersOfISOImages}, {Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage}, objects.GuardedByPVE(storagesOn)},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)
 		warnOfErasedKey(ctx, c)
 		warnOfOtherSnapshots(ctx, c)
 	},
-	Remedy: "The base attribute of an LVM storage cannot change, so create_before_destroy cannot help: replace the LVM storage in the same run (add replace_triggered_by to it).",
+	Remedy: "Proxmox VE cannot rename a storage, so use two applies: add a second storage and move the volumes there, then remove this one. " +
+		"If it is the base of an LVM storage, replace the LVM storage in the same run (add replace_triggered_by to it).",
 }
 
 // storageOptions returns the keys of a storage, except those that PVE has filled in.
@@ -261,50 +261,6 @@ func prepareDeletion(ctx context.Context, c *objects.Change) {
 	refuseErasingKey(ctx, c)
 }
 
-// storagesOn returns the LVM storages whose base is on the storage.
-func storagesOn(ctx context.Context, c *objects.Change) ([]string, error) {
-	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", "storage", func(other proxmox.Object) bool {
-		return strings.HasPrefix(other["base"], c.State.Text("name")+":")
-	})
-}
-
-// warnOfStorageDeletion warns of the guests and jobs that use a storage, and of what PVE deletes
-// with it.
-func warnOfStorageDeletion(ctx context.Context, c *objects.Change) {
-	name := c.State.Text("name")
-	summary := "Guests cannot start or be destroyed without a deleted storage"
-	remedy := "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply."
-	if !c.Plan.Exists() {
-		remedy = "Move their volumes in an earlier apply. Guests that are destroyed too must refer to this resource, or name it in depends_on."
-	}
-	if c.IsRecreated() {
-		summary = "Guests may not find their volumes on a replaced storage"
-		remedy = "Add a second storage and move the disks there first, unless the new storage has the volumes under the same names, " +
-			"as when only the server's address changes. No volume is copied."
-	}
-	warnOfVolumes(ctx, c, summary, remedy+" No data on the storage is deleted.", func(proxmox.Volume) bool { return true })
-	inuse.WarnOfACLEntries(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+name })
-
-	pools, err := poolsWith(ctx, c.Client, name)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which pools have storage "+name, err)
-	memberships := objects.Users("pool_storage", "pool", pools)
-	for i := range memberships {
-		memberships[i].Resource.ID += ":" + name
-	}
-	c.WarnOfUsers(ctx, memberships, objects.Effect{
-		Summary:     "A deleted storage leaves its pools",
-		Consequence: "Proxmox VE removes storage " + name + " from these pools",
-		Remedy:      "Add a new storage of the same name to them again, so that their users keep their access.",
-	})
-	if !c.IsRecreated() {
-		jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "", "id", func(job proxmox.Object) bool { return job["storage"] == name })
-		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
-		c.WarnOfUsers(ctx, objects.Users("backup_job", "backup job", jobs), objects.Effect{
-			Summary: "Backup jobs fail without a deleted storage", Consequence: "These jobs use storage " + name, Remedy: "Give them another storage.",
-		})
-	}
-}
-
 // warnOfErasedSecret warns if a replacement loses a password or keyring that is not in the
 // configuration, as after an import.
 func warnOfErasedSecret(c *objects.Change) {
@@ -321,114 +277,4 @@ func warnOfErasedSecret(c *objects.Change) {
 		c.Diags.AddAttributeWarning(path.Root(name).AtName(secret), "Replacing a storage erases its credentials",
 			fmt.Sprintf("Proxmox VE erases the credentials when it deletes storage %s, and the new storage cannot log in without them. Set %s.", c.State.Text("name"), secret))
 	}
-}
-
-// poolsWith returns the pools that contain a storage and that the token can see. PVE returns
-// members for one pool at a time.
-func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
-	all, err := inuse.NamesWhere(ctx, client, "/pools", "", "poolid", func(each proxmox.Object) bool { return !records.IsReservation(each["poolid"]) })
-	var pools []string
-	for _, id := range all {
-		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
-		if err != nil {
-			return pools, err
-		}
-		if len(found) == 1 && slices.ContainsFunc(proxmox.NestedObjects(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
-			pools = append(pools, id)
-		}
-	}
-	return pools, err
-}
-
-// warnOfVolumes warns of the guests that own affected volumes on the storage.
-func warnOfVolumes(ctx context.Context, c *objects.Change, summary, remedy string, affected func(proxmox.Volume) bool) {
-	name := c.State.Text("name")
-	volumes, err := usedVolumes(ctx, c)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
-	var guests []objects.User
-	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
-	for _, volume := range volumes {
-		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
-			guests = append(guests, ownerOf(volume))
-		}
-	}
-	c.WarnOfUsers(ctx, guests, objects.Effect{Summary: summary, Consequence: "These guests have volumes on storage " + name, Remedy: remedy})
-}
-
-// ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.
-func ownerOf(volume proxmox.Volume) objects.User {
-	owner := objects.Guest(int(volume.VMID), "")
-	owner.Part = tfbase.ResourceID{Type: "volume", ID: volume.VolID}
-	return owner
-}
-
-// hasTwin reports whether another storage is built on the same directory, volume group or pool, and
-// so may list the same volumes.
-func hasTwin(ctx context.Context, client *proxmox.Client, name string) bool {
-	configs, _ := client.View.StorageConfigs(ctx) // Without the list, all volumes count.
-	at := slices.IndexFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == name })
-	return at >= 0 && slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool {
-		own := configs[at]
-		return s.Storage != name && s.Type == own.Type && s.Path == own.Path && s.VolumeGroup == own.VolumeGroup && s.Pool == own.Pool
-	})
-}
-
-// mayReferTo reports false if the owner of a volume is known not to name it by this storage.
-func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
-	owner, listed, err := client.View.Guest(ctx, int(volume.VMID))
-	if err != nil || !listed {
-		return true
-	}
-	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
-	return err != nil || config.RefersTo(volume.VolID)
-}
-
-// guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
-// VMID.
-func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
-	listed, err := contentOf(ctx, client, storage)
-	return listed.ofGuests(), err
-}
-
-// nodeContent has the volumes and files of a storage by node.
-type nodeContent map[string][]proxmox.Volume
-
-func (all nodeContent) ofGuests() []proxmox.Volume {
-	var found []proxmox.Volume
-	for _, node := range slices.Sorted(maps.Keys(all)) {
-		found = append(found, all[node]...)
-	}
-	found = slices.DeleteFunc(found, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })
-	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
-	return found
-}
-
-func contentOf(ctx context.Context, client *proxmox.Client, storage string) (nodeContent, error) {
-	nodes, err := client.View.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found := nodeContent{}
-	for _, node := range nodes {
-		if !node.Online() {
-			continue
-		}
-		storages, err := client.View.Storages(ctx, node.Node)
-		if err != nil {
-			return nil, err
-		}
-		status := storages.Named(storage)
-		if !status.Active {
-			continue
-		}
-		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
-		if err != nil {
-			return nil, err
-		}
-		found[node.Node] = volumes
-		if status.Shared {
-			break // Every node sees the same.
-		}
-	}
-	return found, nil
 }

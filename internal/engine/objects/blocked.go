@@ -1,0 +1,102 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// The CLI deletes a removed object before it updates the object's former users, and plans both at the same time. So no
+// provider can make that edit work, or know in the plan that it fails. The plan warns, and the deletion fails.
+
+// Blocked is an object or an image with the users that keep it from being deleted.
+type Blocked struct {
+	// Kind is "a pool", and Object "pool web".
+	Kind, Object string
+	Users        []User
+	// Advice is optional, and has sentences on how the users leave.
+	Advice string
+	// HowToReplace is the remedy for a replacement.
+	HowToReplace string
+}
+
+func (k *Kind) blocked(c *Change) Blocked {
+	remedy := createFirst
+	if k.id(c.Plan) == k.id(c.State) {
+		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
+			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
+	}
+	return Blocked{Kind: k.withArticle(), Object: k.describe(c.State), HowToReplace: cmp.Or(k.Deletion.Remedy, remedy)}
+}
+
+// blockedByPVE returns the object with the users for which PVE rejects its deletion.
+func (k *Kind) blockedByPVE(ctx context.Context, c *Change) Blocked {
+	blocked := k.blocked(c)
+	for _, use := range k.Deletion.Users {
+		if use.IsGuardedByPVE {
+			users, effect := use.Find(ctx, c)
+			blocked.take(use, users, effect)
+		}
+	}
+	return blocked
+}
+
+// take adds the users that block the deletion, and returns the others.
+func (b *Blocked) take(use Use, users []User, effect Effect) (others []User) {
+	for _, user := range users {
+		if use.IsGuardedByPVE || user.IsStranded {
+			b.Users, b.Advice = append(b.Users, user), cmp.Or(b.Advice, effect.IfStranded)
+		} else {
+			others = append(others, user)
+		}
+	}
+	return others
+}
+
+// staying names the users that the plans so far do not destroy, or returns "".
+func (b *Blocked) staying(data *tfbase.ProviderData) string {
+	return JoinNames(NamesOf(slices.DeleteFunc(slices.Clone(b.Users), func(user User) bool { return user.isDestroyed(data) })))
+}
+
+func (b *Blocked) twoApplies() string {
+	return strings.TrimSpace("To remove it, use two applies: keep it in the configuration for the one in which its users leave it, and remove it in the next. " + b.Advice)
+}
+
+// WarnOfRemoval warns in the plan of a destroy, unless that destroys the users too.
+func (b *Blocked) WarnOfRemoval(ctx context.Context, data *tfbase.ProviderData, diags *diag.Diagnostics) {
+	users := b.staying(data)
+	if users == "" {
+		return
+	}
+	order := unordered
+	if handover.PlanOf(ctx).Refreshed {
+		order = "Terraform deletes it before it updates its users, unless it was applied with create_before_destroy. " + unordered
+	}
+	diags.AddWarning("The apply may fail to delete "+b.Kind+" that is in use", fmt.Sprintf("The %s is used by %s. %s\n\n%s", b.Object, users, b.twoApplies(), order))
+}
+
+// WarnOfReplacement is like [Blocked.WarnOfRemoval] for a replacement.
+func (b *Blocked) WarnOfReplacement(data *tfbase.ProviderData, diags *diag.Diagnostics) {
+	if users := b.staying(data); users != "" {
+		diags.AddWarning("The apply may fail to replace "+b.Kind+" that is in use",
+			fmt.Sprintf("%s\n\nThe %s is used by %s, and cannot be deleted while that is so. Without create_before_destroy, Terraform would delete it "+
+				"before updating the resources that depend on it.", b.HowToReplace, b.Object, users))
+	}
+}
+
+// Refuse adds the error of the deletion. cause is PVE's refusal, or nil.
+func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
+	detail := fmt.Sprintf("It is used by %s. %s If this apply has destroyed them meanwhile, apply again.\n\nTo rename or replace it: %s",
+		JoinNames(NamesOf(b.Users)), b.twoApplies(), b.HowToReplace)
+	if cause != nil {
+		detail += "\n\n" + cause.Error()
+	}
+	diags.AddError("Cannot delete "+b.Object+": it is in use", detail)
+}

@@ -1,0 +1,224 @@
+package storage
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+const haveVolumesOn = "These guests have volumes on storage "
+
+// ownersOfVolumes returns the guests with volumes on a storage that is deleted. One that is disabled or not active lists
+// none, and so can always be deleted.
+func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	effect := objects.Effect{
+		Summary: "Guests cannot start or be destroyed without a deleted storage", Consequence: haveVolumesOn + c.State.Text("name"),
+		Remedy: "Move their volumes to another storage first.",
+		IfStranded: "Without it, they could neither start nor move their volumes. Unused volumes count too: move or delete those in Proxmox VE. " +
+			"To give the volumes up, apply enabled = false to the storage first.",
+	}
+	switch {
+	case c.IsRecreated():
+		effect.Summary = "Guests may not find their volumes on a replaced storage"
+		effect.Remedy = "Add a second storage and move the disks there first, unless the new storage has the volumes under the same names, " +
+			"as when only the server's address changes. No volume is copied."
+	case c.Plan.Exists():
+		effect.Remedy = "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply."
+	}
+	effect.Remedy += " No data on the storage is deleted."
+	strands := !c.IsRecreated() && storageTypeOf(c.State) != "iscsi" // A guest gives up a LUN without its storage.
+	return ownersOf(ctx, c, strands, func(proxmox.Volume) bool { return true }), effect
+}
+
+// usersOfISOImages returns the VMs that have an image or a seed of the storage in a drive.
+func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	name := c.State.Text("name")
+	if found, _ := c.Current(ctx); c.IsRecreated() || !slices.Contains(strings.Split(found["content"], ","), "iso") { // The deletion reports an error.
+		return nil, objects.Effect{}
+	}
+	use := inuse.GuestUse{Matches: func(config *guestconfig.Config) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool { return strings.HasPrefix(drive.Volume, name+":iso/") })
+	}}
+	return use.Find(ctx, c, "VMs cannot start without the ISO images of a deleted storage"+inuse.UnlessChanged, "ISO images on storage "+name, inuse.MoveGuestsFirst(c))
+}
+
+func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	return inuse.ACLEntriesOf(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+c.State.Text("name") })
+}
+
+func poolsOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	name := c.State.Text("name")
+	pools, err := poolsWith(ctx, c.Client, name)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which pools have storage "+name, err)
+	memberships := objects.Users("pool_storage", "pool", pools)
+	for i := range memberships {
+		memberships[i].Resource.ID += ":" + name
+	}
+	return memberships, objects.Effect{
+		Summary:     "A deleted storage leaves its pools",
+		Consequence: "Proxmox VE removes storage " + name + " from these pools",
+		Remedy:      "Add a new storage of the same name to them again, so that their users keep their access.",
+	}
+}
+
+func jobsOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	if c.IsRecreated() {
+		return nil, objects.Effect{}
+	}
+	name := c.State.Text("name")
+	jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "id", func(job proxmox.Object) bool { return job["storage"] == name })
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
+	return objects.Users("backup_job", "backup job", jobs), objects.Effect{
+		Summary: "Backup jobs fail without a deleted storage" + inuse.UnlessChanged, Consequence: "These jobs use storage " + name, Remedy: "Give them another storage.",
+	}
+}
+
+// storagesOn returns the LVM storages whose base is on the storage.
+func storagesOn(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	names, err := inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", func(other proxmox.Object) bool {
+		return strings.HasPrefix(other["base"], c.State.Text("name")+":")
+	})
+	return objects.Users("storage", "storage", names), err
+}
+
+// poolsWith returns the pools that contain a storage and that the token can see. PVE returns
+// members for one pool at a time.
+func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
+	all, err := inuse.NamesWhere(ctx, client, "/pools", "poolid", func(each proxmox.Object) bool { return !records.IsReservation(each["poolid"]) })
+	var pools []string
+	for _, id := range all {
+		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
+		if err != nil {
+			return pools, err
+		}
+		if len(found) == 1 && slices.ContainsFunc(proxmox.NestedObjects(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
+			pools = append(pools, id)
+		}
+	}
+	return pools, err
+}
+
+// ownersOf returns the guests that own affected volumes on the storage. strands is set if those are out of reach for good.
+func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected func(proxmox.Volume) bool) []objects.User {
+	name := c.State.Text("name")
+	volumes, err := usedVolumes(ctx, c)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
+	var guests []objects.User
+	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
+	for _, volume := range volumes {
+		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
+			owner := ownerOf(volume)
+			owner.IsStranded = strands && isOfManagedGuest(ctx, c.Client, volume)
+			guests = append(guests, owner)
+		}
+	}
+	return guests
+}
+
+// ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.
+func ownerOf(volume proxmox.Volume) objects.User {
+	owner := objects.Guest(int(volume.VMID), "")
+	owner.Part = tfbase.ResourceID{Type: "volume", ID: volume.VolID}
+	return owner
+}
+
+// hasTwin reports whether another storage is built on the same directory, volume group or pool, and
+// so may list the same volumes.
+func hasTwin(ctx context.Context, client *proxmox.Client, name string) bool {
+	configs, _ := client.View.StorageConfigs(ctx) // Without the list, all volumes count.
+	at := slices.IndexFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == name })
+	return at >= 0 && slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool {
+		own := configs[at]
+		return s.Storage != name && s.Type == own.Type && s.Path == own.Path && s.VolumeGroup == own.VolumeGroup && s.Pool == own.Pool
+	})
+}
+
+// configOfOwner returns the configuration of a volume's owner, or nil if it cannot be read.
+func configOfOwner(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) *guestconfig.Config {
+	owner, listed, err := client.View.Guest(ctx, int(volume.VMID))
+	if err != nil || !listed {
+		return nil
+	}
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
+	if err != nil {
+		return nil
+	}
+	return config
+}
+
+// mayReferTo reports false if the owner of a volume is known not to name it by this storage.
+func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
+	config := configOfOwner(ctx, client, volume)
+	return config == nil || config.RefersTo(volume.VolID)
+}
+
+// isOfManagedGuest reports whether a managed guest is known to refer to a volume.
+func isOfManagedGuest(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
+	config := configOfOwner(ctx, client, volume)
+	if config == nil {
+		return false
+	}
+	marker, isMarked := config.Marker()
+	return isMarked && marker.VMID == config.VMID && config.RefersTo(volume.VolID)
+}
+
+// guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
+// VMID.
+func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
+	listed, err := contentOf(ctx, client, storage)
+	return listed.ofGuests(), err
+}
+
+// nodeContent has the volumes and files of a storage by node.
+type nodeContent map[string][]proxmox.Volume
+
+func (all nodeContent) ofGuests() []proxmox.Volume {
+	var found []proxmox.Volume
+	for _, node := range slices.Sorted(maps.Keys(all)) {
+		found = append(found, all[node]...)
+	}
+	found = slices.DeleteFunc(found, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })
+	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
+	return found
+}
+
+func contentOf(ctx context.Context, client *proxmox.Client, storage string) (nodeContent, error) {
+	nodes, err := client.View.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found := nodeContent{}
+	for _, node := range nodes {
+		if !node.Online() {
+			continue
+		}
+		storages, err := client.View.Storages(ctx, node.Node)
+		if err != nil {
+			return nil, err
+		}
+		status := storages.Named(storage)
+		if !status.Active {
+			continue
+		}
+		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
+		if err != nil {
+			return nil, err
+		}
+		found[node.Node] = volumes
+		if status.Shared {
+			break // Every node sees the same.
+		}
+	}
+	return found, nil
+}
