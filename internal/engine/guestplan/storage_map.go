@@ -160,7 +160,8 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 				v.Slot, v.Volume, t.from.Type, t.to.Type, detour)
 		}
 	}
-	if status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err != nil && !t.isNeeded || bool(status.HA.Managed) {
+	status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()) // The check of the migration reports an error.
+	if isDoubtfulShortcut := err != nil && !t.isNeeded; isDoubtfulShortcut || bool(status.HA.Managed) {
 		return "HA's migrations cannot change a storage. " + detour + ". Or take the guest out of HA in the first"
 	}
 	return ""

@@ -36,7 +36,9 @@ func TestReplacingWhatIsInUseNamesItsUsers(t *testing.T) {
 		lab.NextRun(t)
 		_, diagnostics := object.Plan(t, objecttest.With(each.config, o{"name": "new"}))
 		diagnostics.Warnings().Single(t, "that is in use", each.user, "create_before_destroy = true")
-		object.Apply(t, nil).Single(t, "it is in use", each.user, "create_before_destroy = true")
+		said := object.Apply(t, nil)
+		said.Warnings().Single(t, "that is in use", each.user, "two applies")
+		said.Errors().Single(t, "it is in use", each.user, "create_before_destroy = true")
 	}
 }
 

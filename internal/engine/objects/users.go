@@ -73,6 +73,8 @@ type Use struct {
 	Find func(context.Context, *Change) ([]User, Effect)
 	// IsGuardedByPVE is set if PVE rejects the deletion while there are such users. The deletion then reads them only after that.
 	IsGuardedByPVE bool
+	// areParts is set by [Parts].
+	areParts bool
 }
 
 // GuardedByPVE returns the use by those who keep PVE from deleting an object.
@@ -84,10 +86,21 @@ func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 	}}
 }
 
+// Parts is [GuardedByPVE] for users that cannot leave the object, and so are removed with it. The plan of a removal does
+// not name them, because for a count or for_each it comes before theirs.
+func Parts(find func(context.Context, *Change) ([]User, error)) Use {
+	use := GuardedByPVE(find)
+	use.areParts = true
+	return use
+}
+
 // warnOfUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
 func (k *Kind) warnOfUsers(ctx context.Context, c *Change) {
 	blocked := k.blocked(c)
 	for _, use := range k.Deletion.Users {
+		if use.areParts && !c.Plan.Exists() {
+			continue
+		}
 		users, effect := use.Find(ctx, c)
 		if !use.IsGuardedByPVE {
 			c.users.Names = append(c.users.Names, NamesOf(users)...)

@@ -184,7 +184,7 @@ var controllerDeletion = objects.Deletion{
 }
 
 var vnetDeletion = objects.Deletion{
-	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet)},
+	Users: []objects.Use{{Find: guestsOnVNet}, objects.Parts(subnetsOfVNet)},
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",

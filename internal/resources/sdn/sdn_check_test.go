@@ -125,7 +125,7 @@ func TestSDNInUse(t *testing.T) {
 	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Warnings().WantContains(t, "used by subnet 10.7.0.0/24", "101 (db)")
 	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"zone": "lab2"})).Single(t, "move VNet web to another zone", "replaced in the same run", "subnet 10.7.0.0/24", "replace_triggered_by")
 	objecttest.PlanOf(t, lab, subnet, objecttest.With(addresses, o{"cidr": "10.8.0.0/24"})).Single(t, "101 (db)", "10.7.0.0/24")
-	controller.Apply(t, nil).Single(t, "it is in use", "SDN zone lab1")
-	zone.Apply(t, nil).Single(t, "it is in use", "VNet web", "create_before_destroy")
+	controller.Apply(t, nil).Errors().Single(t, "it is in use", "SDN zone lab1")
+	zone.Apply(t, nil).Errors().Single(t, "it is in use", "VNet web", "create_before_destroy")
 	vnet.Apply(t, nil).Errors().Single(t, "it is in use", "subnet 10.7.0.0/24")
 }

@@ -65,7 +65,7 @@ func TestFabricInUse(t *testing.T) {
 	zone := objecttest.Created(t, lab, objecttest.ZoneCourse.Kind, o{"name": "over", "vxlan": o{"fabric": "mesh"}})
 	controller := objecttest.Created(t, lab, objecttest.ControllerCourse.Kind, o{"name": "evpn", "evpn": o{"asn": 1, "fabric": "mesh"}})
 	objecttest.PlanOf(t, lab, fabric, objecttest.With(objecttest.FabricCourse.Config, o{"name": "other"})).Single(t, "used by SDN zone over, SDN controller evpn", "peers instead of fabric")
-	fabric.Apply(t, nil).Single(t, "it is in use", "peers instead of fabric")
+	fabric.Apply(t, nil).Errors().Single(t, "it is in use", "peers instead of fabric")
 
 	objecttest.Settle(t, lab, zone, o{"name": "over", "vxlan": o{"peers": []any{"192.0.2.1"}}})
 	objecttest.Settle(t, lab, controller, o{"name": "evpn", "evpn": o{"asn": 1, "peers": []any{"192.0.2.1"}}})

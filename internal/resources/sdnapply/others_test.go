@@ -65,8 +65,14 @@ func (c configuration) with(resource int, change o) configuration {
 func (w *workspace) plan(config configuration) (planning protocol.Diagnostics, apply func() protocol.Diagnostics) {
 	w.Restart(w.t)
 	var deletions, others []*protocol.Saved
-	for i, each := range w.resources {
-		saved := each.Save(w.t, protocol.Step{Config: config[i]})
+	order, plans := []int{bridge, last, zone, vnet, subnet, networks}, make([]*protocol.Saved, len(w.resources))
+	if config[zone] == nil { // The CLI plans a destroy after those of its dependents.
+		order[zone], order[vnet] = vnet, zone
+	}
+	for _, i := range order {
+		plans[i] = w.resources[i].Save(w.t, protocol.Step{Config: config[i]})
+	}
+	for _, saved := range plans {
 		planning = append(planning, saved.Planning...)
 		if saved.Verb == protocol.Delete {
 			deletions = slices.Insert(deletions, 0, saved)

@@ -41,13 +41,13 @@ func TestCephPoolThatThePlanEmptiesIsQuiet(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.GuestLab(t)
 	pool := objecttest.Created(t, lab, "proxmox_ceph_pool", protocol.Object{"name": "fast", "pg_num": 8})
-	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "fast", "type": "rbd", "pool": "fast"})
+	storage := objecttest.Created(t, lab, "proxmox_storage", protocol.Object{"name": "fast", "rbd": protocol.Object{"pool": "fast"}})
 	volume := lab.Manage(t, "proxmox_volume")
 	if failed := volume.Run(t, protocol.Step{Config: protocol.Object{"name": "data", "storage": "fast", "size_gib": 1}}).Diagnostics().Errors(); len(failed) > 0 {
 		t.Fatal(failed)
 	}
 	lab.NextRun(t)
-	if said := slices.Concat(volume.Save(t, protocol.Step{}).Planning, pool.Save(t, protocol.Step{}).Planning); len(said) > 0 {
+	if said := slices.Concat(volume.Save(t, protocol.Step{}).Planning, storage.Save(t, protocol.Step{}).Planning, pool.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 		t.Errorf("want no diagnostics, got: %s", said)
 	}
 }
@@ -63,7 +63,7 @@ func TestCephPoolWithVolumesIsNotDestroyed(t *testing.T) {
 		pool.Save(t, step).Planning.Errors().Single(t, "a pool with data is never destroyed")
 	}
 	destroy := pool.Save(t, protocol.Step{})
-	destroy.Planning.Single(t, "WARNING", "contains data", "storage fast")
+	destroy.Planning.Without("Storages are inactive").Single(t, "WARNING", "contains data", "storage fast")
 
 	// Without the storage, PVE itself would destroy the pool.
 	objecttest.Call{Method: http.MethodDelete, Path: "/storage/fast"}.Send(t, lab)
@@ -74,7 +74,7 @@ func TestCephPoolWithVolumesIsNotDestroyed(t *testing.T) {
 	storage.Send(t, lab)
 	objecttest.Call{Method: http.MethodDelete, Path: "/nodes/pve1/qemu/110"}.Send(t, lab)
 	lab.NextRun(t)
-	objecttest.Settle(t, lab, pool, nil)
+	pool.Apply(t, nil).Single(t, "WARNING", "Storages are inactive", "Ceph pool fast: fast.")
 	wantPools(t, lab)
 }
 

@@ -173,7 +173,7 @@ func TestLVMOnISCSI(t *testing.T) {
 	}
 	objecttest.Settle(t, lab, object, older)
 	objecttest.PlanOf(t, lab, target, objecttest.With(san, o{"name": "san2"})).Single(t, "used by storage disks", "replace_triggered_by")
-	target.Apply(t, nil).Single(t, "it is in use", "storage disks")
+	target.Apply(t, nil).Errors().Single(t, "it is in use", "storage disks")
 }
 
 func TestStorageWithoutItsPool(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -83,7 +82,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		RefreshesForgotten: s.openTofu.Load(),
 	}
 	if !rawvalue.Of(req.ProposedNewState).IsNull() { // A destroy comes before the changes of what it refers to.
-		ctx = proxmox.WithPlanned(ctx)
+		ctx = handover.WithPlannedObjects(ctx)
 	}
 	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
 	if err != nil || resp.PlannedState == nil {
@@ -98,7 +97,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 
 // PlanAction lets an action's checks see the planned objects.
 func (s *server) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
-	return s.Server.PlanAction(proxmox.WithPlanned(ctx), req)
+	return s.Server.PlanAction(handover.WithPlannedObjects(ctx), req)
 }
 
 // ApplyResourceChange passes the plan's private state to the resource.

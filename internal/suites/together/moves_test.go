@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 type o = protocol.Object
@@ -185,6 +186,7 @@ func TestMoveChecksItsSourceBeforeTheShutdown(t *testing.T) {
 
 // TestGuestThatHAHasMovedSinceThePlan covers a rule or group that the apply changes before it gets to the guest.
 func TestGuestThatHAHasMovedSinceThePlan(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, each := range []layout{twoDisks, twoMounts} {
 		for seconds := 0; seconds <= 60; seconds += 5 {

@@ -39,6 +39,7 @@ var arrows = map[string][]string{
 	"seeds":        {},
 	"course":       {},
 	"destroying":   {},
+	"together":     {},
 	"remedies":     {},
 	"generated":    {},
 	"recovery":     {},
