@@ -21,7 +21,7 @@ import (
 )
 
 // Serve returns the protocol server of a provider. A request passes repeats, messages, decoys, replan,
-// clusters, claims, moves, nullargs and packed before it reaches the framework.
+// clusters, claims, moves, nullargs, packed and contexts before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	return repeats.Wrap(ctx, messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p))))
 }

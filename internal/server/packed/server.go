@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
+	"terraform-provider-proxmox/internal/server/contexts"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 )
 
@@ -29,7 +30,7 @@ func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	if !complete {
 		panic("the plugin framework serves no list resources or actions")
 	}
-	return &server{all, variantsOf(ctx, p)}
+	return &server{contexts.Wrap(all), variantsOf(ctx, p)}
 }
 
 func variantsOf(ctx context.Context, p provider.Provider) map[string]*variant {
