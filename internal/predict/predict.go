@@ -23,8 +23,8 @@ type prepared struct {
 	Steps
 	guest  Guest
 	copied []string
-	// staged are the new disks of an unfinished reinstall, and pendingStaged those of them that were never attached.
-	staged, pendingStaged []string
+	// staged are the new disks of an unfinished reinstall.
+	staged []string
 	// writes are the keys that the apply writes, with their new values.
 	writes map[string]Value
 	// unknownSlots are the slots in which it may write more.
@@ -78,8 +78,8 @@ type course struct {
 	settles   bool
 	recreates bool
 	// swaps is the number of disks that a VM's reinstall replaces. The other fields are like those of [Swap].
-	swaps                                     int
-	reuses, restores, copiesEFIDisk, keepsOld bool
+	swaps                             int
+	restores, copiesEFIDisk, keepsOld bool
 }
 
 // courses returns each way in which the apply can go.
@@ -110,7 +110,6 @@ func (p *prepared) courses() []course {
 	vary(min(g.Up.orCertain(), g.hotplugs("disk")), func(c *course) *bool { return &c.hotplugsDisks })
 	vary(No.Unless(g.Up != Yes && len(g.Pending) > 0), func(c *course) *bool { return &c.settles })
 	vary(p.Recreate.Happens, func(c *course) *bool { return &c.recreates })
-	vary(p.Swap.Reuses, func(c *course) *bool { return &c.reuses })
 	vary(p.Swap.Restores, func(c *course) *bool { return &c.restores })
 	vary(p.Swap.CopiesEFIDisk, func(c *course) *bool { return &c.copiesEFIDisk })
 	vary(p.Swap.KeepsOld, func(c *course) *bool { return &c.keepsOld })

@@ -16,11 +16,7 @@ func (p *prepared) discardStaged() {
 		}
 	}
 	for _, slot := range p.Swap.Staged {
-		volid := g.Volume(slot)
-		if volid != g.Current.Get(slot).Volume() && slices.Contains(p.Swap.Discarded, slot) {
-			p.pendingStaged = append(p.pendingStaged, volid)
-		}
-		if volid != "" {
+		if volid := g.Volume(slot); volid != "" {
 			p.staged = append(p.staged, volid)
 		}
 		g.set(slot, Value{})
@@ -28,7 +24,6 @@ func (p *prepared) discardStaged() {
 }
 
 // swapDisks detaches the disks that a VM's reinstall replaces, and returns the unused slots of all old disks.
-// Proxmox VE cannot delete a staged disk that is pending, so that becomes one of them.
 func (r *run) swapDisks() (old []string) {
 	c, swap := r.course, r.steps.Swap
 	detach := func(count int) (slots []string) {
@@ -40,10 +35,7 @@ func (r *run) swapDisks() (old []string) {
 	for _, volid := range r.steps.staged {
 		r.Deleted[volid] = Maybe // It is swapped in, or discarded.
 	}
-	if !c.reuses && !c.stops { // A stop attaches them.
-		old = detach(len(r.steps.pendingStaged))
-	}
-	old = append(old, r.unusedSlotsOf(swap.Old...)...)
+	old = r.unusedSlotsOf(swap.Old...)
 	if c.swaps == 0 {
 		return old
 	}

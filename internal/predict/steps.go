@@ -77,10 +77,8 @@ type Volume struct {
 type Swap struct {
 	// Least and Most limit the number of disks that are replaced.
 	Least, Most int
-	// Staged are the spare slots that an unfinished reinstall has filled, and Discarded those whose disks are not
-	// swapped in. Reuses tells whether these turn out to be from the planned source after all.
-	Staged, Discarded []string
-	Reuses            Fact
+	// Staged are the spare slots that an unfinished reinstall has filled.
+	Staged []string
 	// Old are the volumes that it has detached, and Originals those that the VM gets back if Restores holds.
 	Old, Originals []string
 	Restores       Fact

@@ -46,6 +46,9 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 	if !vmreinstall.HasStaged(config) && !a.Decided.RestoresOldDisks {
 		return swap, nil
 	}
+	if err := vmreinstall.CheckOldDisks(config); err != nil {
+		return swap, err
+	}
 	if err := a.TakeTurn(ctx); err != nil {
 		return swap, err
 	}

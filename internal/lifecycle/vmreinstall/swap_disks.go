@@ -93,21 +93,27 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	if own != nil && len(stale(own.Config())) == 0 {
 		return own, nil
 	}
-	// A pending disk cannot be deleted. Reverting makes it an unused volume, which is deleted at
-	// the end.
+	// A pending disk cannot be deleted. Reverting makes it an unused volume, which the record names
+	// in case the run ends there.
+	var reverted []string
 	_, err := lifecycle.Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
 		if len(pending) == 0 {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		swap, _ := SwapOf(config)
+		reverted = nil
 		for _, spare := range pending {
-			swap.addOld(codec.VolumeIn(config.Pending[spare]))
+			reverted = append(reverted, codec.VolumeIn(config.Pending[spare]))
 		}
+		swap.addOld(reverted...)
 		description, err := withMarker(config, swap.Marker(guest))
 		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := deleteReverted(ctx, c, guest, reverted); err != nil {
 		return nil, err
 	}
 	if own, err = c.Gate.Own(ctx, guest); err != nil {
@@ -115,6 +121,26 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	}
 	// A staged disk is a copy that the reinstall has made, and that the VM has never used.
 	return nil, lifecycle.DeleteVolumes(ctx, c, guest, own, lifecycle.DeletionsIn(own.Config(), stale(own.Config())...))
+}
+
+// deleteReverted deletes discarded disks that have become unused, and their names in the record, in one call.
+// They cannot wait for [FinishSwap], because PVE replicates an unused volume despite its replicate=0.
+func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
+	if len(volids) == 0 {
+		return nil
+	}
+	var tried proxmox.ConfigUpdate
+	t := lifecycle.NewTraces(c, guest)
+	before, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) (err error) {
+		swap, _ := SwapOf(own.Config())
+		swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return slices.Contains(volids, old) })
+		if tried, err = swap.Update(guest, own.Config()); err != nil {
+			return err
+		}
+		tried.Delete = lifecycle.UnusedSlotsOf(volids...)(own.Config())
+		return lifecycle.DeleteTraced(ctx, t, own, proxmox.AsUnused(volids...), tried)
+	})
+	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 
 // StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
@@ -215,17 +241,32 @@ func StagedVolumes(config *guestconfig.Config) (volids []string) {
 // HasStaged reports whether new disks are waiting to be swapped in.
 func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
+// CheckOldDisks rejects a swap that would replace a disk which the record does not name.
+func CheckOldDisks(config *guestconfig.Config) error {
+	swap, _ := SwapOf(config)
+	staged := stagedDisks(config)
+	for _, slot := range slices.Sorted(maps.Keys(staged)) {
+		if !slices.Contains(swap.Old, codec.VolumeIn(config.Wanted(slot))) {
+			return fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
+				"remove the new disk in slot %s in Proxmox VE and apply again", slot, staged[slot])
+		}
+	}
+	return nil
+}
+
 // SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
 // options of the disks that they replace. stopped is stored in the swap record.
 func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if err := CheckOldDisks(config); err != nil {
+			return proxmox.ConfigUpdate{}, err
+		}
 		swap, _ := SwapOf(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, spare := range stagedDisks(config) {
 			old, err := codec.ParseDisk(config.Wanted(slot))
-			if err != nil || !slices.Contains(swap.Old, old.Volume) {
-				return proxmox.ConfigUpdate{}, fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
-					"remove the new disk in slot %s in Proxmox VE and apply again", slot, spare)
+			if err != nil {
+				return proxmox.ConfigUpdate{}, err
 			}
 			update.Set[slot] = withVolume(old, codec.VolumeIn(config.Wanted(spare)))
 			update.Delete = append(update.Delete, spare)

@@ -164,10 +164,6 @@ func (d *vmDraft) planSwap() {
 		switch {
 		case vmreinstall.IsStaged(d.Device(slot)):
 			swap.Staged = append(swap.Staged, slot)
-			swap.Reuses = predict.No.Unless(isOpen)
-			if !d.usesStagedDisk(d.Change, slot) {
-				swap.Discarded = append(swap.Discarded, slot)
-			}
 		case isOpen && guestconfig.DiskSlots.Has(slot):
 			swap.Most++
 		case r.ReplacesDisks(d.Plan) && settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
