@@ -29,7 +29,7 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.expectReady(ctx); err != nil {
 		return err
 	}
-	if mayReboot := a.Unprovisioned && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
+	if mayReboot := !a.State.Provisioned() && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
 		return nil
 	}
 	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.

@@ -25,7 +25,7 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	}
 	isPending := func(key string, holds predict.Fact) bool { return key != guests.BootKey && after.Pending[key] == holds }
 	certain := c.changedAttributes(func(key string) bool { return isPending(key, predict.Yes) })
-	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) && before.Pending[key] == predict.No })
+	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) })
 	isListed := len(certain)+len(possible) > 0
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
