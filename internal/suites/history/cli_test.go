@@ -49,6 +49,8 @@ type plan struct {
 	// prior is the refreshed state, and seen what the storages had during the plan.
 	prior state
 	seen  []pvelab.Volume
+	// moves counts the migrations before the plan.
+	moves int
 	// circumstances has what the judge knows of each resource beside the plan.
 	circumstances map[string]circumstances
 	// predicted has what the provider predicts of each resource, here and during the apply.
@@ -125,6 +127,8 @@ func (w *world) plan(config configuration, s step) *plan {
 	server := w.startProvider(w.transport, s.OtherToken)
 	p := &plan{config: config, changes: map[string]*protocol.Saved{}, prior: state{}, seen: w.lab.Volumes(), failed: map[string]bool{}}
 	p.circumstances, p.predicted, p.createsFirst = map[string]circumstances{}, map[string]*predictions.Recorder{}, w.history.CreateFirst
+	p.moves = len(w.lab.NodeChanges())
+	w.noteRoundTrips()
 	for address := range config {
 		p.prior[address] = instance{Resource: server.Manage(w.t, typeOf(address))}
 	}

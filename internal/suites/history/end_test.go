@@ -212,12 +212,45 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })
-		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.killedReplicating[g.vmid] {
-			w.counts[abandonedJob]++
+		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.excuseForJobOf(g) != "" {
+			w.counts[w.excuseForJobOf(g)]++
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+m[1], nil) })
 		}
 	}
 	return w.isEnding && w.applyRemedies(p) || followed
+}
+
+// reroutedJob is the limit that templates/guides/high-availability.md lists.
+const reroutedJob = "excuses: a replicated guest went over two other nodes and back between two refreshes"
+
+// noteRoundTrips finds such guests. Their job may have its old ID and source with another target, just like one
+// that an operator has deleted and created again.
+func (w *world) noteRoundTrips() {
+	routes := map[int][]string{}
+	for _, move := range w.lab.NodeChanges()[w.seenMoves:] {
+		routes[move.VMID] = append(routes[move.VMID], move.From)
+	}
+	for vmid, route := range routes {
+		g := w.now.guests[vmid]
+		if g == nil || g.facts["replication"] == "" || !slices.Contains(route, g.node) {
+			continue
+		}
+		trip := route[slices.Index(route, g.node):]
+		if slices.Sort(trip); len(slices.Compact(trip)) > 2 {
+			w.circled[vmid] = true
+		}
+	}
+}
+
+// excuseForJobOf returns why the provider may take a job that it has created for an operator's, or "".
+func (w *world) excuseForJobOf(g *guest) string {
+	switch {
+	case w.killedReplicating[g.vmid]:
+		return abandonedJob
+	case w.circled[g.vmid]:
+		return reroutedJob
+	}
+	return ""
 }
 
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.

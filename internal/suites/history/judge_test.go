@@ -26,6 +26,9 @@ type run struct {
 }
 
 func (r *run) judge() {
+	if !r.step.NoRefresh && !r.network.isKilled() {
+		r.seenMoves = r.plan.moves
+	}
 	r.excuseRestoredTwins()
 	r.checkUnmanaged()
 	r.checkContents()

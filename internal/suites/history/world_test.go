@@ -108,6 +108,10 @@ type memory struct {
 	outlived map[string][]pvelab.Volume
 	// killedReplicating has the VMIDs of the guests whose change of replication was killed.
 	killedReplicating map[int]bool
+	// seenMoves counts the migrations before the last refresh that was saved, and circled has the VMIDs of
+	// [world.noteRoundTrips].
+	seenMoves int
+	circled   map[int]bool
 	// ranIn has the system disks in which each command was sent.
 	ranIn map[string][]int
 	// hooks has the before_command and after_command of members, as they were sent.
@@ -180,7 +184,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
-			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{},
+			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
 			origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{},
 		},
