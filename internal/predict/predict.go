@@ -54,7 +54,7 @@ func prepare(start Guest, steps Steps) *prepared {
 			value = value.Without("size") // Proxmox VE reads it from the other volume.
 		}
 		if !value.IsSame(g.Wanted.Get(key)) || !value.IsKnown() && slices.Contains(wanted.written, key) {
-			p.writes[key] = value
+			p.writes[key] = g.withCurrentSize(key, value)
 		}
 	}
 	if p.unknownSlots = wanted.opened[len(g.Wanted.opened):]; len(p.unknownSlots) > 0 {
@@ -67,6 +67,24 @@ func prepare(start Guest, steps Steps) *prepared {
 		}
 	}
 	return p
+}
+
+// withCurrentSize corrects the size in a value that is written over a disk's pending options. A resize leaves the old
+// size there, and Proxmox VE reads it from the volume at the next write.
+func (g *Guest) withCurrentSize(key string, value Value) Value {
+	current := g.Current.Get(key)
+	keepsVolume := value.Volume() != "" && value.Volume() == current.Volume()
+	if !guestconfig.DiskSlots.Has(key) || g.Pending[key] == No || !keepsVolume {
+		return value
+	}
+	size, isKnown := current.Property("size")
+	if !isKnown {
+		return value.Without("size")
+	}
+	if written, _ := value.Property("size"); size == "" || written == size {
+		return value
+	}
+	return value.withProperty("size", size)
 }
 
 // course is one way in which an apply can go.

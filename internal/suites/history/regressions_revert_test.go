@@ -117,3 +117,10 @@ func TestThreeFailedUpdatesLeaveNoVolume(t *testing.T) {
 		revert,
 	}, Obstacles: []outcome{unknown}})
 }
+
+func TestPendingOptionKeepsTheSizeFromBeforeAFailedResize(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: withPendingOption(
+		step{Edits: []edit{set("proxmox_vm.a", "disks.scsi0.size_gib", 4)}, Troubles: []trouble{{Is: callFails, After: 1}}, Want: failed + "Cannot update VM"},
+		step{Edits: []edit{set("proxmox_vm.a", "disks.scsi0.size_gib", nil), set("proxmox_vm.a", "disks.scsi0.backup", false)}, Want: succeeded},
+	)})
+}
