@@ -99,7 +99,7 @@ resource "proxmox_vm" "web" {
 }
 
 // TestKeptGuestStaysUntilItsSuccessorServes also covers the record of a successor that had no VMID yet. Each later destroy
-// comes before the successor's plan and update, which is the least that the CLI may show it.
+// comes before the successor's update.
 func TestKeptGuestStaysUntilItsSuccessorServes(t *testing.T) {
 	t.Parallel()
 	for _, resource := range []string{vmType, containerType} {
@@ -129,6 +129,11 @@ func TestKeptGuestStaysUntilItsSuccessorServes(t *testing.T) {
 					refused.Applying.Single(t, keptForSuccessor, "status 503")
 					time.Sleep(time.Minute)
 				}
+				lab.NextRun(t)
+				green.Save(t, step) // This time the plan learns the successor's VMID.
+				removal = blue.Save(t, protocol.Step{})
+				lab.Restart(t)
+				removal.Apply(t).Single(t, keptForSuccessor, fmt.Sprint(firstVMID+1), "status 503")
 				wantNoStop(t, lab.Lab, firstVMID)
 				serves.Store(true)
 				if said := blue.Run(t, protocol.Step{}).Applying; blue.State != nil {

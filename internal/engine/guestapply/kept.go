@@ -39,8 +39,8 @@ func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successo
 	return s.whyNotServing(ctx, found.Config, guest)
 }
 
-// whyNamesakesAreNotReady tests a successor that was recorded before it had a VMID. Any managed guest with its name may be
-// the one, so all have to be ready.
+// whyNamesakesAreNotReady tests a successor that was recorded before it had a VMID, and that the plan has not seen.
+// Any managed guest with its name may be the one, so all have to be ready.
 func (s *succession) whyNamesakesAreNotReady(ctx context.Context, guest guests.Successor) string {
 	if guest.Name == "" {
 		return "Its name was not known in the plan, so check it yourself"
@@ -52,7 +52,7 @@ func (s *succession) whyNamesakesAreNotReady(ctx context.Context, guest guests.S
 	if len(namesakes) == 0 {
 		return reasonNotCreated
 	}
-	guest.WaitFor = cmp.Or(guest.WaitFor, s.State.WaitFor())
+	guest.WaitFor, guest.IsUnchecked = cmp.Or(guest.WaitFor, s.State.WaitFor()), true
 	for _, config := range namesakes {
 		if reason := s.whyNotServing(ctx, config, guest); reason != "" {
 			return reason
@@ -98,7 +98,8 @@ func (s *succession) whyNotServing(ctx context.Context, config *guestconfig.Conf
 		return reasonStopped
 	}
 	_, tags := records.SplitTags(config.Wanted(guests.TagsName))
-	if isUnchecked := guest.VMID == 0 && tags.Checks != ""; isUnchecked || tags.NotReady {
+	wasCheckedAtCreation := guest.Name == s.name && tags.Group == guests.PolicyOf(s.State).Group
+	if isDue := guest.IsUnchecked && !wasCheckedAtCreation && tags.Checks != ""; isDue || tags.NotReady {
 		member := proxmox.Guest{Kind: s.kind.Kind, VMID: config.VMID, Node: config.Node}
 		if err := s.groups.CheckSuccessor(ctx, s.Client, s.policy().Checks, member, tags); err != nil {
 			return "It has not passed the checks of rolling_update: " + err.Error()

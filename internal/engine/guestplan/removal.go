@@ -21,8 +21,8 @@ type guestName struct {
 }
 
 var (
-	// plannedWaits has the wait_for of each guest that the run has planned.
-	plannedWaits runfacts.Map[guestName, string]
+	// plannedGuests has the guests that the run has planned, with the identity of their state.
+	plannedGuests runfacts.Map[guestName, guests.Successor]
 	// plannedCreates has the guests that the run creates.
 	plannedCreates runfacts.Set[guestName]
 )
@@ -36,29 +36,38 @@ func (d *Draft) announceToKept() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		plannedCreates.Add(d.Client.Facts, guest)
 	}
-	plannedWaits.Put(d.Client.Facts, guest, d.Plan.WaitFor())
+	plannedGuests.Put(d.Client.Facts, guest, guests.Successor{VMID: d.State.VMID(), UID: d.State.UID(), WaitFor: d.Plan.WaitFor()})
+}
+
+// asPlanned returns a recorded successor with what the plan of a guest with its name shows, and whether there is such a plan.
+func asPlanned(ctx context.Context, r *guests.Resource, recorded guests.Successor) (_ guests.Successor, isPlanned bool) {
+	var planned guests.Successor
+	tfbase.AwaitOtherPlans(ctx, r.Data, func() bool {
+		planned, isPlanned = plannedGuests.Get(r.Data.Facts, guestName{r.Kind, recorded.Name})
+		return isPlanned
+	})
+	recorded.WaitFor = cmp.Or(planned.WaitFor, recorded.WaitFor)
+	if wasCreatedSince := recorded.VMID == 0 && planned.VMID != 0; wasCreatedSince && recorded.Name != "" {
+		recorded.VMID, recorded.UID, recorded.IsUnchecked = planned.VMID, planned.UID, true
+	}
+	return recorded, isPlanned
 }
 
 // planRemoval tells the destroy of a guest that has left the configuration what becomes of the successors that an earlier
 // apply has kept it for, and warns of those that stay.
 func planRemoval(ctx context.Context, r *guests.Resource, state settings.Document, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	diags, facts := &resp.Diagnostics, r.Data.Client.Facts
+	diags := &resp.Diagnostics
 	if r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, req.Private, diags) {
 		return
 	}
 	var keptFor []guests.Successor
 	created := []string{}
-	for _, successor := range guests.PrivateKeptFor.Get(ctx, req.Private, diags) {
-		name := guestName{r.Kind, successor.Name}
-		isPlanned := tfbase.AwaitOtherPlans(ctx, r.Data, func() bool {
-			waitFor, isSeen := plannedWaits.Get(facts, name)
-			successor.WaitFor = cmp.Or(waitFor, successor.WaitFor)
-			return isSeen
-		})
+	for _, recorded := range guests.PrivateKeptFor.Get(ctx, req.Private, diags) {
+		successor, isPlanned := asPlanned(ctx, r, recorded)
 		if !isPlanned && r.Data.IsDestroyed("guest", strconv.Itoa(successor.VMID)) {
 			continue
 		}
-		isCreated := plannedCreates.Has(facts, name)
+		isCreated := plannedCreates.Has(r.Data.Facts, guestName{r.Kind, successor.Name})
 		if isCreated {
 			created = append(created, successor.Name)
 		}

@@ -17,6 +17,8 @@ type Successor struct {
 	UID     string `json:"uid"`
 	Name    string `json:"name"`
 	WaitFor string `json:"wait_for,omitempty"`
+	// IsUnchecked is set if it was recorded before its creation, so that no destroy has run the checks of its group.
+	IsUnchecked bool `json:"unchecked,omitempty"`
 }
 
 // Describe names the guest in a message.
