@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -79,6 +80,7 @@ func (s *realmSync) run(scope string) error {
 	if directory.Down {
 		return fail("Connection refused")
 	}
+	directory = s.withValidNames(directory, scope)
 	if scope != "groups" {
 		s.users(directory)
 	}
@@ -86,6 +88,34 @@ func (s *realmSync) run(scope string) error {
 		s.groups(directory)
 	}
 	return nil
+}
+
+var (
+	syncedUserName  = regexp.MustCompile(`^[^\s:/]+$`)
+	syncedGroupName = regexp.MustCompile(`^[\w.-]+$`)
+)
+
+// withValidNames leaves out the users and groups that PVE cannot store, and logs them. It reads the users in every scope.
+func (s *realmSync) withValidNames(directory Directory, scope string) Directory {
+	valid := Directory{Groups: map[string][]string{}}
+	for _, name := range directory.Users {
+		switch id := name + "@" + s.realm; {
+		case len(id) > 64:
+			s.log("user name '%s' is too long (%d > 64)", id, len(id))
+		case !syncedUserName.MatchString(name):
+			s.log("value '%s' does not look like a valid user name", id)
+		default:
+			valid.Users = append(valid.Users, name)
+		}
+	}
+	for _, name := range sortedKeys(directory.Groups) {
+		if syncedGroupName.MatchString(name) {
+			valid.Groups[name] = directory.Groups[name]
+		} else if scope != "users" {
+			s.log("group name '%s-%s' contains invalid characters", name, s.realm)
+		}
+	}
+	return valid
 }
 
 // vanish handles a user or group that the directory lacks, and reports whether it is to be deleted.

@@ -290,6 +290,7 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 			CloudInitError *string `json:"cloud_init_error"`
 			SkipCloudInit  *bool   `json:"skip_cloud_init"`
 			Frozen         *bool   `json:"frozen"`
+			Halted         *string `json:"halted"`
 			RefuseUnplug   *bool   `json:"refuse_unplug"`
 			FailNICPlugs   *int    `json:"fail_nic_plugs"`
 
@@ -315,6 +316,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		}
 		if err == nil && body.FailNICPlugs != nil {
 			a.lab.faults.FailNICPlugs(vmid, *body.FailNICPlugs)
+		}
+		if err == nil && body.Halted != nil {
+			err = a.lab.faults.HaltVM(vmid, *body.Halted)
 		}
 		if err == nil && body.Frozen != nil {
 			a.lab.faults.FreezeGuest(vmid, *body.Frozen)

@@ -3,6 +3,7 @@ package pvelab
 import (
 	"context"
 	"fmt"
+	"html"
 	"net/http"
 	"regexp"
 	"slices"
@@ -69,6 +70,8 @@ type Fault struct {
 	Status int    `json:"status,omitempty"`
 	Text   string `json:"text,omitempty"`
 	After  bool   `json:"after,omitempty"`
+	// Foreign makes that response a reverse proxy's own page, with Text as its title.
+	Foreign bool `json:"foreign,omitempty"`
 	// Hold withholds the response, after the request has taken effect, until [Faults.Release] or
 	// [Faults.Remove] is called.
 	Hold bool `json:"hold,omitempty"`
@@ -266,6 +269,10 @@ func (c *callFault) after(ctx context.Context, resp *response) *response {
 // errorResponse returns the response that the fault specifies. Errors from pveproxy itself (502 and
 // above) have no body.
 func (c *callFault) errorResponse() *response {
+	if c.Foreign {
+		page := "<html><head><title>" + html.EscapeString(c.Text) + "</title></head></html>"
+		return &response{status: c.Status, contentType: "text/html", body: []byte(page), final: true}
+	}
 	if c.Status >= http.StatusBadGateway {
 		return emptyResponse(c.Status, c.Text)
 	}

@@ -50,6 +50,8 @@ type guestProcess struct {
 	// booted is when the operating system started to boot. After a reset it is later than started.
 	booted time.Time
 	paused bool
+	// halted is the state in which QEMU has halted the VM by itself, such as "io-error", or "".
+	halted string
 	// silent is set while QEMU starts or quits for a backup, and does not respond.
 	silent bool
 	// agent reports whether the process was started with an agent device.

@@ -199,7 +199,9 @@ func listVMs(c *call) (any, error) {
 const bootTime = 11500 * time.Millisecond
 
 // isUp reports whether the guest's operating system is running.
-func (l *Lab) isUp(g *guest) bool { return g.run != nil && !g.run.paused && l.untilUp(g) <= 0 }
+func (l *Lab) isUp(g *guest) bool {
+	return g.run != nil && !g.run.paused && g.run.halted == "" && l.untilUp(g) <= 0
+}
 
 // agentResponds reports whether the guest's agent responds.
 func (l *Lab) agentResponds(g *guest) bool { return l.isUp(g) && g.run.agent && !l.isAgentMuted(g) }

@@ -86,7 +86,7 @@ func (c *call) agent() (*guest, error) {
 // pingWait returns how long a ping of the agent takes: until the agent responds or the ping times
 // out.
 func (l *Lab) pingWait(g *guest) time.Duration {
-	if !g.run.agent || g.run.paused || l.isAgentMuted(g) {
+	if !g.run.agent || g.run.paused || g.run.halted != "" || l.isAgentMuted(g) {
 		return pingTimeout
 	}
 	return min(pingTimeout, l.untilUp(g))

@@ -420,7 +420,7 @@ var (
 		if g.inPrelaunch() {
 			l.bootSystem(g)
 		}
-		g.run.paused = false
+		g.run.paused, g.run.halted = false, ""
 	})
 )
 

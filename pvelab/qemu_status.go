@@ -91,7 +91,25 @@ func (g *guest) qmpStatus() string {
 	if g.run != nil && g.run.paused {
 		return "paused"
 	}
+	if g.isHalted() {
+		return g.run.halted
+	}
 	return g.status()
+}
+
+func (g *guest) isHalted() bool { return g.run != nil && g.run.halted != "" }
+
+// HaltVM has QEMU halt a running VM until it is resumed or stopped. state is QEMU's name for the cause, such as
+// "io-error" on a full storage.
+func (f *Faults) HaltVM(vmid int, state string) error {
+	f.lab.mu.Lock()
+	defer f.lab.mu.Unlock()
+	g := f.lab.guests[vmid]
+	if g == nil || g.kind != "qemu" || g.run == nil {
+		return fmt.Errorf("no running VM %d", vmid)
+	}
+	g.run.halted = state
+	return nil
 }
 
 func (g *guest) name() string {

@@ -148,7 +148,9 @@ func (r *response) to(req *http.Request, clock *Clock) (*http.Response, error) {
 	case fateSend:
 	}
 	reason, _, _ := strings.Cut(r.reason, "\n")
-	header := http.Header{"Date": {clock.Now().UTC().Format(http.TimeFormat)}, "Server": {"pve-api-daemon/3.0"}}
+	header := http.Header{
+		"Date": {clock.Now().UTC().Format(http.TimeFormat)}, "Server": {"pve-api-daemon/3.0"}, "Cache-Control": {"max-age=0"}, "Pragma": {"no-cache"},
+	}
 	if r.contentType != "" {
 		header.Set("Content-Type", r.contentType)
 	}

@@ -109,7 +109,9 @@ func (e *UnreachableError) hidesJob(job string) bool {
 	})
 }
 
-func isSilence(err error) bool { return apierrors.IsUnavailable(err) && !apierrors.IsNoQuorum(err) }
+func isSilence(err error) bool {
+	return apierrors.IsUnavailable(err) && !apierrors.IsNoQuorum(err) && !apierrors.IsProxyRefusal(err)
+}
 
 // attest returns the result of a fence whose target cannot be reached, for the given cause.
 func attest(ctx context.Context, c *proxmox.Client, f Request, cause *UnreachableError) (Proof, error) {

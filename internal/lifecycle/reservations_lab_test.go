@@ -319,3 +319,23 @@ func TestReservationAtEndOfRangeIsNamed(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+// TestConfiguredVMIDsLeaveFewReservations begins with the entries that an earlier release has left.
+func TestConfiguredVMIDsLeaveFewReservations(t *testing.T) {
+	t.Parallel()
+
+	b := newIDs(t, "9.2")
+	c := b.process(t, nil)
+	for vmid := 20001; vmid <= 20020; vmid++ {
+		pvetest.NoError(t, c.Pools.Create(t.Context(), records.Reservation("terraform", vmid), ""))
+	}
+	for vmid := 20020; vmid < 20032; vmid++ {
+		_, err := CreateClone(t.Context(), b.process(t, nil), CloneSpec{
+			TemplateNode: "pve1", Template: template, Name: "web", UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform", VMID: vmid,
+		})
+		pvetest.NoError(t, err)
+		if left := entries(t, c); len(left) > keptEntries || !slices.Contains(left, vmid) {
+			t.Fatalf("after VM %d, the reservations are %v", vmid, left)
+		}
+	}
+}

@@ -130,7 +130,7 @@ func (a reply) write(w http.ResponseWriter) {
 		content, _ := json.Marshal(map[string]any{"data": nil, "message": a.text + "\n", "errors": a.params})
 		body = string(content)
 	}
-	if a.status == http.StatusUnauthorized {
+	if a.status == http.StatusUnauthorized || a.status >= http.StatusBadGateway {
 		body = ""
 	}
 	_, _ = fmt.Fprintf(buffer, "HTTP/1.1 %d %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", a.status, reason, len(body), body)

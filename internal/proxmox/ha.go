@@ -36,9 +36,10 @@ type HAManaged struct {
 
 // HAStatus is the manager's view of its resources, by ID ("vm:101").
 type HAStatus struct {
-	// Quorate is set if the responding node has quorum.
-	Quorate  bool
-	Services map[string]HAResource
+	// Responder is the responding node, and Quorate is set if that has quorum.
+	Responder string
+	Quorate   bool
+	Services  map[string]HAResource
 	// Nodes is the number of nodes that the manager knows. It is 0 until its first round.
 	Nodes int
 	// InMaintenance lists the nodes that the manager empties, and gives no guests.
@@ -140,7 +141,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 	for _, e := range entries {
 		switch e.Type {
 		case "quorum":
-			s.Quorate = bool(e.Quorate)
+			s.Responder, s.Quorate = e.Node, bool(e.Quorate)
 		case "fencing":
 			s.Disarmed = strings.HasPrefix(e.Armed, "disarm")
 		case "lrm":

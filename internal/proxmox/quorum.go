@@ -3,7 +3,9 @@ package proxmox
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,14 +115,51 @@ func (c *Client) checkMembership(ctx context.Context, on wire.Endpoint) (wire.Me
 	case apierrors.IsPermission(err) && want != "":
 		return m, fmt.Errorf("cannot determine which cluster %s belongs to without Sys.Audit on /: %w", on.Host, err)
 	case apierrors.IsPermission(err):
+		m.Identify = identifier(on, at("nodes"), responderOfNodes)
 		err = c.countNodes(bounded, on, &m)
 	case err == nil:
+		m.Responder, m.Identify = status.responder(), identifier(on, path, ClusterStatus.responder)
 		err = c.readStatus(bounded, status, on, &m)
 	}
 	if err != nil && ctx.Err() == nil && bounded.Err() != nil {
 		err = &apierrors.ConnectionError{Method: http.MethodGet, Path: path.String(), Endpoint: on.Host, Err: err}
 	}
 	return m, err
+}
+
+// identifier returns a [wire.Membership.Identify] that reads path.
+func identifier[T any](on wire.Endpoint, path wire.Route, responder func(T) wire.Responder) func(context.Context) (wire.Responder, error) {
+	return func(ctx context.Context) (wire.Responder, error) {
+		var response T
+		err := on.Get(wire.Guarded(ctx), path, &response)
+		return responder(response), err
+	}
+}
+
+func (s ClusterStatus) responder() (found wire.Responder) {
+	for _, node := range s.Nodes {
+		if node.Local {
+			found.Name = node.Name
+		}
+		if !node.Online {
+			found.Offline = append(found.Offline, node.Name)
+		}
+	}
+	slices.Sort(found.Offline)
+	return found
+}
+
+// responderOfNodes serves a token without Sys.Audit on /, which can only tell the majority from a node outside it.
+func responderOfNodes(listed []Node) wire.Responder {
+	nodes := nodeStatuses{}
+	for _, node := range listed {
+		nodes[node.Node] = node.Status
+	}
+	found := wire.Responder{Offline: nodes.offline()}
+	if len(nodes) == 1 || !nodes.majorityOnline() {
+		found.Name = "a node of the minority"
+	}
+	return found
 }
 
 // readStatus trusts a status that reports no quorum, and verifies any other against the HA status,
@@ -130,6 +169,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	if _, known := c.quorum.standalone.Load(on.Host); status.Quorate && (status.Name != "" || !known) {
 		var live HAStatus
 		err := on.Get(ctx, at("cluster", "ha", "status", "current"), &live)
+		m.HasOtherResponder = live.Responder != "" && live.Responder != m.Name
 		switch _, responded := apierrors.AsResponse(err); {
 		case err != nil && (!responded || apierrors.CanRetryRead(err)):
 			return err
@@ -138,7 +178,7 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 		case !live.Quorate:
 			m.NoQuorum = &apierrors.NoQuorumError{Endpoint: on.Host, NoCorosync: true}
 			return nil
-		case status.Name == "":
+		case status.Name == "" && !m.HasOtherResponder:
 			c.quorum.standalone.Store(on.Host, true)
 		}
 	}
@@ -147,11 +187,6 @@ func (c *Client) readStatus(ctx context.Context, status ClusterStatus, on wire.E
 	}
 	if unchecked {
 		return c.countNodes(ctx, on, m)
-	}
-	for _, node := range status.Nodes {
-		if !node.Online {
-			m.Offline = append(m.Offline, node.Name)
-		}
 	}
 	if !status.Quorate {
 		all := len(status.Nodes)
@@ -169,11 +204,7 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 	if err != nil {
 		return err
 	}
-	for node, status := range nodes {
-		if status == nodeOffline {
-			m.Offline = append(m.Offline, node)
-		}
-	}
+	m.Offline = nodes.offline()
 	if _, known := c.quorum.standalone.Load(on.Host); len(nodes) == 1 && !known {
 		var guests []Resource
 		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
@@ -272,6 +303,11 @@ func (n nodeStatuses) online() int {
 		}
 	}
 	return max(1, count)
+}
+
+// offline returns the nodes that the responding one has lost, sorted.
+func (n nodeStatuses) offline() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(n)), func(node string) bool { return n[node] != nodeOffline })
 }
 
 func (n nodeStatuses) majorityOnline() bool { return 2*n.online() > len(n) }

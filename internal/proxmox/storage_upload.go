@@ -89,6 +89,9 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 			volume, err = s.stored(ctx, u)
 			return false, err
 		}
+		if apierrors.IsTooLargeForProxy(err) {
+			return false, err
+		}
 		if !apierrors.IsLostResponse(err) && !apierrors.IsDirectoryMissing(err) {
 			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
@@ -109,9 +112,9 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreError) error {
 	return s.c.RunHeavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
-		if _, responded := apierrors.AsResponse(err); !responded || apierrors.IsLostResponse(err) {
-			failed.Refused = false
-		}
+		_, responded := apierrors.AsResponse(err)
+		isRefused := responded && !apierrors.IsLostResponse(err) || apierrors.IsTooLargeForProxy(err)
+		failed.Refused = failed.Refused && isRefused
 		if err == nil {
 			_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{Progress: u.Progress})
 		}

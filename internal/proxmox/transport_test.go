@@ -83,7 +83,7 @@ func TestNonAPIResponseIsAnError(t *testing.T) {
 	if err := c.Pools.Create(t.Context(), "x", ""); !apierrors.IsLostResponse(err) {
 		t.Errorf("HTML response to a mutation: got %v, want a lost response", err)
 	}
-	if _, err := c.Nodes.List(t.Context()); err == nil || !strings.Contains(err.Error(), "not a valid PVE API response") {
+	if _, err := c.Nodes.List(t.Context()); err == nil || !strings.Contains(err.Error(), "a proxy responded in place of Proxmox VE, with the status 200") {
 		t.Errorf("HTML response to a read: got %v, want an invalid response error", err)
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/pvelab"
 )
 
 // Run runs every scenario with the courses of the given kinds, on each PVE version that supports
@@ -129,26 +129,30 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkLostResponses drops each request and each response of every change.
+// checkLostResponses loses each request and each response of every change, in each way. A short run has only
+// closed connections, and the page that looks most like PVE's own error.
 func checkLostResponses(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
 		steps := []protocol.Object{c.Config, nil}
 		if len(c.changes) > 0 {
 			steps = []protocol.Object{c.Config, With(c.Config, c.changes[0]), nil}
 		}
-		for _, drop := range []pvelab.Drop{pvelab.DropBefore, pvelab.DropAfter} {
+		for _, loss := range labtest.Losses() {
+			if testing.Short() && loss.Status != 0 && loss != (labtest.Loss{Status: http.StatusNotFound}) {
+				continue
+			}
 			fired := 0 // Not every step uses every method.
 			for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
 				object := lab.Manage(t, c.Kind)
 				for _, config := range steps {
-					fault, err := lab.Faults().Add(pvelab.Fault{Method: method, Path: ".*", Drop: drop})
+					fault, err := lab.Faults().Add(loss.Of(method, ".*"))
 					protocol.Must(t, err)
 					diagnostics := object.Apply(t, config)
 					fired += lab.Faults().Hits(fault)
 					lab.Faults().Remove(fault)
 					lab.NextRun(t)
-					if len(diagnostics.Errors()) != 0 && drop == pvelab.DropAfter {
-						t.Errorf("%s %s: %s", method, drop, diagnostics)
+					if len(diagnostics.Errors()) != 0 && loss.After {
+						t.Errorf("%s %s: %s", method, loss, diagnostics)
 					}
 					if config != nil || object.State != nil {
 						Settle(t, lab, object, config)
@@ -156,7 +160,7 @@ func checkLostResponses(t *testing.T, chosen []Course) {
 				}
 			}
 			if fired == 0 {
-				t.Errorf("no connection was dropped %s a call", drop)
+				t.Errorf("there was no %s", loss)
 			}
 		}
 	})

@@ -256,18 +256,9 @@ func IsConnection(err error) bool {
 	return errors.As(err, &e)
 }
 
-// IsGateway reports whether a status comes from a proxy that got no response. That is either a
-// proxy in front of PVE, or PVE's own between nodes, which uses the AnyEvent library's codes: 595
-// for no connection, and 596 to 599 for one that failed later.
-func IsGateway(status int) bool {
-	switch status {
-	case StatusNoConnection, 596, 597, 598, 599,
-		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return true
-	default:
-		return false
-	}
-}
+// IsGateway reports whether a status comes from PVE's own proxy, which got no response from a node or daemon.
+// It uses the AnyEvent library's codes: 595 for no connection, and 596 to 599 for one that failed later.
+func IsGateway(status int) bool { return status >= StatusNoConnection && status <= 599 }
 
 // StatusNoConnection means that PVE's proxy could not connect to the target node, so nothing has
 // started.

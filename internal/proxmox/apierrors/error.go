@@ -107,7 +107,7 @@ func (e *InterruptedError) Error() string {
 func (e *InterruptedError) Unwrap() error { return e.Err }
 
 // ConnectionError reports that a request got no response: the endpoint was unreachable, or the
-// response to a read was cut off.
+// response to a read was cut off or is a proxy's own.
 type ConnectionError struct {
 	Method, Path string
 	// Endpoint is the host and port that the request was for.
@@ -118,6 +118,9 @@ type ConnectionError struct {
 }
 
 func (e *ConnectionError) Error() string {
+	if errors.As(e.Err, new(*ProxyError)) {
+		return fmt.Sprintf("%s %s at %s: %v", e.Method, e.Path, e.Endpoint, e.Err)
+	}
 	what := "cannot reach"
 	if e.Sent {
 		what = "lost the connection to"
@@ -176,9 +179,16 @@ type NoQuorumError struct {
 	Counted bool
 	// NoCorosync is set if the node does not know which nodes it can reach.
 	NoCorosync bool
+	// IsBalanced is set if several nodes respond at the endpoint while some are offline. The node that
+	// responds to the next request may then be one without quorum.
+	IsBalanced bool
 }
 
 func (e *NoQuorumError) Error() string {
+	if e.IsBalanced {
+		return fmt.Sprintf("several nodes respond at %s, as behind a load balancer, and the cluster has lost contact with %s, "+
+			"so a response may come from a node that has no quorum", e.Endpoint, strings.Join(e.Offline, ", "))
+	}
 	if e.NoCorosync {
 		return fmt.Sprintf("the node at %s has no quorum: it belongs to a cluster, but corosync does not appear to be running on it", e.Endpoint)
 	}

@@ -83,7 +83,7 @@ func TestPredicates(t *testing.T) {
 		{text(595, "No route to host"), "Unavailable NotBegun transient"},
 		{text(596, "Connection timed out"), "Unavailable transient"},
 		{text(599, "Too many redirections"), "Unavailable transient"},
-		{text(503, "Service Unavailable"), "Unavailable transient"},
+		{&ConnectionError{Sent: true, Err: &ProxyError{Status: 404}}, "Unavailable transient"},
 		{text(401, "Authentication failed!"), "Unauthorized"},
 		{text(500, "got no worker upid - start worker failed"), "NoWorker"},
 		{text(500, "failed to read from command socket: Interrupted system call"), "transient"},

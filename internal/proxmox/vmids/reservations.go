@@ -39,8 +39,14 @@ type reservations struct {
 	mu sync.Mutex
 	// disabled is set once PVE has rejected an entry for lack of a privilege.
 	disabled bool
+	// refusals counts the entries for which a proxy has responded with a refusal.
+	refusals int
 	// latest contains the entries as last listed.
 	latest []int
+	// seen contains the entries that reservations of configured VMIDs have found or created, above pruned, the last
+	// one deleted.
+	seen   []int
+	pruned int
 	// bases counts the reservations in progress, by the entry that each is compared with.
 	bases map[int]int
 }
@@ -48,6 +54,8 @@ type reservations struct {
 const (
 	// reservationsKept is the number of entries that may accumulate before lower ones are deleted.
 	reservationsKept = 8
+	// maxRefusals is the number of VMIDs that are skipped because a proxy has refused their entries.
+	maxRefusals = 3
 	// maxPoolDepth is PVE's limit on nesting pools.
 	maxPoolDepth = 3
 )
@@ -114,7 +122,7 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 	err := l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment)
 	switch {
 	case err == nil:
-	case apierrors.IsExists(err), apierrors.IsLostResponse(err):
+	case apierrors.IsExists(err), apierrors.IsLostResponse(err) && !l.isRefusedByProxy(err):
 		return false, nil, nil
 	case apierrors.IsPermission(err):
 		l.mu.Lock()
@@ -141,6 +149,17 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 	return vmid == highest(now) || base != 0 && slices.Contains(now, base), now, nil
 }
 
+// isRefusedByProxy reports whether a proxy keeps refusing entries, which would use up the whole range.
+func (l *reservations) isRefusedByProxy(err error) bool {
+	if !apierrors.IsProxyRefusal(err) {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refusals++
+	return l.refusals > maxRefusals
+}
+
 // list reads the entries.
 func (l *reservations) list(ctx context.Context) ([]int, error) {
 	pools, err := l.cluster.Pools(ctx)
@@ -163,14 +182,35 @@ func (l *reservations) list(ctx context.Context) ([]int, error) {
 // reserveConfigured reserves an explicitly configured VMID so that it is not allocated later. Reusing a
 // previously reserved one is the user's choice, and not an error.
 func (l *reservations) reserveConfigured(ctx context.Context, vmid int, known []int) error {
-	if !l.enabled() || vmid <= highest(known) {
+	if !l.enabled() {
 		return nil
 	}
-	err := l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment)
-	if err == nil || apierrors.IsExists(err) || apierrors.IsPermission(err) {
-		return nil
+	if vmid > highest(known) {
+		err := l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment)
+		if apierrors.IsLostResponse(err) {
+			err = l.cluster.CreatePool(ctx, l.entry(vmid), records.ReservationComment) // It does not matter whose entry exists.
+		}
+		switch {
+		case apierrors.IsPermission(err):
+			return nil
+		case err != nil && !apierrors.IsExists(err):
+			return fmt.Errorf("cannot reserve VMID %d: %w", vmid, err)
+		}
+		known = append(slices.Clip(known), vmid)
 	}
-	return fmt.Errorf("cannot reserve VMID %d: %w", vmid, err)
+	if l.countSeen(known) > reservationsKept {
+		_, _ = l.lists.Do(ctx, l.list) // Only a current list is pruned. If it cannot be read, the next reservation tries again.
+	}
+	return nil
+}
+
+// countSeen adds to the entries that are known to exist, and counts them.
+func (l *reservations) countSeen(entries []int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.seen = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.seen, entries))))
+	l.seen = slices.DeleteFunc(l.seen, func(vmid int) bool { return vmid <= l.pruned })
+	return len(l.seen)
 }
 
 // prune deletes lower entries in ascending order once enough have accumulated. It keeps those that a
@@ -181,11 +221,13 @@ func (l *reservations) prune(ctx context.Context) {
 		return
 	}
 	defer l.pruning.Unlock()
-	for _, vmid := range l.prunable() {
-		if err := l.cluster.DeletePool(ctx, l.entry(vmid)); err != nil && !apierrors.IsNotFound(err) {
-			return
+	for lower := l.prunable(); len(lower) > 0; lower = l.prunable() { // Parallel creates leave their entries to this call.
+		for _, vmid := range lower {
+			if err := l.cluster.DeletePool(ctx, l.entry(vmid)); err != nil && !apierrors.IsNotFound(err) {
+				return
+			}
+			l.drop(vmid)
 		}
-		l.drop(vmid)
 	}
 }
 
@@ -206,6 +248,7 @@ func (l *reservations) prunable() []int {
 func (l *reservations) drop(vmid int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.pruned = vmid
 	l.latest = slices.DeleteFunc(slices.Clone(l.latest), func(other int) bool { return other == vmid })
 }
 

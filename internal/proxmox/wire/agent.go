@@ -1,10 +1,8 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
@@ -54,40 +52,55 @@ func (t execTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case isUnrouted(resp.StatusCode):
+	case isUnrouted(resp) && t.lacksRoute(req):
 		_ = resp.Body.Close()
 		return t.next.RoundTrip(req)
-	case resp.StatusCode != http.StatusOK:
+	case resp.StatusCode != http.StatusOK, !isFromPVE(resp):
 		return resp, nil
 	}
 	return fromExtJS(resp)
 }
 
-// isUnrouted reports whether a status is that of a reverse proxy which forwards only [apiPrefix].
-func isUnrouted(status int) bool {
-	return status >= http.StatusMultipleChoices && status < http.StatusBadRequest ||
-		status == http.StatusForbidden || status == http.StatusNotFound || status == http.StatusMethodNotAllowed
+// isUnrouted reports whether a response may be that of a reverse proxy which forwards only [apiPrefix].
+func isUnrouted(resp *http.Response) bool {
+	status := resp.StatusCode
+	isRedirect := status >= http.StatusMultipleChoices && status < http.StatusBadRequest
+	isRefusal := status == http.StatusForbidden || status == http.StatusNotFound || status == http.StatusMethodNotAllowed
+	return (isRedirect || isRefusal) && !isFromPVE(resp)
+}
+
+// lacksRoute confirms with a read that the proxy does not forward [extJSPrefix]. If it does, its page may stand for
+// the response to a command that has started.
+func (t execTransport) lacksRoute(req *http.Request) bool {
+	probe := req.Clone(req.Context())
+	probe.Method, probe.Body, probe.GetBody, probe.ContentLength = http.MethodGet, nil, nil, 0
+	probe.URL.Path, probe.URL.RawPath = extJSPrefix+"/version", ""
+	probe.Header.Del("Content-Type")
+	resp, err := t.next.RoundTrip(probe)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = resp.Body.Close() }()
+	return isUnrouted(resp)
 }
 
 // fromExtJS moves an error from a response's body into its status.
 func fromExtJS(resp *http.Response) (*http.Response, error) {
-	content, err := io.ReadAll(resp.Body)
-	if _ = resp.Body.Close(); err != nil {
-		return nil, err
-	}
 	var failure struct {
+		Data    json.RawMessage `json:"data"`
 		Status  codec.Int       `json:"status"`
 		Message string          `json:"message"`
 		Errors  json.RawMessage `json:"errors,omitempty"`
 	}
-	if json.Unmarshal(content, &failure) == nil && failure.Status >= http.StatusBadRequest {
+	if json.Unmarshal(contentOf(resp), &failure) == nil && failure.Status >= http.StatusBadRequest {
 		failure.Message = quotedProgram.ReplaceAllString(failure.Message, redacted)
 		reason, _, _ := strings.Cut(failure.Message, "\n")
 		resp.StatusCode, resp.Status = int(failure.Status), fmt.Sprintf("%d %s", failure.Status, reason)
-		if content, err = json.Marshal(failure); err != nil {
+		content, err := json.Marshal(failure)
+		if err != nil {
 			return nil, err
 		}
+		setContent(resp, content)
 	}
-	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(content)), int64(len(content))
 	return resp, nil
 }

@@ -28,16 +28,24 @@ func TestCommandIsResentOnlyIfUnrouted(t *testing.T) {
 	}{
 		{status: 200, want: 200, body: `{"data":{"pid":7},"success":1}`},
 		{status: 200, want: 403, body: `{"status":403,"message":"Permission check failed\n","data":null,"success":0}`},
-		{status: 200, want: 500, body: `{"status":500,"message":"Agent error: Failed to execute child process “a secret” (No such file or directory)\n","success":0}`},
+		{status: 200, want: 500, body: `{"status":500,"message":"Agent error: Failed to execute child process “a secret” (No such file or directory)\n","data":null,"success":0}`},
 		{status: 401, want: 401},
 		{status: 502, want: 502},
 		{status: 596, want: 596},
+		{status: 403, want: 403},
+		{status: 404, want: 404},
 		{status: 302, want: 200, resent: true},
 		{status: 403, want: 200, resent: true},
 		{status: 404, want: 200, resent: true},
 	} {
 		var sent []string
 		transport := execTransport{servedBy(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				if c.resent { // The proxy forwards nothing below the prefix.
+					w.WriteHeader(c.status)
+				}
+				return
+			}
 			if sent = append(sent, r.URL.Path+"?"+r.PostFormValue("command")); len(sent) == 1 {
 				w.WriteHeader(c.status)
 				_, _ = w.Write([]byte(c.body))

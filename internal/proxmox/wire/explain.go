@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -18,6 +17,7 @@ import (
 // errorTransport converts failures to the types of package apierrors. A status of 400 or higher becomes
 // an [*apierrors.Error], a failed or lost connection an [*apierrors.ConnectionError] or
 // [*apierrors.TLSError], and a mutation with an unknown outcome an [*apierrors.LostResponseError].
+// A response that is not PVE's counts as a lost connection.
 type errorTransport struct{ next http.RoundTripper }
 
 func (t *errorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -32,6 +32,9 @@ func (t *errorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, explain(req, err, connected.Load())
 	}
+	if !isFromPVE(resp) {
+		return nil, unanswered(req, proxyError(req, resp))
+	}
 	if resp.StatusCode < http.StatusBadRequest {
 		return resp, nil
 	}
@@ -40,6 +43,14 @@ func (t *errorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, &apierrors.LostResponseError{Method: req.Method, Path: refusal.Path, Err: refusal}
 	}
 	return nil, refusal
+}
+
+// unanswered returns the error of a request that was sent, and to which PVE's response did not arrive.
+func unanswered(req *http.Request, cause error) error {
+	if isRead(req) {
+		return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: req.URL.Host, Sent: true, Err: cause}
+	}
+	return &apierrors.LostResponseError{Method: req.Method, Path: apiPath(req), Err: cause}
 }
 
 func explain(req *http.Request, err error, sent bool) error {
@@ -51,7 +62,7 @@ func explain(req *http.Request, err error, sent bool) error {
 		return refused
 	}
 	if sent && !isRead(req) {
-		return &apierrors.LostResponseError{Method: req.Method, Path: path, Err: err}
+		return unanswered(req, err)
 	}
 	if req.Context().Err() != nil {
 		return fmt.Errorf("%s %s: %w", req.Method, path, req.Context().Err())
@@ -62,7 +73,7 @@ func explain(req *http.Request, err error, sent bool) error {
 	return &apierrors.ConnectionError{Method: req.Method, Path: path, Endpoint: req.URL.Host, Sent: sent, Err: err}
 }
 
-// mayHaveStarted reports whether a proxy gave up waiting for a response, so that the daemon behind it
+// mayHaveStarted reports whether PVE's proxy gave up waiting for a response, so that the daemon behind it
 // may still be processing the request.
 func mayHaveStarted(e *apierrors.Error) bool {
 	return apierrors.IsGateway(e.Status) && e.Status != apierrors.StatusNoConnection
@@ -78,8 +89,9 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 		Errors  map[string]codec.Text `json:"errors"`
 	}
 	sent := paramsOf(req)
-	content, err := io.ReadAll(resp.Body)
-	if err == nil && json.Unmarshal(content, &body) == nil {
+	if content := contentOf(resp); !hasData(content) {
+		e.Message = scrub(strings.TrimSpace(string(content)), sent)
+	} else if json.Unmarshal(content, &body) == nil {
 		e.Message = scrub(strings.TrimSpace(body.Message), sent)
 		for name, text := range body.Errors {
 			if e.Params == nil {
@@ -89,7 +101,7 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 		}
 	}
 	e.Reason = scrub(e.Reason, sent)
-	e.Message = cmp.Or(e.Message, strings.TrimSpace(e.Reason), http.StatusText(e.Status))
+	e.Message = cmp.Or(e.Message, strings.TrimSpace(e.Reason), http.StatusText(e.Status), fmt.Sprintf("status %d", e.Status))
 	return e
 }
 

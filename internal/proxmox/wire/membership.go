@@ -41,8 +41,11 @@ type Membership struct {
 	CheckedAt time.Time
 	// NoQuorum is nil if the node has quorum, which a standalone node always does.
 	NoQuorum *apierrors.NoQuorumError
-	// Offline lists the nodes that it has lost contact with.
-	Offline []string
+	Responder
+	// HasOtherResponder is set if the calls of the check were served by different nodes.
+	HasOtherResponder bool
+	// Identify asks the endpoint for its responder again, in one request.
+	Identify func(context.Context) (Responder, error)
 }
 
 // sees reports whether the endpoint's node has quorum and can reach the named node. "" is the
@@ -64,7 +67,7 @@ func (c *Client) RequireQuorum(ctx context.Context) context.Context {
 }
 
 // RequireRecentQuorum is like [Client.RequireQuorum], but also accepts a confirmation from the last
-// membershipTTL before the context was created.
+// membershipTTL before the context was created, and one through a load balancer. Its results are no proof.
 func RequireRecentQuorum(ctx context.Context) context.Context {
 	if RequiresQuorum(ctx) {
 		return ctx
@@ -141,6 +144,9 @@ type lastMembership struct {
 	// err is the error of the last failed check, and failed is its time.
 	err    error
 	failed time.Time
+	// survey belongs to the holder of surveying.
+	surveying chan struct{}
+	survey    survey
 }
 
 // of returns the membership of an endpoint's node, recent enough for a call to node through that
@@ -151,6 +157,7 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 	if !proving && !s.isSuspect(host) {
 		return Membership{}, nil
 	}
+	isProof := !since.IsZero()
 	if recent := now.Add(-membershipTTL); since.Before(recent) {
 		since = recent
 	}
@@ -158,6 +165,9 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 	if err == nil && !m.sees(node) {
 		// The node may have recovered.
 		m, err = s.since(ctx, host, now)
+	}
+	if err == nil && isProof {
+		m, err = s.forProof(ctx, host, m)
 	}
 	if err == nil {
 		s.setSuspect(host, m.NoQuorum != nil || len(m.Offline) > 0)
@@ -198,7 +208,7 @@ func (s *memberships) at(host string) *lastMembership {
 		s.hosts = map[string]*lastMembership{}
 	}
 	if s.hosts[host] == nil {
-		s.hosts[host] = &lastMembership{turn: make(chan struct{}, 1)}
+		s.hosts[host] = &lastMembership{turn: make(chan struct{}, 1), surveying: make(chan struct{}, 1)}
 	}
 	return s.hosts[host]
 }

@@ -61,7 +61,8 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 		}
 		before = before.then(err, t.clock.Now())
 		pause, broken := t.policy.pause(attempt), t.isBroken(req, before)
-		if err == nil || broken || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || before.isPermanent() || t.shouldGiveUp(req, err) {
+		isFinal := broken || before.isPermanent() || before.isRefusedByProxy()
+		if err == nil || isFinal || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || t.shouldGiveUp(req, err) {
 			return resp, err
 		}
 		if t.clock.Sleep(req.Context(), pause) != nil {
@@ -74,13 +75,23 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 type streak struct {
 	err         error
 	since, last time.Time
+	// repeats counts the failures after the first.
+	repeats int
+}
+
+// proxyRetries is how often a request that a proxy has refused is repeated. A proxy may lose its routes while it reloads.
+const proxyRetries = 3
+
+// isRefusedByProxy reports whether a proxy has refused a request too often to wait for it.
+func (s streak) isRefusedByProxy() bool {
+	return s.repeats >= proxyRetries && apierrors.IsProxyRefusal(s.err)
 }
 
 func (s streak) then(err error, now time.Time) streak {
 	if err == nil || s.err == nil || err.Error() != s.err.Error() {
 		return streak{err: err, since: now, last: now}
 	}
-	s.last = now
+	s.last, s.repeats = now, s.repeats+1
 	return s
 }
 
@@ -184,12 +195,13 @@ func (p RetryPolicy) pause(attempt int) time.Duration {
 	return pause/2 + time.Duration(jitter.Int64())
 }
 
-// Retry calls try, with growing delays, until it returns false, and returns its last error. If the
-// context ends during a delay, the result wraps both errors.
+// Retry calls try, with growing delays, until it returns false or a proxy keeps refusing it, and returns its
+// last error. If the context ends during a delay, the result wraps both errors.
 func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) error {
+	var failures streak
 	for attempt := 0; ; attempt++ {
 		again, err := try()
-		if !again {
+		if failures = failures.then(err, c.options.Clock.Now()); !again || failures.isRefusedByProxy() {
 			return err
 		}
 		switch stopped := c.Backoff(ctx, attempt); {

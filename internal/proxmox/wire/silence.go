@@ -206,20 +206,16 @@ func unresponsiveTarget(req *http.Request, err error) (place string, silent bool
 	e, ok := apierrors.AsResponse(err)
 	unreachable := ok && e.Status == apierrors.StatusNoConnection && e.Path == apiPath(req)
 	if apierrors.IsConnection(err) && !unreachable {
-		return "", true
+		return "", !apierrors.IsProxyRefusal(err) // The proxy may forward other paths.
 	}
 	if !ok || !apierrors.IsGateway(e.Status) {
 		return "", false
 	}
 	on := targetsOf(apiPath(req))
-	switch {
-	case e.Status < apierrors.StatusNoConnection:
-		return "", true
-	case e.Status == apierrors.StatusNoConnection, isPooled(req):
+	if e.Status == apierrors.StatusNoConnection || isPooled(req) {
 		return on[min(1, len(on)-1)], true
-	default:
-		return on[len(on)-1], true
 	}
+	return on[len(on)-1], true
 }
 
 // isOffline reports whether the cluster lists a node as offline, or no longer lists it.

@@ -119,7 +119,7 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	case len(body) > limit:
 		return nil, fmt.Errorf("%w: it is larger than %d MiB", errTooLarge, limit>>20)
 	}
-	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	setContent(resp, body)
 	return resp, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/acctest/traffic"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -288,11 +289,16 @@ func TestJobSurvivesDroppedResponses(t *testing.T) {
 	b := newBench(t)
 	r := rand.New(rand.NewPCG(5, 6))
 	was, want := randomRuleset(r), randomRuleset(r)
-	for _, drop := range []pvelab.Drop{pvelab.DropBefore, pvelab.DropAfter, pvelab.DropBody} {
+	faults := []pvelab.Fault{{Path: ".*/firewall/.*", Drop: pvelab.DropBody}}
+	for _, loss := range labtest.Losses() {
+		faults = append(faults, loss.Of("", ".*/firewall/.*"))
+	}
+	for _, fault := range faults {
 		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
 			for skip := 0; ; skip++ {
 				must(t, b.job(want, was).run(t.Context()))
-				id, err := b.lab.Faults().Add(pvelab.Fault{Method: method, Path: ".*/firewall/.*", Skip: skip, Drop: drop})
+				fault.Method, fault.Skip = method, skip
+				id, err := b.lab.Faults().Add(fault)
 				must(t, err)
 				must(t, b.job(was, want).run(t.Context()))
 				hits := b.lab.Faults().Hits(id)
@@ -300,7 +306,7 @@ func TestJobSurvivesDroppedResponses(t *testing.T) {
 				j := b.job(was, want)
 				must(t, j.read(t.Context()))
 				if !j.found().equal(want) {
-					t.Fatalf("%s %d, drop %s: the firewall is %+v, want %+v", method, skip, drop, j.found(), want)
+					t.Fatalf("%+v: the firewall is %+v, want %+v", fault, j.found(), want)
 				}
 				if hits == 0 {
 					break

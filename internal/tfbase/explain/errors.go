@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -32,7 +31,7 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
+		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, safeguard, taskAborted, interrupted, withoutQuorum, proxyResponded, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
 	} {
 		if e, ok := find(err); ok {
 			return e.withTextOf(err)
@@ -157,12 +156,6 @@ func connection(err error) (explanation, bool) {
 			cause:   "the endpoint belongs to another cluster",
 			message: Sentence(cluster.Error()),
 			remedy:  "No other request was sent to it. Correct endpoint or fallback_endpoints, or update cluster if the cluster was renamed.",
-		}, true
-	case apierrors.HasStatus(err, http.StatusRequestEntityTooLarge):
-		return explanation{
-			cause: "a reverse proxy rejected the request as too large",
-			remedy: "The status 413 comes from a proxy in front of Proxmox VE. Raise its limit (client_max_body_size in nginx), set endpoint to a node " +
-				"itself, or let the node download the file from a url.",
 		}, true
 	case proxmox.IsNodeLost(err):
 		return explanation{

@@ -1,6 +1,10 @@
 package explain
 
-import "terraform-provider-proxmox/internal/proxmox/apierrors"
+import (
+	"errors"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
 
 // QuorumRemedy explains what to do about a node without quorum.
 const QuorumRemedy = "A node without quorum responds with stale data, so the provider neither trusts its responses nor makes changes through it. " +
@@ -10,6 +14,9 @@ const QuorumRemedy = "A node without quorum responds with stale data, so the pro
 func withoutQuorum(err error) (explanation, bool) {
 	if !apierrors.IsNoQuorum(err) {
 		return explanation{}, false
+	}
+	if cut := new(apierrors.NoQuorumError); errors.As(err, &cut) && cut.IsBalanced {
+		return explanation{cause: "the endpoint is a load balancer, and a node is offline", remedy: QuorumRemedy}, true
 	}
 	return explanation{cause: "the API node has no quorum", remedy: QuorumRemedy}, true
 }

@@ -1,0 +1,114 @@
+package wire
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// exchange is a request and its response, as the recordings have them.
+type exchange struct {
+	Method, Path, Reason string
+	Status               int
+	Headers              map[string]string
+	Body                 json.RawMessage
+	Text                 string `json:"body_raw"`
+}
+
+func (e exchange) RoundTrip(*http.Request) (*http.Response, error) {
+	resp := &http.Response{StatusCode: e.Status, Status: fmt.Sprintf("%d %s", e.Status, e.Reason), Header: http.Header{}}
+	for name, value := range e.Headers {
+		resp.Header.Set(name, value)
+	}
+	setContent(resp, append([]byte(e.Text), e.Body...))
+	return resp, nil
+}
+
+func (e exchange) result() error {
+	_, err := (&errorTransport{e}).RoundTrip(httptest.NewRequest(e.Method, apiPrefix+"/version", nil))
+	return err
+}
+
+func readRecording(t *testing.T, name string) (all []exchange) {
+	t.Helper()
+	packed, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for decoder := json.NewDecoder(lines); decoder.More(); {
+		var e exchange
+		if err := decoder.Decode(&e); err != nil {
+			t.Fatal(name, err)
+		}
+		if e.Headers["Date"] == "" { // Some recordings omit the headers that PVE adds to every response.
+			e.Headers["Cache-Control"], e.Headers["Pragma"] = "max-age=0", "no-cache"
+		}
+		if e.Status != 0 { // PVE has closed the connection otherwise.
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+func TestRecordedResponsesAreFromPVE(t *testing.T) {
+	t.Parallel()
+	names, _ := filepath.Glob("../../../pvelab/testdata/recordings/*/*.jsonl.gz")
+	count := 0
+	for _, name := range names {
+		for _, e := range readRecording(t, name) {
+			count++
+			direct := e.result()
+			e.Reason, e.Headers["Server"] = "", "proxy" // As an HTTP/2 proxy passes it on.
+			proxied := e.result()
+			for _, err := range []error{direct, proxied} {
+				if isRight := e.Status == http.StatusOK && err == nil || apierrors.HasStatus(err, e.Status); !isRight {
+					t.Errorf("%s: %s %s with the status %d: %v", name, e.Method, e.Path, e.Status, err)
+				}
+			}
+			for _, is := range []func(error) bool{
+				apierrors.IsNotFound, apierrors.IsExists, apierrors.IsPermission, apierrors.IsUnavailable, apierrors.CanRetryGuardedChange,
+			} {
+				if direct != nil && is(direct) != is(proxied) {
+					t.Errorf("%s: %v has another meaning without its reason phrase: %v", name, direct, proxied)
+				}
+			}
+		}
+	}
+	if count < 13000 {
+		t.Errorf("only %d responses were found", count)
+	}
+}
+
+func TestOtherResponsesAreFromAProxy(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{200, 204, 302, 400, 401, 403, 404, 413, 429, 500, 501, 502, 520, 524} {
+		for _, text := range []string{"", "no such user", `{"message":"no such user"}`, `["data"]`, "<title>no such user</title>"} {
+			e := exchange{Method: http.MethodGet, Status: status, Text: text, Headers: map[string]string{"WWW-Authenticate": "Basic"}}
+			read := e.result()
+			e.Method = http.MethodDelete
+			change := e.result()
+			if !apierrors.IsUnavailable(read) || !apierrors.IsLostResponse(change) {
+				t.Fatalf("%d %q: got %v and %v, want no response and a lost one", status, text, read, change)
+			}
+			for _, err := range []error{read, change} {
+				namesProxy := strings.Contains(err.Error(), fmt.Sprint("a proxy responded in place of Proxmox VE, with the status ", status))
+				if !namesProxy || apierrors.IsNotFound(err) || apierrors.IsPermission(err) || apierrors.DidNotStart(err) {
+					t.Errorf("%d %q: got %v, want an error that names the proxy and proves nothing", status, text, err)
+				}
+			}
+		}
+	}
+}
