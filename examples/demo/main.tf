@@ -19,7 +19,8 @@ locals {
 }
 
 data "proxmox_template" "debian" {
-  name = "debian-13"
+  name          = "debian-13"
+  allow_missing = true # existing VMs can be planned while its node is down
 }
 
 resource "proxmox_vm" "demo" {
@@ -31,7 +32,7 @@ resource "proxmox_vm" "demo" {
 
   cpu    = { cores = each.value.cores }
   memory = { mib = each.value.memory_mib }
-  disks  = { (data.proxmox_template.debian.boot_disk) = { size_gib = each.value.disk_gib } }
+  disks  = { scsi0 = { size_gib = each.value.disk_gib } }
 
   network    = { net0 = { bridge = "vmbr0" } }
   cloud_init = { interfaces = { net0 = { ipv4 = { address = "${each.value.address}/24", gateway = "10.0.0.1" } } } }

@@ -39,7 +39,8 @@ variable "seed_storage" {
 }
 
 data "proxmox_template" "this" {
-  name = var.template
+  name          = var.template
+  allow_missing = true # existing VMs can be planned while its node is down
 }
 
 resource "proxmox_vm" "web" {

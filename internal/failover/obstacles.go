@@ -233,7 +233,8 @@ func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error
 		return false, errors.New("the node is offline")
 	}
 	bridges, err := c.client.View.Bridges(c.seeing(ctx), node)
-	return slices.ContainsFunc(bridges, func(each proxmox.Interface) bool { return each.Name == name && (each.Active || each.Type == "vnet") }), err
+	bridge, _ := bridges.Lookup(name)
+	return bridge.IsUsable(), err
 }
 
 func (c *Cluster) checkMapping(ctx context.Context, n need, node string) obstacle {

@@ -88,8 +88,13 @@ func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 	k.traces.writesTo(k.storages...)
 	err := k.c.Retry(ctx, func() (bool, error) {
 		var err error
-		result, err = k.decide(ctx, k.sendLimited(ctx))
-		return err == nil && result == outcomeRetry, err
+		failure := k.sendLimited(ctx)
+		result, err = k.decide(ctx, failure)
+		again := err == nil && result == outcomeRetry
+		if again && apierrors.IsProxyRefusal(failure) {
+			err = failure // It ends the retries if it persists.
+		}
+		return again, err
 	})
 	return result, err
 }

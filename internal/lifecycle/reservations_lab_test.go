@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -331,7 +332,7 @@ func TestConfiguredVMIDsLeaveFewReservations(t *testing.T) {
 	}
 	for vmid := 20020; vmid < 20032; vmid++ {
 		_, err := CreateClone(t.Context(), b.process(t, nil), CloneSpec{
-			TemplateNode: "pve1", Template: template, Name: "web", UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform", VMID: vmid,
+			TemplateNode: "pve1", Template: template, Name: fmt.Sprint("web-", vmid), UID: records.NewUID(), Storage: "shared-nfs", Pool: "terraform", VMID: vmid,
 		})
 		pvetest.NoError(t, err)
 		if left := entries(t, c); len(left) > keptEntries || !slices.Contains(left, vmid) {

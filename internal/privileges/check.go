@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -120,6 +123,29 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 	default:
 		return Missing
 	}
+}
+
+// ForNewGuest corrects the lacks of a guest that is yet to be created. A privilege on some guest or pool is
+// inferred for it only if mayBeAt accepts that path: a grant on a template says nothing about its clones. A token that
+// may change permissions can still get the privilege in the same run.
+func ForNewGuest(p proxmox.Permissions, lacks []Lack, mayBeAt func(path string, need Need) bool) {
+	if p.OnAny("/", "Permissions.Modify") {
+		return
+	}
+	for i, lack := range lacks {
+		grants := func(path string) bool {
+			return (p.Has(path, lack.Privilege) || p.Has(path, lack.Need.Alternative)) && mayBeAt(path, lack.Need)
+		}
+		if lack.Path == guestPath && !slices.ContainsFunc(slices.Collect(maps.Keys(p)), grants) {
+			lacks[i].Proof = Missing
+		}
+	}
+}
+
+// VMIDOf returns the VMID in the ACL path of a guest, or 0 for another path.
+func VMIDOf(path string) int {
+	vmid, _ := strconv.Atoi(strings.TrimPrefix(path, guestsPath+"/"))
+	return vmid
 }
 
 // onPools reports whether a privilege is granted on all pools of the scope, and therefore on their

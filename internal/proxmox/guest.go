@@ -79,6 +79,15 @@ func (s GuestStatus) Running() bool { return s.Status == "running" }
 // [GuestService.Status].
 func (s GuestStatus) Paused() bool { return s.QMPStatus == "paused" }
 
+// Halted returns the state of a VM whose process runs and whose CPUs do not, such as "paused" or "io-error", or
+// else "". It is valid only for a status read by [GuestService.Status].
+func (s GuestStatus) Halted() string {
+	if !s.Running() || s.QMPStatus == StatusRunning {
+		return ""
+	}
+	return s.QMPStatus
+}
+
 // ConfigUpdate is a change of a guest's configuration.
 type ConfigUpdate struct {
 	Set map[string]string

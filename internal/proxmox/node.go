@@ -55,6 +55,21 @@ type Interface struct {
 	Comments  string
 }
 
+// Interfaces are the bridges and VNets of a node.
+type Interfaces []Interface
+
+// Lookup returns the bridge or VNet of that name, or the zero value.
+func (l Interfaces) Lookup(name string) (_ Interface, listed bool) {
+	if i := slices.IndexFunc(l, func(each Interface) bool { return each.Name == name }); i >= 0 {
+		return l[i], true
+	}
+	return Interface{}, false
+}
+
+// IsUsable reports whether a running guest can be connected to the interface. A node also lists a bridge that has
+// not been applied yet, but only VNets that have.
+func (i Interface) IsUsable() bool { return i.Active || i.Type == "vnet" }
+
 // List lists the nodes.
 func (s *NodeService) List(ctx context.Context) ([]Node, error) {
 	var nodes []Node

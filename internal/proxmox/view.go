@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
@@ -122,19 +121,6 @@ func (v *View) LiveGuests(ctx context.Context, node string, kind guestconfig.Kin
 	})
 }
 
-// Current corrects a guest's name and template flag from its node's list. The cluster's list has
-// what pvestatd last reported for the VMID: for ten seconds, or longer on a busy node, a new guest
-// has no values, or those of the VMID's previous guest. A guest that its node does not list gets an
-// empty name. If the node does not respond, the guest is returned unchanged.
-func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
-	live, err := v.LiveGuests(ctx, guest.Node, guestconfig.Kind(guest.Type))
-	if apierrors.IsUnavailable(err) && ctx.Err() == nil {
-		return guest, nil
-	}
-	guest.Name, guest.Template = live[guest.VMID].Name, live[guest.VMID].Template
-	return guest, err
-}
-
 // Nodes lists the nodes.
 func (v *View) Nodes(ctx context.Context) ([]Node, error) {
 	return shared(ctx, v, viewKey[[]Node]{viewID{what: "nodes"}}, v.c.Nodes.List)
@@ -167,7 +153,7 @@ func (v *View) StorageConfig(ctx context.Context, name string) (_ StorageConfig,
 }
 
 // Bridges lists the bridges and VNets on a node that guests can be attached to.
-func (v *View) Bridges(ctx context.Context, node string) ([]Interface, error) {
+func (v *View) Bridges(ctx context.Context, node string) (Interfaces, error) {
 	bridges, err := shared(ctx, v, viewKey[[]Interface]{viewID{what: "bridges", node: node}}, func(ctx context.Context) ([]Interface, error) {
 		return v.c.Nodes.Bridges(ctx, node)
 	})

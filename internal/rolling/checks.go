@@ -145,6 +145,8 @@ func (c Checks) runAll(ctx context.Context, client *proxmox.Client, guest proxmo
 		return "", notReady("it is stopped")
 	case status.Paused():
 		return "", notReady("it is paused")
+	case status.Halted() != "":
+		return "", notReady("QEMU has halted it in the state %s", status.Halted())
 	}
 	if c.WaitFor != "" {
 		check = fmt.Sprintf("wait_for = %q", c.WaitFor)

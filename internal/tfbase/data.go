@@ -3,6 +3,7 @@ package tfbase
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -110,6 +111,20 @@ func (d *ProviderData) RequireVMIDRange(diags *diag.Diagnostics) bool {
 
 const templateRangeRemedy = "The provider creates, changes and destroys templates only inside a VMID range reserved for them, separate from vmid_range. " +
 	"Set it in the provider block, for example template_range = { first = 9000, last = 9099 }, or in the environment: PROXMOX_TEMPLATE_RANGE=9000-9099."
+
+// NodeFor returns the node through which to use a storage, where the configuration names none: the given one or, if
+// that is offline or removed, another that shares the storage.
+func (d *ProviderData) NodeFor(ctx context.Context, node, storage string) string {
+	if d.Client == nil || node == "" {
+		return node
+	}
+	view := d.Client.View
+	inventory, _ := view.Inventory(ctx) // The check of the node reports any error.
+	if !slices.Contains(inventory.OfflineNodes, node) && !view.IsRemoved(ctx, node) {
+		return node
+	}
+	return view.NodeWith(ctx, node, storage)
+}
 
 // RequireNode returns the configured node or the provider's default node. If neither is set, it
 // adds an attribute error.

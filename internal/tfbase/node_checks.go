@@ -29,7 +29,7 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 	var all []string
 	for _, each := range nodes {
 		if each.Node == node && !each.Online() {
-			diags.AddAttributeError(at, "Node "+node+" is "+each.Status, "Start the node, or choose another node.")
+			diags.AddAttributeError(at, "Node "+node+" is "+each.Status, "Start the node, or choose another node. Where node is not set, the provider's defaults.node applies.")
 			return false
 		}
 		if each.Node == node {

@@ -28,6 +28,8 @@ type Use struct {
 	LikeGuest string
 	// Skip reports whether a need does not apply to this plan. It may be nil.
 	Skip func(privileges.Need) bool
+	// NewGuestAt is set for a new guest whose pool is known: see [privileges.ForNewGuest].
+	NewGuestAt func(path string, need privileges.Need) bool
 }
 
 // Check fails the plan if the token definitely lacks a privilege, and lists all missing privileges
@@ -71,6 +73,9 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	_, lacks := privileges.Check(granted, capability, u.Scope, version)
 	for i := range lacks {
 		inheritFromPlannedPool(client, granted, &lacks[i])
+	}
+	if u.NewGuestAt != nil {
+		privileges.ForNewGuest(granted, lacks, u.NewGuestAt)
 	}
 	if pools := u.Scope["pool"]; len(pools) > 0 {
 		// A guest inherits the privileges on its pool, and so does its replacement.

@@ -1,19 +1,22 @@
 # Example: Find a template by name, VMID or tags
 
-# By name. The lookup fails if no template or more than one has the name.
+# By name. The lookup fails if more than one template has the name.
 data "proxmox_template" "debian" {
-  name = "debian-13"
+  name          = "debian-13"
+  allow_missing = true # existing VMs can be planned while its node is down
 }
 
 # By VMID.
 data "proxmox_template" "ubuntu" {
-  vmid = 9001
+  vmid          = 9001
+  allow_missing = true
 }
 
 # By tags: the newest template that has both tags.
 data "proxmox_template" "latest" {
-  with_tags   = ["debian", "golden"]
-  most_recent = true
+  with_tags     = ["debian", "golden"]
+  most_recent   = true
+  allow_missing = true
 }
 
 # Example: Clone a template and grow the boot disk
@@ -22,8 +25,10 @@ resource "proxmox_vm" "web" {
   name     = "web-1"
   template = data.proxmox_template.debian.vmid
 
-  # boot_disk is the slot of the template's boot disk, such as scsi0.
-  disks = {
-    (data.proxmox_template.debian.boot_disk) = { size_gib = 20 }
-  }
+  disks = { scsi0 = { size_gib = 20 } }
+}
+
+# The slot to write in disks. It is null while the template is missing, so it cannot be a key there.
+output "boot_disk" {
+  value = data.proxmox_template.debian.boot_disk
 }

@@ -5,7 +5,8 @@ variable "ssh_key" {
 }
 
 data "proxmox_template" "debian" {
-  name = "debian-13"
+  name          = "debian-13"
+  allow_missing = true # existing VMs can be planned while its node is down
 }
 
 resource "proxmox_vm" "web" {

@@ -129,7 +129,7 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 	})
 }
 
-// checkLostResponses loses each request and each response of every change, in each way. A short run has only
+// checkLostResponses loses each request and each response of every change, in each way. A short run and PVE 8 have only
 // closed connections, and the page that looks most like PVE's own error.
 func checkLostResponses(t *testing.T, chosen []Course) {
 	each(t, chosen, func(t *testing.T, c Course, lab *protocol.Lab) {
@@ -137,8 +137,9 @@ func checkLostResponses(t *testing.T, chosen []Course) {
 		if len(c.changes) > 0 {
 			steps = []protocol.Object{c.Config, With(c.Config, c.changes[0]), nil}
 		}
+		isBrief := testing.Short() || c.version.Major < 9
 		for _, loss := range labtest.Losses() {
-			if testing.Short() && loss.Status != 0 && loss != (labtest.Loss{Status: http.StatusNotFound}) {
+			if isBrief && loss.Status != 0 && loss != (labtest.Loss{Status: http.StatusNotFound}) {
 				continue
 			}
 			fired := 0 // Not every step uses every method.

@@ -63,9 +63,9 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 		one, who := newGuest(forecast), fmt.Sprint("guest ", forecast.Guest.VMID)
 		if listed := forecast.Guest; listed.Node != "" {
 			if current, err := client.View.Current(ctx, listed); err == nil {
-				listed = current
+				listed, one.Name = current, &current.Name
 			}
-			one.Name, one.Node = &listed.Name, &listed.Node
+			one.Node = &listed.Node
 			who = proxmox.NameGuest(guestconfig.Kind(listed.Type), listed.VMID, listed.Name, listed.Node)
 		}
 		m.Guests[strconv.Itoa(one.VMID)] = one

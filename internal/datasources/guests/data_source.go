@@ -3,9 +3,14 @@ package guests
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -28,6 +33,7 @@ func NewDataSource() datasource.DataSource {
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var state model
 	d.ReadModel(ctx, req, resp, "list guests", &state, state.read)
+	state.warnOfUnknown(&resp.Diagnostics)
 }
 
 // read lists the guests. Their configurations take one call each, and are read only if needed.
@@ -38,21 +44,21 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	}
 	listed = slices.DeleteFunc(slices.Clone(listed), func(r proxmox.Resource) bool { return !m.matches(r) })
 	slices.SortFunc(listed, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	for i, r := range listed {
-		listed[i].Status = ownStatus(ctx, client, r)
-	}
 	found := make([]*guest, len(listed))
-	if m.Details.ValueBool() || !m.Marked.IsNull() {
-		err = readAll(ctx, client, listed, found)
-	} else {
-		for i, r := range listed {
-			found[i] = newGuest(r)
-		}
+	var all errgroup.Group
+	all.SetLimit(concurrency)
+	for i, r := range listed {
+		all.Go(func() (err error) {
+			found[i], err = m.readGuest(ctx, client, r)
+			return err
+		})
 	}
-	if err != nil {
+	if err := all.Wait(); err != nil {
 		return err
 	}
-	m.setGuests(found)
+	if err := m.setGuests(found); err != nil {
+		return err
+	}
 	return m.readHAStates(ctx, client)
 }
 
@@ -87,15 +93,39 @@ func (m *model) readHAStates(ctx context.Context, client *proxmox.Client) error 
 	return err
 }
 
-// setGuests stores the guests that match the marked filter. Entries are nil for guests deleted in the
-// meantime.
-func (m *model) setGuests(found []*guest) {
-	m.Guests = []guest{}
+// setGuests stores the guests that match the marked filter, and skips nil entries. It fails if a filter cannot be
+// applied: a shorter list would destroy what depends on a guest, and a longer one would act on unrelated guests.
+func (m *model) setGuests(found []*guest) error {
+	wantsOnlyTemplates := m.Templates.ValueBool() && !m.IncludeTemplates.ValueBool()
+	matching := []guest{}
 	for _, g := range found {
-		if g == nil || !m.Marked.IsNull() && (g.Marked == nil || *g.Marked != m.Marked.ValueBool()) {
+		if g == nil {
 			continue
 		}
-		m.Guests = append(m.Guests, *g)
+		if !m.Marked.IsNull() && g.Marked == nil || wantsOnlyTemplates && g.Template == nil {
+			return fmt.Errorf("node %s does not respond, so the filters marked and templates cannot be applied to its guest %d "+
+				"(node, pool and tags can exclude it): %w", g.Node, g.VMID, g.silence)
+		}
+		if m.Marked.IsNull() || *g.Marked == m.Marked.ValueBool() {
+			matching = append(matching, *g)
+		}
+	}
+	m.Guests = matching
+	return nil
+}
+
+// warnOfUnknown names the nodes whose guests are listed with null values.
+func (m *model) warnOfUnknown(diags *diag.Diagnostics) {
+	nodes := map[string]bool{}
+	for _, g := range m.Guests {
+		if g.silence != nil {
+			nodes[g.Node] = true
+		}
+	}
+	if len(nodes) > 0 {
+		diags.AddWarning("Some guests are listed with null values, because their node does not respond",
+			"What only "+strings.Join(slices.Sorted(maps.Keys(nodes)), " and ")+" can report is null, such as name, template and marked, so the list may include templates. "+
+				"Check what the plan derives from these guests.")
 	}
 }
 
@@ -103,25 +133,30 @@ func (m *model) setGuests(found []*guest) {
 // applies.
 const concurrency = 16
 
-// readAll reads the guests' configurations concurrently.
-func readAll(ctx context.Context, client *proxmox.Client, listed []proxmox.Resource, found []*guest) error {
-	var all errgroup.Group
-	all.SetLimit(concurrency)
-	for i, r := range listed {
-		all.Go(func() (err error) {
-			found[i], err = readGuest(ctx, client, r)
-			return err
-		})
+// readGuest completes an entry of the cluster's list. It returns nil for a guest that the templates filter excludes,
+// or that is gone.
+func (m *model) readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (_ *guest, err error) {
+	if !r.IsReported() {
+		r, err = client.View.Current(ctx, r)
 	}
-	return all.Wait()
-}
-
-// readGuest reads a guest's configuration. A guest on an unreachable node is listed without it.
-func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (*guest, error) {
+	var silent *proxmox.SilentGuestError
+	if errors.As(err, &silent) {
+		g := newGuest(silent.Guest)
+		g.Name, g.Template, g.silence = nil, nil, silent.Err
+		return g, nil
+	}
+	if isWanted := bool(r.Template) == m.Templates.ValueBool() || m.IncludeTemplates.ValueBool(); err != nil || !isWanted {
+		return nil, err
+	}
+	r.Status = ownStatus(ctx, client, r)
 	g := newGuest(r)
+	if !m.Details.ValueBool() && m.Marked.IsNull() {
+		return g, nil
+	}
 	config, err := client.Pending(ctx, guestconfig.Kind(r.Type), r.Node, r.VMID)
 	switch {
 	case apierrors.IsUnavailable(err):
+		g.silence = err
 		return g, nil
 	case apierrors.IsNotFound(err):
 		return nil, nil //nolint:nilnil // The guest went between two calls.
@@ -132,11 +167,10 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	return g, nil
 }
 
-// matches applies the filters that do not need the guest's configuration.
+// matches applies the filters that do not need the guest's node.
 func (m *model) matches(r proxmox.Resource) bool {
 	kind := kindWord(r)
-	return (bool(r.Template) == m.Templates.ValueBool() || m.IncludeTemplates.ValueBool()) &&
-		(m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
+	return (m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
 		(m.Node.IsNull() || m.Node.ValueString() == r.Node) && (m.Pool.IsNull() || m.Pool.ValueString() == r.Pool) && m.hasTags(r)
 }
 

@@ -33,9 +33,9 @@ type guest struct {
 	VMID        int64          `tfsdk:"vmid"`
 	Kind        string         `tfsdk:"kind"`
 	Node        string         `tfsdk:"node"`
-	Name        string         `tfsdk:"name"`
+	Name        *string        `tfsdk:"name"`
 	Status      string         `tfsdk:"status"`
-	Template    bool           `tfsdk:"template"`
+	Template    *bool          `tfsdk:"template"`
 	Pool        string         `tfsdk:"pool"`
 	Tags        []string       `tfsdk:"tags"`
 	HAState     string         `tfsdk:"ha_state"`
@@ -45,6 +45,8 @@ type guest struct {
 	HeldFor     *int64         `tfsdk:"holds_volumes_of"`
 	OnBoot      *bool          `tfsdk:"onboot"`
 	NICs        map[string]nic `tfsdk:"nics"`
+	// silence is the error of the guest's node, if fields are nil because of it.
+	silence error
 }
 
 type nic struct {
@@ -60,8 +62,8 @@ func kindWord(r proxmox.Resource) string { return strings.ToLower(guestconfig.Ki
 
 func newGuest(r proxmox.Resource) *guest {
 	return &guest{
-		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Name: r.Name, Status: r.Status, Pool: r.Pool,
-		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState, Template: bool(r.Template),
+		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Name: &r.Name, Status: r.Status, Pool: r.Pool,
+		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState, Template: new(bool(r.Template)),
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the managed and unmanaged VMs and containers that the token may read (VM.Audit). With `templates = true`, it lists templates instead.\n\n" +
-			"Names, power states and template flags come from the cluster's cache, which is up to ten seconds old.",
+			"Names, power states and template flags come from the cluster's cache, which is up to ten seconds old. The guests of a node that is down stay in the list, " +
+			"with a warning if values are null. The filters `marked` and `templates` fail if they need such a value.",
 		Attributes: map[string]schema.Attribute{
 			"kind": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf("vm", kindContainer)}, MarkdownDescription: "Only guests of this kind: `vm` or `container`.",
@@ -59,12 +60,12 @@ func guestAttributes() map[string]schema.Attribute {
 		"vmid": computed.Int64("The guest's VMID."),
 		"kind": computed.String("The kind of guest: `vm` or `container`."),
 		"node": computed.String("The node that the guest is on."),
-		"name": computed.String("The guest's name. Empty for a moment after its creation."),
+		"name": computed.String("The guest's name. Null if its node has been down for five minutes."),
 		"status": computed.String("The power state: `running`, `stopped`, or `unknown` if the guest's node has not reported yet. While a backup, migration or " +
 			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
 		"pool":             computed.String("The guest's pool, or empty if it has none."),
 		"tags":             computed.StringList("The guest's tags."),
-		"template":         computed.Bool("Whether it is a template."),
+		"template":         computed.Bool("Whether it is a template. Null if its node has been down for five minutes."),
 		"ha_state":         computed.String("The guest's HA state, such as `started` or `ignored`. Empty if it is not an HA resource."),
 		"ha_requested":     computed.String("The requested HA state: `started`, `stopped`, `disabled` or `ignored`. Empty if the guest is not an HA resource. Null without Sys.Audit on `/`."),
 		"marked":           computed.Bool("Whether the guest has the ownership marker that this provider puts on the guests that it creates or adopts."),

@@ -32,7 +32,14 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	ctx, cancel := d.WithReadTimeout(ctx)
 	defer cancel()
 
-	if err := read(ctx, d.Client(&resp.Diagnostics), &state); err != nil {
+	through := state.Node
+	if through == "" {
+		if state.Node = d.Data.RequireNode("", path.Root("node"), &resp.Diagnostics); state.Node == "" {
+			return
+		}
+		through = d.Data.NodeFor(ctx, state.Node, state.Name)
+	}
+	if err := read(ctx, d.Client(&resp.Diagnostics), through, &state); err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read storage %q on node %q", state.Name, state.Node), err)
 		return
 	}
@@ -54,14 +61,13 @@ func (d *dataSource) request(ctx context.Context, req datasource.ReadRequest, di
 	if node != nil {
 		state.Node = *node
 	}
-	state.Node = d.Data.RequireNode(state.Node, path.Root("node"), diags)
-	return state, !diags.HasError()
+	return state, true
 }
 
 // read fills in the state. PVE cannot list a disabled or inactive storage, so its volumes stay
 // null.
-func read(ctx context.Context, client *proxmox.Client, state *model) error {
-	status, err := client.Storage.Status(ctx, state.Node, state.Name)
+func read(ctx context.Context, client *proxmox.Client, node string, state *model) error {
+	status, err := client.Storage.Status(ctx, node, state.Name)
 	if err != nil {
 		return fmt.Errorf("status: %w", err)
 	}
@@ -73,7 +79,7 @@ func read(ctx context.Context, client *proxmox.Client, state *model) error {
 	if state.Content != nil {
 		content = *state.Content
 	}
-	volumes, err := client.Storage.Content(ctx, state.Node, state.Name, content)
+	volumes, err := client.Storage.Content(ctx, node, state.Name, content)
 	if err != nil {
 		return fmt.Errorf("content: %w", err)
 	}

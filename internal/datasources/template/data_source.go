@@ -38,11 +38,20 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	defer cancel()
 
 	config, err := find(ctx, client, w)
-	var notFound *notFoundError
-	if errors.As(err, &notFound) && allowMissing.ValueBool() && !notFound.ambiguous {
-		resp.Diagnostics.AddWarning(fmt.Sprintf("Cannot find %s", w), notFound.Error()+" VMs that exist do not need it, but none can be created from it.")
+	var (
+		notFound *notFoundError
+		silent   *silentError
+	)
+	isMissing := errors.As(err, &notFound) && !notFound.ambiguous || errors.As(err, &silent)
+	if isMissing && allowMissing.ValueBool() {
+		resp.Diagnostics.AddWarning(fmt.Sprintf("Cannot find %s", w), err.Error()+" VMs that exist do not need it, but none can be created from it.")
 		resp.State.Raw = req.Config.Raw
-		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("vmid"), int64(0))...)
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("vmid"), int64(w.vmid))...)
+		return
+	}
+	if silent != nil {
+		resp.Diagnostics.AddError(fmt.Sprintf("Cannot find %s", w), silent.Error()+" Plan again when the node is back, or set allow_missing = true, "+
+			"which leaves existing VMs as they are.\n\n"+silent.err.Error())
 		return
 	}
 	if notFound != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -66,33 +67,56 @@ type notFoundError struct {
 
 func (e *notFoundError) Error() string { return e.why }
 
+// silentError reports that a node which does not respond may have the template.
+type silentError struct {
+	guest proxmox.Resource
+	err   error
+}
+
+func (e *silentError) Error() string {
+	return fmt.Sprintf("Node %s does not respond, and its VM %d may be that template.", e.guest.Node, e.guest.VMID)
+}
+
+// candidates returns the guests that match according to the lists, and those of which that is unknown.
+func (w criteria) candidates(ctx context.Context, client *proxmox.Client) (guests []proxmox.Resource, unknown []*proxmox.SilentGuestError, err error) {
+	if w.vmid == 0 {
+		guests, unknown, err = client.View.Search(ctx, w.mayMatch)
+	} else {
+		guests, err = client.View.Guests(ctx)
+	}
+	return slices.DeleteFunc(slices.Clone(guests), func(guest proxmox.Resource) bool { return !w.matches(guest) }), unknown, err
+}
+
 // find returns the one template that matches. The cluster's list is up to ten seconds old, so it
 // only selects candidates; their configurations decide.
 func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig.Config, error) {
-	guests, err := client.View.Guests(ctx)
+	guests, unknown, err := w.candidates(ctx, client)
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the guests: %w", err)
+		return nil, err
 	}
 	var candidates, templates []*guestconfig.Config
 	for _, guest := range guests {
-		if w.vmid == 0 && w.mayMatch(guest) {
-			if guest, err = client.View.Current(ctx, guest); err != nil {
-				return nil, fmt.Errorf("cannot list the VMs of node %s: %w", guest.Node, err)
-			}
-		}
-		if !w.matches(guest) {
-			continue
-		}
 		if err := w.check(guest); err != nil {
 			return nil, err
 		}
 		config, err := client.View.VMConfig(ctx, guest.Node, guest.VMID)
+		if apierrors.IsUnavailable(err) && ctx.Err() == nil {
+			if w.vmid != 0 || guest.Template {
+				return nil, &silentError{guest, err}
+			}
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read VM %d: %w", guest.VMID, err)
 		}
 		candidates = append(candidates, config)
 		if config.Template() {
 			templates = append(templates, config)
+		}
+	}
+	for _, each := range unknown {
+		if w.mayPrefer(each.Guest, templates, client.VMIDRange()) {
+			return nil, &silentError{each.Guest, each.Err}
 		}
 	}
 	switch {
@@ -106,6 +130,17 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 	default:
 		return nil, w.explainNotFound(ctx, client)
 	}
+}
+
+// mayPrefer reports whether an unknown guest could be the result in place of the templates that were found. Without
+// most_recent, a second match is never a result. No VM can be cloned from a template in the range of the managed guests.
+func (w criteria) mayPrefer(unknown proxmox.Resource, found []*guestconfig.Config, managed proxmox.VMIDRange) bool {
+	if len(found) == 0 {
+		return true
+	}
+	isRangeOfClones := !slices.ContainsFunc(found, func(template *guestconfig.Config) bool { return managed.Contains(template.VMID) })
+	isClone := isRangeOfClones && managed.Contains(unknown.VMID)
+	return w.mostRecent && !isClone
 }
 
 // byAge compares templates by creation time. A template converted from a clone has its source's

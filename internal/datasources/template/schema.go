@@ -25,7 +25,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				Validators: []validator.Int64{
 					validators.VMID(),
 					int64validator.AtLeastOneOf(path.MatchRoot("vmid"), path.MatchRoot("name"), path.MatchRoot("with_tags")),
-					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent"), path.MatchRoot("allow_missing")),
+					int64validator.ConflictsWith(path.MatchRoot("name"), path.MatchRoot("with_tags"), path.MatchRoot("most_recent")),
 				},
 				MarkdownDescription: "The template's VMID. Required unless `name` or `with_tags` is set, and conflicts with both.",
 			},
@@ -42,10 +42,11 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 				MarkdownDescription: "Only templates that have all these tags are searched.",
 			},
 			"most_recent": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Whether to use the newest template if several match, instead of failing.",
+				Optional: true, MarkdownDescription: "Whether to use the newest template if several match, instead of failing. " +
+					"No template is chosen while a node that is down may have a newer one outside `vmid_range`; `with_tags` and `node` narrow that down.",
 			},
 			"allow_missing": schema.BoolAttribute{
-				Optional: true, MarkdownDescription: "Whether to warn instead of failing if no template matches `name` and `with_tags`. `vmid` is then 0, and the other results are null. " +
+				Optional: true, MarkdownDescription: "Whether to warn instead of failing if no template matches, or if a node that is down may have it. `vmid` is then 0 unless you set it, and the other results are null. " +
 					"With that `template`, a `proxmox_vm` that exists stays as it is, and the plan of a new one fails.",
 			},
 			"tags": computed.StringSet("The template's tags."),

@@ -45,11 +45,11 @@ func (a *Apply) chooseTarget(ctx context.Context) error {
 	return nil
 }
 
-// place chooses the node of a new guest with placement. Any new guest whose node and memory are
+// place chooses the node of a new guest if the plan has not. Any new guest whose node and memory are
 // known is counted in later choices.
 func (a *Apply) place(ctx context.Context) (*placement.Guest, error) {
 	guest := &placement.Guest{Name: a.Plan.Text(a.Kind.NameAttribute), Node: a.Plan.Node(), Group: a.Plan.Text(guestschema.AntiAffinityName), Memory: guests.MemoryOf(a.Plan.Values)}
-	if !guests.Spreads(a.Managed) {
+	if !guests.Spreads(a.Managed) && len(a.Decided.Nodes) == 0 {
 		a.placements.Add(guest)
 		return guest, nil
 	}

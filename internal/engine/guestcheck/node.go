@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -187,7 +188,7 @@ func movedBridges(c *guestplan.Change) map[string]path.Path {
 	return wanted
 }
 
-// checkBridges checks that the bridges exist on the guest's node.
+// checkBridges checks that the bridges exist on the guest's node, and are active.
 func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, wanted map[string]path.Path) {
 	if len(wanted) == 0 {
 		return
@@ -202,11 +203,26 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		all = append(all, each.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if !slices.Contains(all, name) && canUseBridge(ctx, c, f, name) {
+		bridge, listed := bridges.Lookup(name)
+		if bridge.IsUsable() {
+			continue
+		}
+		if listed {
+			rejectInactiveBridge(c, f, name, wanted[name])
+		} else if canUseBridge(ctx, c, f, name) {
 			f.Append(tfbase.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+"."))
 		}
 	}
+}
+
+// rejectInactiveBridge rejects a bridge that is only configured, unless the guest stays stopped.
+func rejectInactiveBridge(c *guestplan.Change, f *guestplan.Findings, name string, at path.Path) {
+	if c.After().Up != predict.Yes {
+		return
+	}
+	f.Append(tfbase.Missing(c.Client, at, fmt.Sprintf("Bridge %q is not active on node %s", name, c.Node),
+		fmt.Sprintf("The %s cannot run with it. Under System > Network of the node, give the bridge Autostart and use Apply Configuration, or choose another bridge.", c.Kind)))
 }
 
 // Bridges checks that each new network device has a bridge, and that the node has the bridges that the guest needs.
@@ -214,5 +230,23 @@ func Bridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if bridges := newBridges(c, f); c.Node != "" {
 		maps.Copy(bridges, movedBridges(c))
 		checkBridges(ctx, c, f, bridges)
+		checkBridgesAtStart(ctx, c, f, bridges)
+	}
+}
+
+// checkBridgesAtStart rejects the start of a stopped guest with an inactive bridge that has not been checked yet.
+func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, checked map[string]path.Path) {
+	if c.State.Status() != guests.PowerStopped || c.After().Up != predict.Yes {
+		return
+	}
+	for slot, device := range c.Elements("network") {
+		name := settings.TextOf(device["bridge"])
+		if _, isChecked := checked[name]; isChecked || name == "" {
+			continue
+		}
+		bridges, _ := c.Client.View.Bridges(ctx, c.Node) // What cannot be listed is left to the start.
+		if bridge, listed := bridges.Lookup(name); listed && !bridge.IsUsable() {
+			rejectInactiveBridge(c, f, name, settings.At("network").AtMapKey(slot).AtName("bridge"))
+		}
 	}
 }

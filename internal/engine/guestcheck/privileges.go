@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -89,7 +90,22 @@ func scoped(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use
 		isSpared := spare != nil && spare(need)
 		return skipsNeed(c, need) || isSpared || !firstCheck(f, need, scope)
 	}
+	if c.Creates() && !c.Config.Values["pool"].IsUnknown() {
+		use.NewGuestAt = func(path string, need privileges.Need) bool {
+			mayBeUnused := need.Privilege == privileges.NeedPower.Privilege && c.After().Up != predict.Yes
+			return mayBeUnused || canGetVMID(ctx, c, privileges.VMIDOf(path))
+		}
+	}
 	return use
+}
+
+// canGetVMID reports whether a new guest may be created with a VMID.
+func canGetVMID(ctx context.Context, c *guestplan.Change, vmid int) bool {
+	if vmid == 0 || !c.Client.VMIDRange().Contains(vmid) {
+		return false
+	}
+	_, isTaken, _ := c.Client.View.Guest(ctx, vmid) // The check of the VMID reports any error.
+	return !isTaken
 }
 
 // skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists

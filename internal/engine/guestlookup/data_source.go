@@ -128,14 +128,6 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 }
 
-// nameOf returns a guest's name according to its node, falling back to the cluster's list.
-func nameOf(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) string {
-	if current, err := client.View.Current(ctx, guest); err == nil && current.Name != "" {
-		return current.Name
-	}
-	return guest.Name
-}
-
 // find looks up the requested guest in the cluster's list.
 func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked settings.Document) (proxmox.Resource, error) {
 	vmid, name := asked.VMID(), asked.Text(d.kind.NameAttribute)
@@ -149,19 +141,23 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 		}
 		vmid = found[0].VMID
 	}
-	all, err := client.View.Guests(ctx)
+	if vmid == 0 {
+		return d.findByName(ctx, client, name)
+	}
+	guest, _, err := client.View.Guest(ctx, vmid)
+	if err == nil && guest.Type != string(d.kind.Kind) {
+		err = fmt.Errorf("the token sees no %s %d in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, vmid)
+	}
+	return guest, err
+}
+
+// findByName returns the one guest of that name. A namesake on a node that does not respond would be no other result.
+func (d *DataSource) findByName(ctx context.Context, client *proxmox.Client, name string) (proxmox.Resource, error) {
+	all, unknown, err := client.View.Search(ctx, func(each proxmox.Resource) bool { return each.Type == string(d.kind.Kind) })
 	if err != nil {
 		return proxmox.Resource{}, err
 	}
-	found := slices.DeleteFunc(slices.Clone(all), func(each proxmox.Resource) bool {
-		switch {
-		case each.Type != string(d.kind.Kind):
-			return true
-		case vmid != 0:
-			return each.VMID != vmid
-		}
-		return nameOf(ctx, client, each) != name
-	})
+	found := slices.DeleteFunc(all, func(each proxmox.Resource) bool { return each.Name != name })
 	switch {
 	case len(found) == 1:
 		return found[0], nil
@@ -171,8 +167,8 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 			ids = append(ids, fmt.Sprintf("%d on %s", each.VMID, each.Node))
 		}
 		return proxmox.Resource{}, fmt.Errorf("%d %ss have the name %q: %s. Set vmid instead of name to select one of them", len(found), d.kind, name, strings.Join(ids, ", "))
-	case vmid != 0:
-		return proxmox.Resource{}, fmt.Errorf("the token sees no %s %d in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, vmid)
+	case len(unknown) > 0:
+		return proxmox.Resource{}, fmt.Errorf("no other node has a %s named %q, and %w", d.kind, name, unknown[0])
 	}
 	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, name)
 }

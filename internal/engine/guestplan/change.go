@@ -78,6 +78,8 @@ type Change struct {
 	Scope    privileges.Scope
 	Storages map[string]path.Path
 
+	// isDisplaced is set for a new guest whose default node is offline, and that allows others.
+	isDisplaced bool
 	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.
 	forgets bool
 	// changes is the result of [Change.Changes] once the plan is filled, and nil before.

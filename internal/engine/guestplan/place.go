@@ -36,7 +36,7 @@ func (d *Draft) planNode(ctx context.Context) {
 	}
 	switch {
 	case d.Creates():
-		d.planNodeOfNew()
+		d.planNodeOfNew(ctx)
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
 	case d.HasUnknownAllowedNodes(), config.IsUnknown():
 		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
@@ -49,17 +49,34 @@ func (d *Draft) planNode(ctx context.Context) {
 
 // planNodeOfNew plans the configured node of a new guest or the provider's default, and otherwise
 // leaves it unknown.
-func (d *Draft) planNodeOfNew() {
+func (d *Draft) planNodeOfNew(ctx context.Context) {
+	if d.Client != nil && len(d.Config.AllowedNodes()) > 1 {
+		inventory, _ := d.Client.View.Inventory(ctx) // The checks report any error.
+		d.offline = inventory.OfflineNodes
+	}
 	isChosenAtApply := guests.Spreads(d.Config) || d.HasUnknownAllowedNodes()
 	switch config := d.Config.Values["node"]; {
 	case !settings.IsNull(config):
 		d.Plan.Values["node"] = config
 	case !isChosenAtApply && d.Defaults.Node != "" && d.AllowsNode(d.Defaults.Node):
-		d.Plan.SetNode(d.Defaults.Node)
+		d.preferNode(d.Defaults.Node)
 	default:
 		d.Plan.SetUnknown("node")
 	}
 }
+
+// preferNode plans the node of a new guest that configures none. If that node is offline, the apply chooses among the
+// allowed ones: a node that the plan named would not hold if the preferred one were back by then.
+func (d *Draft) preferNode(node string) {
+	if d.isDisplaced = len(d.Config.AllowedNodes()) > 1 && slices.Contains(d.offline, node); d.isDisplaced {
+		d.Plan.SetUnknown("node")
+		return
+	}
+	d.Plan.SetNode(node)
+}
+
+// isPlacedByApply reports whether the apply chooses the node of a new guest.
+func (c *Change) isPlacedByApply() bool { return c.isDisplaced || guests.Spreads(c.Config) }
 
 // AllowsNode reports whether allowed_nodes contains a node, or is not set.
 func (c *Change) AllowsNode(node string) bool {
@@ -75,7 +92,7 @@ func (c *Change) HasUnknownAllowedNodes() bool {
 
 // NeedsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
 func (c *Change) NeedsNode() bool {
-	return c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"]) && !guests.Spreads(c.Config) && !c.HasUnknownAllowedNodes()
+	return c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"]) && !c.isPlacedByApply() && !c.HasUnknownAllowedNodes()
 }
 
 // migrationTargets returns the nodes that an existing guest would migrate to, best first.
@@ -114,7 +131,7 @@ func (d *Draft) planMigration() {
 // source to take one from. It waits for the provider's configuration, whose default comes first.
 func (d *Draft) PlanAllowedNode() {
 	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.NeedsNode() {
-		d.Plan.SetNode(slices.Min(allowed))
+		d.preferNode(slices.Min(allowed))
 	}
 }
 
@@ -154,7 +171,7 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 		source.Node = node
 	}
 	if d.NeedsNode() && (!changes || node != "") {
-		d.Plan.SetNode(guests.NodeOfClone(d.Config, source.Node))
+		d.preferNode(guests.NodeOfClone(d.Config, source.Node))
 	}
 	d.inherit(source)
 }

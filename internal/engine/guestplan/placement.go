@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
@@ -24,7 +23,7 @@ func (d *Draft) checkNodes(ctx context.Context, f *Findings, check func(*Change,
 	switch allowed := d.Config.AllowedNodes(); {
 	case d.Targets != nil:
 		d.checkOnEach(ctx, f, d.Targets, "is migrated to", check)
-	case !d.Creates() || !guests.Spreads(d.Config):
+	case !d.Creates() || !d.isPlacedByApply():
 		c := d.copied()
 		c.Node = c.checkedNode()
 		check(c, f)

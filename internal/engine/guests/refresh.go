@@ -179,6 +179,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetStatus(status)
 	f.recordStanding(ctx, state, found)
 	f.warnOfFailedRecovery(ctx, state)
+	f.warnOfHalt(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)
 	if f.Importing {

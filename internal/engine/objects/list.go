@@ -2,6 +2,8 @@ package objects
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/list/schema"
@@ -48,7 +50,21 @@ func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listin
 			return &listing.Item{Name: k.id(d), Identity: k.identity(d)}, nil
 		})
 	}
-	return candidates, err
+	return append(candidates, k.offlineGaps(ctx, client)...), err
+}
+
+// offlineGaps names the nodes that [OfNodes] has skipped.
+func (k *Kind) offlineGaps(ctx context.Context, client *proxmox.Client) (gaps []listing.Candidate) {
+	if !strings.HasPrefix(k.ID, "{node}") {
+		return nil
+	}
+	nodes, _ := client.View.Nodes(ctx) // The listing has reported an error.
+	for _, node := range nodes {
+		if !node.Online() {
+			gaps = append(gaps, listing.Gap(fmt.Errorf("node %s is offline, so its %s are not listed", node.Node, k.plural())))
+		}
+	}
+	return gaps
 }
 
 // all returns the objects that the token may see.

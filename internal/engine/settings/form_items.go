@@ -55,20 +55,54 @@ func (f Items) Parse(text string) (attr.Value, error) {
 }
 
 // Print formats a value as PVE's text, sorted.
-func (f Items) Print(value attr.Value) string {
+func (f Items) Print(value attr.Value) string { return f.Rewrite("", value) }
+
+// Rewrite is Print for a value that replaces a text. An item that stays keeps the properties that have no setting.
+func (f Items) Rewrite(text string, value attr.Value) string {
 	set, _ := value.(types.Set)
-	var lines []string
-	for _, item := range set.Elements() {
-		line, fields := "", Fields(item)
-		for i := range f.Of.Settings {
+	items := set.Elements()
+	lines := f.linesOf(items, strings.Split(text, "\n"))
+	for n, item := range items {
+		fields := Fields(item)
+		for i := range f.Of.Settings { // Put and Drop cannot fail on a line that was parsed before.
 			if s := &f.Of.Settings[i]; IsKnown(fields[s.Name]) {
-				line, _ = s.Place.Put(line, s.Form.Print(fields[s.Name])) // Put cannot fail to parse its own output.
+				lines[n], _ = s.Place.Put(lines[n], s.Form.Print(fields[s.Name]))
+			} else {
+				lines[n], _ = s.Place.Drop(lines[n])
 			}
 		}
-		lines = append(lines, line)
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
+}
+
+// linesOf returns the old line of each item, or "". That is the line with the same required settings or, among
+// the rest, one with the same first setting, such as the node of a mapping's entry.
+func (f Items) linesOf(items []attr.Value, old []string) []string {
+	lines := make([]string, len(items))
+	for _, compared := range [][]Setting{f.Of.Settings, f.Of.Settings[:1]} {
+		for n, item := range items {
+			if i := slices.IndexFunc(old, func(line string) bool { return hasRequired(line, item, compared) }); i >= 0 && lines[n] == "" {
+				lines[n], old[i] = strings.TrimSpace(old[i]), ""
+			}
+		}
+	}
+	return lines
+}
+
+// hasRequired reports whether a line has an item's values of those settings that are required.
+func hasRequired(line string, item attr.Value, of []Setting) bool {
+	for i := range of {
+		s := &of[i]
+		if s.Source != Required {
+			continue
+		}
+		text, isSet := s.Place.Get(line)
+		if value, err := s.Form.Parse(text); !isSet || err != nil || !s.Form.Same(value, Field(item, s.Name)) {
+			return false
+		}
+	}
+	return true
 }
 
 // Same reports whether two values are equivalent.

@@ -158,6 +158,9 @@ func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Valu
 			return value, nil
 		}
 	}
+	if items, isItems := s.Form.(Items); isItems {
+		return s.Place.Put(value, items.Rewrite(text, want))
+	}
 	return s.Place.Put(value, s.Form.Print(want))
 }
 

@@ -137,6 +137,9 @@ func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) 
 		}
 		if lifecycle.IsUnnamed(r) {
 			current, err := c.View.Current(ctx, r)
+			if errors.As(err, new(*proxmox.SilentGuestError)) {
+				return r.Node == guest.Node // The containers of another node that is down must not stop this one.
+			}
 			return err != nil || current.Name == name
 		}
 		return r.Name == name || beside[r.VMID].Name == name

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -65,6 +66,7 @@ func readRecording(t *testing.T, name string) (all []exchange) {
 
 func TestRecordedResponsesAreFromPVE(t *testing.T) {
 	t.Parallel()
+	tier.Long(t)
 	names, _ := filepath.Glob("../../../pvelab/testdata/recordings/*/*.jsonl.gz")
 	count := 0
 	for _, name := range names {

@@ -78,6 +78,7 @@ var directory = []settings.Setting{
 	realmSecret("bind_password_wo", "password", "The password for `bind_dn`, write-only."),
 	realmVersion("bind_password_wo"),
 	realmText("filter", "filter", "The LDAP filter for users to synchronise.", settings.AtMost(2048)),
+	groupDN(),
 	realmText("group_filter", "group_filter", "The LDAP filter for groups to synchronise.", settings.AtMost(2048)),
 	realmText("sync_attributes", "sync_attributes", "The mapping of user properties to LDAP attributes, such as `email=mail`.",
 		settings.Matching(`\w+=[^,]+(,\s*\w+=[^,]+)*`, `a list such as "email=mail,firstname=givenName"`)),
@@ -117,4 +118,11 @@ func checkRealmDeletion(_ context.Context, c *objects.Change) {
 	if strings.HasSuffix(me, "@"+c.State.Text("name")) {
 		addLockout(c, "The provider's own user belongs to this realm.")
 	}
+}
+
+// groupDN is managed only if it is configured, because operators have set it on realms that releases without the attribute manage.
+func groupDN() settings.Setting {
+	s := realmText("group_dn", "group_dn", "The base DN below which groups are searched, such as `ou=groups,dc=example,dc=com`. Without one, that of the users applies.", realmShort)
+	s.OnlyIfSet = true
+	return s
 }

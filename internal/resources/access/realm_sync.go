@@ -34,13 +34,13 @@ const (
 var realmSync = objects.Kind{
 	Name: "realm_sync", Noun: "synchronization of realm", ID: "{realm}",
 	Doc: "Synchronizes the users and groups of an LDAP or Active Directory realm.\n\nThe sync runs when the resource is created, and whenever one of its " +
-		"attributes changes, such as `triggers`. The plan makes a dry run, and names the users, groups and permissions that will be removed. " +
+		"attributes changes, such as `triggers`. The plan makes a dry run, and names the users, groups and permissions that will be removed. A warning names the users and groups that Proxmox VE skips, such as those with a space in their name. " +
 		"An import runs no sync, and a destroy undoes none.",
 	Calls: &objects.Calls{
 		AlwaysExists: true, Importable: true, Read: readSyncedRealms, Write: runSync,
 		Delete: func(context.Context, *proxmox.Client, settings.Document) error { return nil },
 	},
-	Scopes: map[string]string{"realm": "realm"}, Adjust: planSync,
+	Scopes: map[string]string{"realm": "realm"}, Adjust: planSync, Inspect: warnOfSkippedInApply,
 	Reconcile: func(known settings.Document, found proxmox.Object) { found[lastSyncKey] = syncRequest(known) },
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -127,6 +127,7 @@ func runSync(ctx context.Context, client *proxmox.Client, plan settings.Document
 		if why := preview.lockout(ctx, client); why != "" {
 			return errors.New("the sync would lock the provider out, and was not run. " + why)
 		}
+		skippedInApply.Put(client.Facts, preview.realm, preview.skipped)
 	}
 	return resending(func() error {
 		_, err := client.Objects.Change(ctx, http.MethodPost, syncPath, map[string]string{"realm": plan.Text("realm")}, params)

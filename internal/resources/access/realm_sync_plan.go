@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/inuse"
@@ -34,6 +35,38 @@ func announceRealm(_ context.Context, c *objects.Change) {
 // syncLine matches the lines of a sync's log about a user or group.
 var syncLine = regexp.MustCompile(`^(remove|purge|adding|updating|overwriting) (user|group)s? '(.*)'(?: ACL entries)?$`)
 
+// skipLine matches the lines about a user or group whose name PVE cannot store. The sync still ends with OK.
+var skipLine = regexp.MustCompile(`^(?:group name '(.*)' contains invalid|user name '(.*)' is too |value '(.*)' does not look like a valid user name)`)
+
+// skippedInApply has, by realm, the names that a sync has skipped whose plan could not make a dry run.
+var skippedInApply runfacts.Map[string, []string]
+
+func warnOfSkippedInApply(_ context.Context, c *objects.Change) {
+	skipped, _ := skippedInApply.Get(c.Client.Facts, c.State.Text("realm"))
+	warnOfSkipped(c, c.State.Text("realm"), skipped)
+}
+
+func warnOfSkipped(c *objects.Change, realm string, skipped []string) {
+	if len(skipped) > 0 {
+		c.Diags.AddWarning("A realm sync skips users or groups", "The sync of realm "+realm+" skips "+objects.JoinNames(skipped)+
+			". Rename them in the directory, or exclude them with the realm's filter and group_filter. A group's name may have only ASCII letters, digits, "+
+			"dots, hyphens and underscores. A user's may have 64 characters, and no space, colon or slash.")
+	}
+}
+
+// noteSkipped records the user or group that a line of the log skips, if any.
+func (p *syncPreview) noteSkipped(line string) {
+	found := skipLine.FindStringSubmatch(line)
+	if found == nil {
+		return
+	}
+	if found[1] != "" {
+		p.skipped = append(p.skipped, "group "+strconv.Quote(strings.TrimSuffix(found[1], "-"+p.realm)))
+	} else if p.params.Get("scope") != "groups" {
+		p.skipped = append(p.skipped, "user "+strconv.Quote(strings.TrimSuffix(found[2]+found[3], "@"+p.realm)))
+	}
+}
+
 // syncPreview has what a sync concerns. Users and groups are written as the principals of ACL entries.
 type syncPreview struct {
 	realm  string
@@ -45,6 +78,8 @@ type syncPreview struct {
 	// members has the members of the realm's groups.
 	members map[string][]string
 	entries []proxmox.Object
+	// skipped names the users and groups that PVE cannot store.
+	skipped []string
 }
 
 // planSync shows what a sync removes. The CLI holds the plan that the apply repeats to that value, so a saved
@@ -67,6 +102,7 @@ func planSync(ctx context.Context, c *objects.Change) {
 		explain.AddError(c.Diags, "preview the sync of realm "+name, err)
 		return
 	}
+	warnOfSkipped(c, name, preview.skipped)
 	removed := preview.removed()
 	if preview.isCertain {
 		c.Plan.Values[removesName] = settings.TextSetOf(removed...)
@@ -119,6 +155,7 @@ func (p *syncPreview) read(ctx context.Context, client *proxmox.Client) error {
 		log, err := client.Objects.LogOf(ctx, syncPath, map[string]string{"realm": p.realm}, p.params)
 		p.vanished, p.listed = map[string]bool{}, map[string]bool{}
 		for _, line := range log {
+			p.noteSkipped(line)
 			if found := syncLine.FindStringSubmatch(line); found != nil {
 				set := p.listed
 				if found[1] == "remove" || found[1] == "purge" {

@@ -138,3 +138,34 @@ func TestRealmSyncIsMovedWithoutRunning(t *testing.T) {
 	}
 	wantSynced(t, lab, allSynced)
 }
+
+func TestRealmSyncNamesWhatItSkips(t *testing.T) {
+	t.Parallel()
+	lab, long := objecttest.NewLab(t), strings.Repeat("a", 60)
+	lab.Faults().SetDirectory("corp", pvelab.Directory{Users: []string{"ann", "Bob Smith", long}, Groups: map[string][]string{"Domain Admins": {"ann"}}})
+	skipped := []string{`user "Bob Smith"`, `user "` + long, `group "Domain Admins"`}
+	// A realm of the same run allows no dry run in the plan.
+	lab.Manage(t, "proxmox_realm").Apply(t, o{"name": "corp", "ldap": o{"server": "dc", "base_dn": "dc=example", "user_attr": "uid"}})
+	sync := lab.Manage(t, "proxmox_realm_sync")
+	sync.Apply(t, corpSync).Single(t, skipped...)
+	wantSynced(t, lab, "users:ann")
+	objecttest.WantSettled(t, lab, sync, corpSync)
+	sync.Run(t, protocol.Step{Config: corpSync.With(t, "triggers", o{"run": "2"})}).Planning.Single(t, skipped...)
+}
+
+func TestGroupDNIsManagedOnlyIfConfigured(t *testing.T) {
+	t.Parallel()
+	lab, config := objecttest.NewLab(t), o{"name": "corp", "ldap": o{"server": "dc", "base_dn": "dc=example", "user_attr": "uid"}}
+	realm := objecttest.Created(t, lab, "proxmox_realm", config)
+	objecttest.Put(t, lab, "/access/domains/corp", byhand.Params{"group_dn": "ou=theirs"})
+	want := func(config o, dn any) {
+		t.Helper()
+		said := realm.Run(t, protocol.Step{Config: config}).Diagnostics()
+		if got := objecttest.StoredObject(t, lab, "/access/domains/corp")["group_dn"]; got != dn {
+			t.Errorf("group_dn is %v, want %v: %s", got, dn, said)
+		}
+	}
+	want(config.With(t, "ldap.port", 1389), "ou=theirs")
+	want(config.With(t, "ldap.group_dn", "ou=groups"), "ou=groups")
+	want(config, nil)
+}

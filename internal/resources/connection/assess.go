@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -248,6 +249,12 @@ func (a *assessment) examineCapabilities() {
 	for _, name := range a.capabilities {
 		capability, _ := privileges.CapabilityOf(name)
 		proof, lacks := privileges.Check(a.granted, capability, a.scope(), a.version)
+		if slices.Contains(capability.Needs, privileges.NeedAllocate) {
+			privileges.ForNewGuest(a.granted, lacks, a.mayHaveNewGuest)
+		}
+		for _, lack := range lacks {
+			proof = min(proof, lack.Proof)
+		}
 		found := privilegeModel{State: proof.String(), Missing: []string{}, Inferred: []string{}}
 		for _, lack := range lacks {
 			if lack.Proof == privileges.Missing {
@@ -259,6 +266,15 @@ func (a *assessment) examineCapabilities() {
 		a.privileges[name] = found
 		a.recordCapability(name, found)
 	}
+}
+
+// mayHaveNewGuest reports whether a new guest can be at an ACL path. A resource may choose another pool than the default.
+func (a *assessment) mayHaveNewGuest(path string, _ privileges.Need) bool {
+	vmid := privileges.VMIDOf(path)
+	if vmid == 0 && !strings.HasPrefix(path, "/pool/") || slices.Contains(a.templates, vmid) {
+		return false
+	}
+	return vmid != 0 && a.vmidRange.Contains(vmid) || a.granted.Has(path, privileges.NeedAllocate.Privilege)
 }
 
 // scope returns the declared objects.

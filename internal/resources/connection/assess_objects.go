@@ -104,16 +104,16 @@ func (a *assessment) examineNetworks(ctx context.Context) {
 				verdict.unknown(node, whyUnlisted("bridges", err))
 				continue
 			}
-			i := slices.IndexFunc(list, func(each proxmox.Interface) bool { return each.Name == bridge })
+			found, listed := list.Lookup(bridge)
 			switch {
-			case i < 0 && a.holdsAny("/sdn/zones/localnetwork/"+bridge, "SDN.Use", "SDN.Audit"):
+			case !listed && a.holdsAny("/sdn/zones/localnetwork/"+bridge, "SDN.Use", "SDN.Audit"):
 				verdict.unmet(node, fmt.Sprintf("there is no bridge %q", bridge))
-			case i < 0:
+			case !listed:
 				verdict.unknown(node, fmt.Sprintf("bridge %q does not exist, or the token cannot see it: checking requires SDN.Use on "+
 					"/sdn/zones/localnetwork/%s", bridge, bridge))
-			case list[i].Type == "vnet":
+			case found.Type == "vnet":
 				a.vnets[bridge] = true
-			case !list[i].Active:
+			case !found.IsUsable():
 				verdict.unmet(node, fmt.Sprintf("bridge %q is not active", bridge))
 			}
 		}
@@ -159,7 +159,7 @@ func (a *assessment) checkTemplate(ctx context.Context, vmid int, guests []proxm
 	}
 	switch {
 	case err != nil:
-		return unknown, err.Error()
+		return unknown, guests[i].Node + ": " + whyUnlisted("guests", err)
 	case guest.Type != string(guestconfig.KindVM):
 		return unmet, fmt.Sprintf("%q is a container", guest.Name)
 	case !bool(guest.Template):

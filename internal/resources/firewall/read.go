@@ -110,7 +110,7 @@ func isGone(err error) bool {
 // readActual returns the actual content of the parts of the firewall that the state covers or, for an
 // import, of all parts.
 func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
-	if err := j.pickNode(ctx, all); err != nil {
+	if err := j.pickNode(ctx); err != nil {
 		return ruleset{}, err
 	}
 	var setComments map[string]string
@@ -152,8 +152,8 @@ func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
 }
 
 // pickNode picks the node from which to read a guest's firewall.
-func (j *job) pickNode(ctx context.Context, anew bool) error {
-	if !j.scope.IsGuest() || j.scope.Node != "" && !anew {
+func (j *job) pickNode(ctx context.Context) error {
+	if !j.scope.IsGuest() {
 		return nil
 	}
 	guest, listed, err := j.client.View.Guest(ctx, j.scope.VMID)
@@ -161,7 +161,7 @@ func (j *job) pickNode(ctx context.Context, anew bool) error {
 		return err
 	}
 	if listed {
-		j.scope.Node = guest.Node
+		j.scope.Node, j.guest.Node = guest.Node, guest.Node
 		return nil
 	}
 	return j.verifyGuest(ctx)

@@ -34,8 +34,8 @@ func New() *Resource {
 
 // Keys of private state.
 const (
-	// privateGuest contains the guest that the firewall belongs to, and its last known node. Like the next two
-	// keys, it is loaded when a step starts, and saved with the state.
+	// privateGuest contains the guest that the firewall belongs to, with the node on which the gate looks first.
+	// Like the next two keys, it is loaded when a step starts, and saved with the state.
 	privateGuest tfbase.PrivateKey[proxmox.Guest] = "guest"
 	// privateCreatedGroup marks a security group that this resource created.
 	privateCreatedGroup tfbase.PrivateKey[bool] = "made"
@@ -170,20 +170,22 @@ func (j *job) identify(ctx context.Context) (err error) {
 	return err
 }
 
-// verifyGuest verifies the recorded guest, or identifies it if none is recorded.
+// verifyGuest verifies the recorded guest and finds its node, or identifies it if none is recorded.
 func (j *job) verifyGuest(ctx context.Context) error {
 	if j.guest.UID == "" {
 		return j.identify(ctx)
 	}
-	if _, err := j.client.Gate.Own(ctx, j.guest); err != nil {
+	own, err := j.client.Gate.Own(ctx, j.guest)
+	if err != nil {
 		return err
 	}
+	j.scope.Node, j.guest.Node = own.Node(), own.Node()
 	return nil
 }
 
 func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
 	if guest, ok := privateGuest.Lookup(ctx, from, j.diags); ok && j.scope.IsGuest() {
-		j.guest, j.scope.Node = guest, guest.Node
+		j.guest = guest
 	}
 	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
 	j.kept = privateKept.Get(ctx, from, j.diags)

@@ -94,7 +94,7 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	case r.Data == nil:
 		d.plan.Node = types.StringUnknown()
 	default:
-		d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
+		d.plan.Node = types.StringValue(r.Data.NodeFor(ctx, r.Data.RequireNode("", path.Root("node"), d.diags), d.plan.Storage.ValueString()))
 	}
 	if d.creates || !differs(d.state.Node, d.plan.Node) {
 		return

@@ -100,9 +100,11 @@ func acmeKeysOf(config proxmox.Object) acmeKeys {
 	return keys
 }
 
-func (o order) keys() acmeKeys {
-	keys := acmeKeys{"acme": "account=" + o.accountName()}
-	for i, line := range o.domains {
+// rewritten returns the keys for a known acme attribute. A domain that stays keeps the options that have no attribute.
+func (k acmeKeys) rewritten(acme attr.Value) acmeKeys {
+	keys := acmeKeys{"acme": "account=" + orderOf(acme).accountName()}
+	old := strings.Join(orderOfNode(proxmox.Object(k)).domains, "\n")
+	for i, line := range strings.Split(domainsForm.Rewrite(old, settings.Field(acme, "domains")), "\n") {
 		keys["acmedomain"+strconv.Itoa(i)] = line
 	}
 	return keys
@@ -114,9 +116,10 @@ func ordersCertificate(plan settings.Document) bool { return plan.Values["finger
 // writeOrder writes the planned ACME settings to the node, and orders a certificate if that is planned. If the order
 // fails, the node gets its previous settings back: PVE would use the new ones for each renewal.
 func writeOrder(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object) error {
-	node, wanted := plan.Text("node"), orderOf(plan.Values["acme"]).keys()
-	var before acmeKeys
+	node := plan.Text("node")
+	var before, wanted acmeKeys
 	err := changeDomains(ctx, client, node, func(has acmeKeys) acmeKeys {
+		wanted = has.rewritten(plan.Values["acme"])
 		if before == nil || !maps.Equal(has, wanted) { // Otherwise an earlier attempt has worked.
 			before = has
 		}

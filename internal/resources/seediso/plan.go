@@ -40,6 +40,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		if d.config.Node.IsNull() && r.Data.Client.View.IsRemoved(ctx, d.state.Node.ValueString()) {
 			d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
 		}
+		if d.config.Node.IsNull() {
+			d.plan.Node = types.StringValue(r.Data.NodeFor(ctx, d.plan.Node.ValueString(), d.plan.Storage.ValueString()))
+		}
 		r.check(ctx, &d)
 	}
 	tfbase.RecordDecision(ctx, resp.Private, decision{InstanceIDConfigured: !d.config.InstanceID.IsNull()}, d.diags)

@@ -24,7 +24,7 @@ import (
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := vmsettings.Table.WithEffects().Attributes()
 	maps.Copy(attributes, guestschema.Attributes(guestschema.Texts{
-		Kind: "VM", ProvisioningSteps: "created, configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the template's node, else the alphabetically first of `allowed_nodes`",
+		Kind: "VM", ProvisioningSteps: "created, configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the template's node, else the alphabetically first of `allowed_nodes`; if that node is offline, another of `allowed_nodes`",
 		Migration: "live if possible, together with its local volumes",
 	}))
 	maps.Copy(attributes, placeAttributes())

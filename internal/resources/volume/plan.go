@@ -142,7 +142,7 @@ func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.D
 // that has the storage if that is shared.
 func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags *diag.Diagnostics) types.String {
 	if r.Data.Defaults.Node != "" {
-		return types.StringValue(r.Data.Defaults.Node)
+		return types.StringValue(r.Data.NodeFor(ctx, r.Data.Defaults.Node, storage.ValueString()))
 	}
 	nodes, err := r.Data.Client.View.Nodes(ctx)
 	explain.AddError(diags, "list the nodes", err)

@@ -127,7 +127,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"user_token.user_id": of("ann@pve", "root@pam"), "rotate_when": of("one", "two"),
 		"secret_file": of(filepath.Join(f.dir, "secret-1"), filepath.Join(f.dir, "secret-2")),
 
-		"bind_dn base_dn": of("dc=one", "dc=two"), "filter group_filter": of("(cn=a)", "(cn=b)"), "sync_attributes": of("email=mail", "firstname=cn"),
+		"bind_dn base_dn group_dn": of("dc=one", "dc=two"), "filter group_filter": of("(cn=a)", "(cn=b)"), "sync_attributes": of("email=mail", "firstname=cn"),
 		"user_attr": of("uid", "mail"), "client_id groups_claim username_claim": of("one", "two"), "scopes": of("email", "profile"),
 		"issuer_url gotify.server webhook.url terms_of_service directory origin": of("https://one.example.com/", "https://two.example.com/"),
 		"ldap.bind_password_wo ad.bind_password_wo":                              needs(o{"bind_dn": "dc=one"}),

@@ -44,6 +44,7 @@ var arrows = map[string][]string{
 	"generated":    {},
 	"recovery":     {},
 	"porting":      {},
+	"proxies":      {},
 	"tree":         {},
 	"manual":       {},
 	"quiet":        {},

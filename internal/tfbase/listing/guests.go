@@ -125,13 +125,15 @@ func GuestReaders(ctx context.Context, client *proxmox.Client, bounds proxmox.VM
 	var readers []GuestReader
 	for _, r := range guests {
 		if !filter.Name.IsNull() {
-			if r, err = client.View.Current(ctx, r); err != nil {
-				return nil, err
+			current, err := client.View.Current(ctx, r)
+			if err != nil {
+				readers = append(readers, func(context.Context) (Guest, bool, error) { return Guest{VMID: r.VMID, Node: r.Node}, false, err })
+			}
+			if err != nil || !filter.hasName(current.Name) {
+				continue
 			}
 		}
-		if filter.hasName(r.Name) {
-			readers = append(readers, func(ctx context.Context) (Guest, bool, error) { return readGuest(ctx, client, r) })
-		}
+		readers = append(readers, func(ctx context.Context) (Guest, bool, error) { return readGuest(ctx, client, r) })
 	}
 	return readers, nil
 }

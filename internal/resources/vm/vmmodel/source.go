@@ -15,7 +15,7 @@ import (
 var ErrNoGuest = errors.New("there is no guest")
 
 var errTemplateNotFound = errors.New("template is 0, which stands for a template that was not found, and can neither create nor reinstall a VM: " +
-	"create the template that the data source proxmox_template looks for, or choose another one")
+	"create the template that the data source proxmox_template looks for, start its node, or choose another one")
 
 // ReadTemplate finds and reads a template by its VMID. For a VM that is no template, it returns both the
 // configuration and an error.
