@@ -64,7 +64,8 @@ func (v *View) planned(ctx context.Context, list ObjectPath) []runfacts.Object {
 	return slices.SortedFunc(maps.Values(v.c.Facts.Objects(string(list))), func(a, b runfacts.Object) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// Object returns the entry of a list whose key has an ID, with its planned changes, or nil if there is none.
+// Object returns the entry of a list whose key has an ID, with its planned changes, or nil if there is none. What another
+// process has planned may never happen, so a value that it changes counts as unknown.
 func (v *View) Object(ctx context.Context, list ObjectPath, key, id string) (Object, error) {
 	all, err := v.List(ctx, list, nil, nil)
 	var found Object
@@ -75,7 +76,11 @@ func (v *View) Object(ctx context.Context, list ObjectPath, key, id string) (Obj
 		if planned.ID == id {
 			changed := Object{key: id}
 			maps.Copy(changed, found)
-			maps.Copy(changed, planned.Values)
+			for name, value := range planned.Values {
+				if changed[name] = value; !planned.IsOwn && value != found[name] {
+					changed[name] = UnknownValue
+				}
+			}
 			return changed, nil
 		}
 	}

@@ -11,9 +11,9 @@ import (
 // A plan does not warn of what it destroys itself, so the plan of a destroy has to know of the others.
 // Terraform and OpenTofu order them in three ways:
 //
-//   - In `terraform destroy`, and for blocks that were removed from the configuration, a resource is
-//     planned after those that depend on it.
-//   - Resources that do not depend on each other are planned at the same time, so a warning states its condition.
+//   - In `terraform destroy`, a resource is planned after those that depend on it.
+//   - Blocks that were removed from the configuration, and resources that do not depend on each other, are planned at
+//     the same time, so a warning states its condition.
 //   - An instance that a count or for_each drops is planned before its dependents, which wait for it.
 //     The provider has not been told of them yet, not even whether they are in this state.
 

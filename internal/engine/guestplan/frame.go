@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Planner is a kind's own part of a plan. [Plan] calls its methods in this order.
@@ -61,6 +62,9 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planReadiness()
 	d.planPredicted()
 	d.announce()
+	if d.Client != nil && d.UpdatesInPlace() {
+		d.Data.AnnounceStaying(tfbase.GuestID(d.State.VMID()), d.Diags)
+	}
 	d.announceToKept()
 
 	checkReplacement(ctx, r, d, req, resp)

@@ -32,6 +32,8 @@ type GuestUse struct {
 	OnlyRunning bool
 	// Matches, if set, selects guests in place of Slot, Property and Names.
 	Matches func(*guestconfig.Config) bool
+	// Strands, if set, selects those of the guests that keep the object from being deleted.
+	Strands func(*guestconfig.Config) bool
 }
 
 // AttachedTo returns the use of bridges or VNets by guests' network interfaces.
@@ -78,6 +80,7 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 			config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
 				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
+				found[i].IsStranded = u.Strands != nil && u.Strands(config)
 			}
 			if apierrors.IsNotFound(err) {
 				return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -62,7 +63,7 @@ func (b *Blocked) take(use Use, users []User, effect Effect) (others []User) {
 
 // staying names the users that the plans so far do not destroy, or returns "".
 func (b *Blocked) staying(data *tfbase.ProviderData) string {
-	return JoinNames(NamesOf(slices.DeleteFunc(slices.Clone(b.Users), func(user User) bool { return user.isDestroyed(data) })))
+	return JoinNames(namesOf(slices.DeleteFunc(slices.Clone(b.Users), func(user User) bool { return user.isDestroyed(data) })))
 }
 
 func (b *Blocked) twoApplies() string {
@@ -71,15 +72,25 @@ func (b *Blocked) twoApplies() string {
 
 // WarnOfRemoval warns in the plan of a destroy, unless that destroys the users too.
 func (b *Blocked) WarnOfRemoval(ctx context.Context, data *tfbase.ProviderData, diags *diag.Diagnostics) {
-	users := b.staying(data)
-	if users == "" {
-		return
-	}
 	order := unordered
-	if handover.PlanOf(ctx).Refreshed {
-		order = "Terraform deletes it before it updates its users, unless it was applied with create_before_destroy. " + unordered
+	warning := func(users string) diag.Diagnostic {
+		return diag.NewWarningDiagnostic("The apply may fail to delete "+b.Kind+" that is in use", fmt.Sprintf("The %s is used by %s. %s\n\n%s", b.Object, users, b.twoApplies(), order))
 	}
-	diags.AddWarning("The apply may fail to delete "+b.Kind+" that is in use", fmt.Sprintf("The %s is used by %s. %s\n\n%s", b.Object, users, b.twoApplies(), order))
+	if handover.PlanOf(ctx).Refreshed { // Otherwise it may be `terraform destroy`, which has planned the users already.
+		order = "Terraform deletes it before it updates its users, unless it was applied with create_before_destroy. " + unordered
+		b.Users = slices.DeleteFunc(b.Users, func(user User) bool {
+			return user.isGuestIn(data) && data.LeaveToUser(warning(user.Name), user.Resource, user.Part)
+		})
+	}
+	if users := b.staying(data); users != "" {
+		diags.Append(warning(users))
+	}
+}
+
+// isGuestIn reports whether the user is a guest in the provider's vmid_range, whose own plan is to be expected.
+func (u User) isGuestIn(data *tfbase.ProviderData) bool {
+	vmid, err := strconv.Atoi(u.Resource.ID)
+	return err == nil && u.Resource == tfbase.GuestID(vmid) && data.Client.VMIDRange().Contains(vmid)
 }
 
 // WarnOfReplacement is like [Blocked.WarnOfRemoval] for a replacement.
@@ -94,7 +105,7 @@ func (b *Blocked) WarnOfReplacement(data *tfbase.ProviderData, diags *diag.Diagn
 // Refuse adds the error of the deletion. cause is PVE's refusal, or nil.
 func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
 	detail := fmt.Sprintf("It is used by %s. %s If this apply has destroyed them meanwhile, apply again.\n\nTo rename or replace it: %s",
-		JoinNames(NamesOf(b.Users)), b.twoApplies(), b.HowToReplace)
+		JoinNames(namesOf(b.Users)), b.twoApplies(), b.HowToReplace)
 	if cause != nil {
 		detail += "\n\n" + cause.Error()
 	}

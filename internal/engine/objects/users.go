@@ -103,7 +103,7 @@ func (k *Kind) warnOfUsers(ctx context.Context, c *Change) {
 		}
 		users, effect := use.Find(ctx, c)
 		if !use.IsGuardedByPVE {
-			c.users.Names = append(c.users.Names, NamesOf(users)...)
+			c.users.Names = append(c.users.Names, namesOf(users)...)
 		}
 		c.WarnOfUsers(ctx, blocked.take(use, users, effect), effect)
 	}
@@ -114,13 +114,16 @@ func (k *Kind) warnOfUsers(ctx context.Context, c *Change) {
 	blocked.WarnOfReplacement(c.data, c.Diags)
 }
 
-// NamesOf returns the names of sorted users, each once.
-func NamesOf(users []User) []string {
-	names := make([]string, len(users))
-	for i, user := range users {
-		names[i] = user.Name
+// namesOf returns the names of users, each once.
+func namesOf(users []User) []string {
+	var names []string
+	seen := map[string]bool{}
+	for _, user := range users {
+		if !seen[user.Name] {
+			names, seen[user.Name] = append(names, user.Name), true
+		}
 	}
-	return slices.Compact(names)
+	return names
 }
 
 // WarnOfUsers warns of the users that the plan does not destroy.

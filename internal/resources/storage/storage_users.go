@@ -41,16 +41,29 @@ func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, ob
 	return ownersOf(ctx, c, strands, func(proxmox.Volume) bool { return true }), effect
 }
 
-// usersOfISOImages returns the VMs that have an image or a seed of the storage in a drive.
+// usersOfISOImages returns the VMs that have an image or a seed of the storage in a drive. A VM could no longer delete its own seed.
 func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
 	if found, _ := c.Current(ctx); c.IsRecreated() || !slices.Contains(strings.Split(found["content"], ","), "iso") { // The deletion reports an error.
 		return nil, objects.Effect{}
 	}
-	use := inuse.GuestUse{Matches: func(config *guestconfig.Config) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool { return strings.HasPrefix(drive.Volume, name+":iso/") })
-	}}
-	return use.Find(ctx, c, "VMs cannot start without the ISO images of a deleted storage"+inuse.UnlessChanged, "ISO images on storage "+name, inuse.MoveGuestsFirst(c))
+	imagesOf := func(config *guestconfig.Config) []codec.Disk {
+		return slices.DeleteFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool { return !strings.HasPrefix(drive.Volume, name+":iso/") })
+	}
+	use := inuse.GuestUse{
+		Matches: func(config *guestconfig.Config) bool { return len(imagesOf(config)) > 0 },
+		Strands: func(config *guestconfig.Config) bool {
+			marker, _ := config.Marker()
+			storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
+			return bool(storages.Usable(name).Active) && marker.VMID == config.VMID && slices.ContainsFunc(imagesOf(config), func(drive codec.Disk) bool {
+				seed, isSeed := records.ParseSeed(drive.Volume)
+				return isSeed && seed.UID == marker.UID
+			})
+		},
+	}
+	guests, effect := use.Find(ctx, c, "VMs cannot start without the ISO images of a deleted storage"+inuse.UnlessChanged, "ISO images on storage "+name, inuse.MoveGuestsFirst(c))
+	effect.IfStranded = "They have their seeds on it: give them another seed.storage."
+	return guests, effect
 }
 
 func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {

@@ -234,6 +234,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	r.Data.AnnounceManaged(state.VolumeID.ValueString())
 	replaces := len(resp.RequiresReplace) > 0
 	if !replaces {
+		r.Data.AnnounceStaying(tfbase.ResourceID{Type: "volume", ID: state.VolumeID.ValueString()}, diags)
 		r.keepImmovableHolder(ctx, &plan, state, diags)
 	}
 	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()

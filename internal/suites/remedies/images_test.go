@@ -119,7 +119,7 @@ func TestReplacedImages(t *testing.T) {
 		guest := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso"))
 		source("a.iso", bytes.Repeat(rawDisk(), 2))(u)
 		guest.planAfter(u).Planning.WantContains(u.t, "Give the new image its own file_name")
-		isTold("To replace the image, set create_before_destroy")(u)
+		isTold("To rename or replace it: Set create_before_destroy")(u)
 		do(set("file_name", "b.iso"), createFirst)(u)
 		do(set("cdrom.ide0.volume_id", "local:iso/b.iso"), ends)(guest)
 	}, destroyDeposed, isSettled)
@@ -146,7 +146,7 @@ func TestAnImageThatIsInUse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			story(t, image, source("a.iso", rawDisk()), applied("content", "iso"), func(u *user) {
 				guest, kept := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso")), u.config
-				do(remove, isTold("keep the image in the configuration for one apply"))(u)
+				do(remove, isTold("use two applies: keep it in the configuration"))(u)
 				u.config = kept
 				isSettled(u)
 				do(ejects, ends)(guest)

@@ -222,11 +222,20 @@ func TestStorageStaysOnlyForGuestsThatItWouldStrand(t *testing.T) {
 			lab := twoNodes(t)
 			storage := lab.Manage(t, "proxmox_storage")
 			storage.Run(t, protocol.Step{Config: config})
-			settle(t, lab, lab.Manage(t, "proxmox_"+each.kind), each.at("pve1 sata old"))
+			guest, stays := lab.Manage(t, "proxmox_"+each.kind), each.at("pve1 sata old")
+			settle(t, lab, guest, stays)
+			lab.NextRun(t)
+			slices.Concat(storage.Save(t, protocol.Step{}).Planning, guest.Save(t, stays).Planning).Single(t, "a storage that is in use", "guest 20000")
+			lab.NextRun(t)
+			if said := slices.Concat(storage.Save(t, protocol.Step{}).Planning, guest.Save(t, protocol.Step{}).Planning); len(said) > 0 {
+				t.Errorf("the plan destroys both, but: %s", said)
+			}
 			for _, step := range []protocol.Step{{}, {Config: objecttest.With(config, o{"name": "renamed"})}} {
-				refused := storage.Run(t, step)
+				lab.NextRun(t)
+				guest.Save(t, stays)
+				refused := storage.Save(t, step)
 				refused.Planning.Single(t, "a storage that is in use", "guest 20000", "two applies")
-				refused.Applying.Errors().Single(t, "Cannot delete storage old", "guest 20000", "two applies", "enabled = false")
+				refused.Apply(t).Errors().Single(t, "Cannot delete storage old", "guest 20000", "two applies", "enabled = false")
 			}
 			storage.Tainted = true
 			for i, step := range []protocol.Step{{Config: config}, {Config: config, Replace: true}, {Config: objecttest.With(config, o{"enabled": false})}, {}} {
@@ -236,4 +245,18 @@ func TestStorageStaysOnlyForGuestsThatItWouldStrand(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestVMOutlivesTheStorageOfItsSeed(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := twoNodes(t)
+		guest := lab.Manage(t, "proxmox_vm")
+		settle(t, lab, guest, seeded.at("pve1 sata sas"))
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/storage/sas", nil, nil))
+		settle(t, lab, guest, seeded.at("pve1 sata sata"))
+		if failed := guest.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) > 0 {
+			t.Error(failed)
+		}
+	})
 }

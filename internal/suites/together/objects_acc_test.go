@@ -59,7 +59,7 @@ func pairs() map[string]pair {
 		},
 		"storage of a seed": {
 			object: named("storage", directory, `content = ["iso"]`, "nodes = local.nodes"),
-			user:   vm(moves, `seed = { storage = proxmox_storage.NAME.name, user_data = "#cloud-config\n" }`),
+			user:   vm(moves, `seed = { storage = proxmox_storage.NAME.name, user_data = "#cloud-config\n" }`), isKeptForUser: true,
 		},
 		"pool": {object: named("pool"), user: vm("pool = proxmox_pool.NAME.name"), isKeptForUser: true},
 		"bridge": {
@@ -192,7 +192,7 @@ func TestAccObjectAndUser(t *testing.T) {
 			}
 			e.settle(true, successor(p.object+p.user))
 
-			if output := e.settle(true); strings.Contains(output, "in use") || len(e.guests()) > 0 {
+			if output := e.settle(true); strings.Contains(acctest.Unwrap(output), "two applies") && p.isKeptForUser || len(e.guests()) > 0 {
 				t.Errorf("want both removed, without a warning of each other:\n%s", output)
 			}
 		})
@@ -212,10 +212,10 @@ func TestAccGuestAndHARule(t *testing.T) {
 	e.wantFailure([]string{"plan"}, "first apply the new nodes of the HA rule db", "both nodes in allowed_nodes")
 
 	e.write(true, rule, vm("ha = {}", `node = "pve1"`))
-	output := acctest.MustRun(t, e.workspace, "apply", "-auto-approve")
-	if strings.Count(acctest.Unwrap(output), "HA has no other node") != 1 {
+	if output := acctest.MustRun(t, e.workspace, "plan"); strings.Count(acctest.Unwrap(output), "HA has no other node") != 1 {
 		t.Errorf("want one warning of the rule's single node:\n%s", output)
 	}
+	acctest.MustRun(t, e.workspace, "apply", "-auto-approve")
 	awaitHA("pve2")
 	e.settle(true, rule, vm("ha = {}", "node = local.node"))
 
