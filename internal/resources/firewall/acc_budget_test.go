@@ -52,8 +52,8 @@ func TestAccFirewall_budget(t *testing.T) {
 	acctest.MustRun(t, group, "destroy", "-auto-approve")
 
 	count = counted(t, target, workspace, "plan", "-detailed-exitcode")
-	if count.Total > 5 { // Three are the login, and the cluster's name and CA.
-		t.Errorf("the refresh took %d calls, want at most 5: %v", count.Total, count.Requests)
+	if count.Total > 6 { // All resources share four: the login, the cluster's name and CA, and its list of guests.
+		t.Errorf("the refresh took %d calls, want at most 6: %v", count.Total, count.Requests)
 	}
 
 	for what, extra := range map[string]string{
