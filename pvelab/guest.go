@@ -70,6 +70,10 @@ type guestProcess struct {
 	system *guestSystem
 	// lostNICs are the slots of the network devices that failed changes have left disconnected.
 	lostNICs []string
+	// links has how a container's interfaces work, once it was changed since its start. startedAs is its
+	// host name at the start, once that has changed.
+	links     map[string]ctLink
+	startedAs string
 }
 
 func newGuest(kind string, vmid int, node string) *guest {

@@ -17,10 +17,13 @@ func (g *guest) draft() *guest {
 
 // adopt replaces the container's configuration with the draft's.
 func (g *guest) adopt(d *guest) {
+	if g.run != nil && g.kind == kindLXC {
+		g.followChange(d.conf)
+	}
 	g.conf, g.pending, g.pendingDelete = d.conf, d.pending, d.pendingDelete
 }
 
-// hotplugged reports whether a change to an option takes effect immediately in a running container.
+// hotplugged reports whether a change to an option of a running container is only stored, and never pending.
 func hotplugged(key string) bool {
 	return slices.Contains(words("description onboot startup protection hostname hookscript cores tags lock"), key)
 }

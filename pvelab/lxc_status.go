@@ -97,7 +97,8 @@ func ctInterfaces(c *call) (any, error) {
 	list := []map[string]any{ctInterface("lo", "00:00:00:00:00:00", "127.0.0.1/8", "::1/128")}
 	for _, key := range sortedKeys(g.conf) {
 		if guestconf.IsNet(key) {
-			list = append(list, leasedInterface(guestconf.ParseProps(g.conf[key], ""), c.lab.leases(g)))
+			hasClient := g.link(key).families[0] != ctAddressing{}
+			list = append(list, leasedInterface(guestconf.ParseProps(g.conf[key], ""), hasClient && c.lab.leases(g)))
 		}
 	}
 	return list, nil

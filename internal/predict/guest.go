@@ -57,7 +57,7 @@ type Guest struct {
 	Up Fact
 	// Current are the values in effect, and Wanted those that it has after its next start.
 	Current, Wanted Values
-	// Pending has the keys that Proxmox VE lists as pending, or may. [Whole] stands for slots that are unknown.
+	// Pending has the keys that Proxmox VE lists as pending or that are [Stale], or may be. [Whole] stands for slots that are unknown.
 	Pending map[string]Fact
 	// Doomed are the slots whose pending removal deletes their volumes, and does not detach them.
 	Doomed []string
@@ -148,4 +148,15 @@ func (g Guest) CloudInitDrive() string {
 // IsIncoming reports whether a volume enters a slot only at the next start. Proxmox VE can neither grow nor move it.
 func (g Guest) IsIncoming(slot string) bool {
 	return g.Pending[slot] == Yes && g.Volume(slot) != "" && g.Volume(slot) != g.Current.Get(slot).Volume()
+}
+
+// Running returns the known values in effect of the keys that are pending.
+func (g Guest) Running() map[string]string {
+	running := map[string]string{}
+	for key := range g.Pending {
+		if value := g.Current.Get(key); value.IsKnown() {
+			running[key] = value.Text
+		}
+	}
+	return running
 }

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// The keys whose changes take effect at once in every running VM or container.
+// The keys whose changes Proxmox VE never leaves pending in a running VM or container. See also [Stale].
 var (
 	immediateInVM = []string{
 		"description", "hookscript", "lock", "migrate_downtime", "migrate_speed", "name", "onboot", "protection", "shares", "startup", "tags",

@@ -22,6 +22,8 @@ type Steps struct {
 	Recreate Recreate
 	// Write changes the values that the guest is to have. It may be nil.
 	Write func(wanted *Values)
+	// Stale is what a running container has not taken of earlier writes.
+	Stale Stale
 	// Destroys are the slots whose volumes are deleted, and not detached, if Write removes them.
 	Destroys []string
 	// KeepsBootOrder is set if the apply takes back what Proxmox VE does to the boot order by itself. Otherwise a

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// A removed setting gets PVE's default, and not the value of the template that the VM was cloned from.
+// Without a baseline, a removed setting gets PVE's default.
 func TestRemovedCPUTypeIsTheDefault(t *testing.T) {
 	t.Parallel()
 	table := vmsettings.Table

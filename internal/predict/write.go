@@ -98,6 +98,9 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	switch isPending := min(differs, waits); {
 	case isPending == No:
 		r.takeEffect(key)
+		if isStale := r.staysStale(key, current, value); isStale != No {
+			r.Pending[key] = isStale
+		}
 	case waits == Maybe && !guestconfig.IsDrive(key):
 		r.Current.Set(key, current.or(value))
 		r.Pending[key] = Maybe

@@ -70,6 +70,7 @@ func (s *Start) Outcome(t testing.TB, vmid int) *Outcome {
 	}
 	doomed := o.readValues(s.list(t, path+"/pending", nil))
 	o.pending = append(o.pending, s.lab.LostNICs(vmid)...) // The guest gets such a device back at its next start.
+	o.pending = append(o.pending, s.lab.AwaitingStart(vmid)...)
 	o.readVolumes(s, doomed)
 	o.readEvents(s)
 	if o.wentDown {

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -59,8 +60,11 @@ type Saved struct {
 }
 
 // BecameReplacement is the CLI's error for an update that a formerly unknown value turns into a replacement. The
-// provider does not replace on a guess, so this is the one inconsistent final plan that does not fail a test.
+// provider does not replace on a guess, so this inconsistent final plan does not fail a test.
 const BecameReplacement = "Provider produced inconsistent final plan"
+
+// SourceChanged stands for the same error if a removed setting would return to another value than the plan showed.
+const SourceChanged = "The final plan has another value for reverted"
 
 // Diagnostics returns the diagnostics of the plan and of the apply.
 func (s *Saved) Diagnostics() Diagnostics {
@@ -301,6 +305,10 @@ func (s *Saved) repeat(t testing.TB, r *Resource, verb Verb) (ok bool) {
 	}
 	if final.Verb != verb && (final.Verb != NoOp || verb != Update) {
 		t.Errorf("inconsistent final plan: the action changed from %s to %s, because of %v", verb, final.Verb, final.Forcing)
+		return false
+	}
+	if shown := s.After["reverted"]; shown != Unknown && !s.hadUnknown && !reflect.DeepEqual(shown, final.plan.After["reverted"]) {
+		s.Applying = append(s.Applying, &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityError, Summary: SourceChanged})
 		return false
 	}
 	if broken := incompatible(t, "", s.plan.planned, final.plan.planned); len(broken) != 0 {

@@ -150,6 +150,8 @@ func (a *Apply) unshownTags(tags string) []string {
 		return nil
 	}
 	shown := slices.Concat(guests.InLowerCase(a.State.Values[guests.TagsName]), guests.InLowerCase(a.Plan.Values[guests.TagsName]))
+	inherited := codec.SplitList(strings.ToLower(a.Decided.Baseline.Values[guests.TagsName].Text))
+	shown = slices.Concat(shown, inherited, a.Decided.DeletedTags)
 	return slices.DeleteFunc(codec.SplitList(tags), func(tag string) bool { return slices.Contains(shown, strings.ToLower(tag)) })
 }
 

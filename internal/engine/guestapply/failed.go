@@ -160,7 +160,7 @@ func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Co
 		a.Diags.AddWarning("A changed device stays unmanaged",
 			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
 				"To get its former options back, configure them. "+
-				"If the next update lists the device without an option that this one has set, it resets that option to Proxmox VE's default.", a.Kind.Describe(a.State), slot, was, is))
+				"If the next update lists the device without an option that this one has set, that option returns to its inherited value or default.", a.Kind.Describe(a.State), slot, was, is))
 	}
 }
 

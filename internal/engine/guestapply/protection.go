@@ -27,7 +27,7 @@ func (a *Apply) Unprotect(ctx context.Context) error {
 func (a *Apply) turnsProtectionOff() bool {
 	at := settings.At(guests.ProtectionName)
 	writesFalse := settings.IsFalse(a.Managed.Values[guests.ProtectionName]) && !a.Leaves(at)
-	return a.Decided.Removed.Has(at) || writesFalse
+	return a.Decided.Removed.Has(at) && !a.Decided.StaysProtected() || writesFalse
 }
 
 // RemoveVolumes readies the guest for the main write: it turns protection off if the plan does and

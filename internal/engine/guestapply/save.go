@@ -115,6 +115,9 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	if a.Configured {
 		guests.PrivateImported.Drop(ctx, a.Private, a.Diags)
 	}
+	if a.Configured || a.isNew() {
+		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasReturning(a.Managed), a.Diags)
+	}
 	if a.task.IsZero() {
 		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)
 	} else {
@@ -196,7 +199,7 @@ func (a *Apply) knownDisks() []string {
 
 // givesUp reports whether the device in a slot was applied, and is no longer configured.
 func (a *Apply) givesUp(slot string) bool {
-	return slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
+	return !slices.Contains(a.Decided.Baseline.Staying, slot) && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
 		return g.Volume != nil && g.Has(slot) && a.Applied.Has(g.PathOf(slot)) && !a.Decided.Applied.Has(g.PathOf(slot))
 	})
 }

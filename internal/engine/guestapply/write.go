@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -41,14 +42,15 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 // slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	actual := guests.EffectiveValues(config)
-	w := &settings.Writer{Applied: a.Decided.Written(a.Applied, a.unchanged), Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+	w := &settings.Writer{Applied: a.Decided.Removed, Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
+	w.IsNew, w.Baseline, w.Running = a.IsAsCopied(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
 	if a.changesOnly() {
 		w.Unchanged = maps.Clone(a.unchanged)
 		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })
 	}
-	w.Object(a.Kind.Table, path.Empty(), "", a.Managed.Object(), a.Plan.Object())
+	w.Guest(a.Kind.Table, a.Managed.Object(), a.Plan.Object())
 	a.keepLateTags(w)
 	return w, errors.Join(w.Problems...)
 }

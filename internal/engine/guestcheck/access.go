@@ -110,7 +110,7 @@ func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
 func inheritedPorts(c *guestplan.Change) []guestnet.Port {
 	var ports []guestnet.Port
 	configured := c.Config.Network()
-	c.EachChange(func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
+	add := func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
 		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {
 			return
@@ -122,7 +122,11 @@ func inheritedPorts(c *guestplan.Change) []guestnet.Port {
 		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
 			ports = append(ports, p)
 		}
-	})
+	}
+	c.EachChange(add)
+	for _, r := range c.Reverts().Changed() {
+		add(r.Row, r.At, r.Result, r.Prior)
+	}
 	return ports
 }
 

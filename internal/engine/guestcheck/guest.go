@@ -185,6 +185,10 @@ func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 			refuse("remove", s, at, prior)
 		}
 	})
+	for _, r := range c.Reverts().Changed() {
+		refuse("remove", r.Row, r.At, r.Prior)
+		refuse("remove", r.Row, r.At, r.Result)
+	}
 }
 
 // Version rejects settings that the cluster's version does not support. A difference in the

@@ -165,6 +165,11 @@ func newBridges(c *guestplan.Change, f *guestplan.Findings) map[string]path.Path
 			f.AddAttributeError(here, "Cannot add the network device "+slot+": it needs a bridge", "Set bridge, or the provider's defaults.bridge.")
 		}
 	}
+	for _, r := range c.Reverts().Changed() {
+		if r.Row.Name == "bridge" && settings.IsKnown(r.Result) {
+			wanted[settings.TextOf(r.Result)] = r.At
+		}
+	}
 	return wanted
 }
 

@@ -46,6 +46,9 @@ func settingUses(c *guestplan.Change) []tfbase.Use {
 		}
 	}
 	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), visit)
+	for _, r := range c.Reverts().Changed() {
+		visit(r.Row, r.At, r.Result, r.Prior)
+	}
 	return uses
 }
 

@@ -31,7 +31,7 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 // settings as a new one. name is the map attribute, fresh lists the slots of the new volumes, and
 // again shows how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
-	removed := slices.DeleteFunc(guestplan.Removed(name, c.Applied, c.Config), func(slot string) bool { return c.Device(slot) == "" })
+	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
 	if !c.UpdatesInPlace() || c.RunsReinstall || c.ResumesReinstall || len(fresh) == 0 || len(removed) == 0 {
 		return
 	}
@@ -127,6 +127,9 @@ func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	devices := map[string]string{}
 	for slot := range c.State.Devices() {
 		devices[slot] = c.Device(slot)
+	}
+	for _, removal := range c.Removals() {
+		delete(devices, removal.Slot)
 	}
 	listed := c.Config.List(guestschema.DropName)
 	unlisted := slices.DeleteFunc(c.State.List(guestschema.DropName), func(item string) bool {

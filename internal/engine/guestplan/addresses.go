@@ -26,7 +26,7 @@ func (d *Draft) planAddresses() {
 		d.Plan.SetUnknown(addressAttributes...)
 		return
 	}
-	for _, slot := range Removed("network", d.Applied, d.Config) {
+	for _, slot := range d.Removed("network") {
 		delete(devices, slot)
 	}
 	starts := d.MayChangePower() || d.reinstallChangesPower()
@@ -76,7 +76,7 @@ func (d *Draft) planUnfinishedAddresses() {
 	if devices == nil || d.HasUnknown("network") || !settings.IsFullyKnown(dropped) {
 		return
 	}
-	gone := Removed("network", d.Applied, d.Config)
+	gone := d.Removed("network")
 	if d.Unfinished() && len(d.Applied) == 0 {
 		gone = d.Kind.Dropped(d.Config, guests.DevicesIn(d.State))
 	}
@@ -124,7 +124,7 @@ func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
 // device gets at the next boot.
 func (c *Change) addressIsPending(slot string) bool {
 	pending := c.State.RebootRequired()
-	return slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
+	return c.isStale(slot) || slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
 }
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.

@@ -92,6 +92,8 @@ type Change struct {
 	hotplugInputs map[string]string
 	// read is the guest's configuration, or nil if the run has not read it.
 	read *guestconfig.Config
+	// reverts is what [Draft.PlanReverts] has found.
+	reverts Reverts
 	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.
 	written, unchanged settings.Applied
 	predictor          Predictor

@@ -48,6 +48,8 @@ type Findings struct {
 	Backup guests.BackupPlace
 	// Namesake is the guest with the same name that a warning names, or "".
 	Namesake string
+	// DeletedTags are the tags that a warning names, in lower case.
+	DeletedTags []string
 
 	unchecked []string
 	// reported has the subjects of [Findings.IsFirst].
@@ -132,7 +134,7 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 		d.Diags.AddWarning("Some checks of a guest's plan could not be made",
 			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", d.who(), losses.Bullets(f.unchecked)))
 	}
-	d.Decided.Namesake, d.backup = f.Namesake, f.Backup
+	d.Decided.Namesake, d.Decided.DeletedTags, d.backup = f.Namesake, f.DeletedTags, f.Backup
 }
 
 // who names the guest for messages, whether or not it exists.

@@ -23,7 +23,10 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	if c.mayReboot() && guests.RebootsForCloudInit(c.Plan) && !c.HasUnknown("reboot") {
 		cloudInit = nil // The guest is restarted for them.
 	}
-	isPending := func(key string, holds predict.Fact) bool { return key != guests.BootKey && after.Pending[key] == holds }
+	setsBootOrder := !settings.IsNull(c.Config.Values["boot_order"]) || c.Applied.Has(settings.At("boot_order"))
+	isPending := func(key string, holds predict.Fact) bool {
+		return (key != guests.BootKey || setsBootOrder) && after.Pending[key] == holds
+	}
 	certain := c.changedAttributes(func(key string) bool { return isPending(key, predict.Yes) })
 	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) })
 	isListed := len(certain)+len(possible) > 0
@@ -38,7 +41,9 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	}
 	earlier := slices.DeleteFunc(c.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !c.Kind.IsCloudInitKey(key) })
 	// A failed change may have left the guest without that network device, which every plan reports.
-	lacksNIC := slices.ContainsFunc(earlier, func(key string) bool { return guestconfig.NetworkSlots.Has(key) && after.Pending[key] == predict.Yes })
+	lacksNIC := slices.ContainsFunc(earlier, func(key string) bool {
+		return guestconfig.NetworkSlots.Has(key) && !c.isStale(key) && after.Pending[key] == predict.Yes
+	})
 
 	holds := predict.Known(len(certain) > 0 || lacksNIC)
 	if holds == predict.No && len(possible) > 0 || holds == predict.Yes && after.Up == predict.Maybe {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -33,6 +34,8 @@ type Draft struct {
 	mayKeep path.Paths
 	// offline lists the nodes that were offline at the last refresh or, for an HA guest, in maintenance mode.
 	offline []string
+	// mayReturn is the value of [guests.PrivateReturns].
+	mayReturn bool
 	// backup is the backup of a new guest, once a check has read it.
 	backup guests.BackupPlace
 	// loss is the guest that the plan replaces, if it can be destroyed.
@@ -62,6 +65,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.PendingCloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, d.Diags)
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
+	d.mayReturn = guests.PrivateReturns.Get(ctx, req.Private, d.Diags)
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil
@@ -84,6 +88,7 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	d.Plan = d.State.Clone()
 	if d.Creates() {
 		d.Plan.Values = d.Plan.Unknowns()
+		d.Plan.SetNullAt(guestschema.RevertedName)
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
 	d.PlanLocation(ctx)

@@ -63,15 +63,17 @@ func (d *Draft) planPaths() {
 	if d.Creates() {
 		return
 	}
-	paths := guests.Decision{Applied: d.appliedAfter()}
-	paths.Removed = d.removedPaths(paths.Applied)
-	unchanged := d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
-	d.written = paths.Written(d.Applied, unchanged)
+	applied := d.appliedAfter()
+	d.written = settings.Applied{}
+	maps.Copy(d.written, d.removedPaths(applied))
+	for at := range applied { // An unknown device may turn out to be removed.
+		d.written.Take(d.Applied, at)
+	}
 	if d.State.Provisioned() {
-		d.unchanged = unchanged
+		d.unchanged = d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
 	}
 	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(paths.Applied, d.Applied) {
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(applied, d.Applied) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }

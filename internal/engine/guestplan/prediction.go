@@ -25,6 +25,9 @@ type Predictor interface {
 	Copy(c *Change) *predict.Copy
 	// NewDevice returns the initial value of a slot that the apply fills.
 	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
+	// WriteBaseline turns the values of an existing guest's source into those of a new guest with its configuration.
+	// write puts the settings of the table over them.
+	WriteBaseline(c *Change, values *predict.Values, write func())
 	// AddSteps adds what the kind does beyond the settings of its table.
 	AddSteps(c *Change, start predict.Guest, steps *predict.Steps)
 }
@@ -122,12 +125,17 @@ func (c *Change) start() predict.Guest {
 	default:
 		g := withoutRecords(c.read, c.isUp())
 		for _, key := range c.State.RebootRequired() {
-			if guestconfig.NetworkSlots.Has(key) { // A failed change may have left the guest without that device.
+			if guestconfig.NetworkSlots.Has(key) || c.isStale(key) { // A failed change may have left the guest without that device.
 				g.Pending[key] = predict.Yes
 			}
 		}
 		return g
 	}
+}
+
+// isStale reports whether a running container has yet to read an earlier change of a key.
+func (c *Change) isStale(key string) bool {
+	return slices.Contains(c.PendingCloudInit.Stale.Keys(), key)
 }
 
 // awaitsSource reports whether the run has yet to change the template that a new guest was read from.
@@ -148,6 +156,9 @@ func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
 func (c *Change) isUp() predict.Fact {
 	return predict.Known(guests.WasSeenUp(c.State)).Unless(c.State.Status() == "" && !c.Kind.OnlyTemplates)
 }
+
+// LastKnown returns the value of a key before the apply, as far as a planned value may depend on it.
+func (c *Change) LastKnown(key string) predict.Value { return c.lastKnown().Wanted.Get(key) }
 
 // lastKnown returns the guest as far as its state and private state have it.
 func (c *Change) lastKnown() predict.Guest {
@@ -186,6 +197,8 @@ func (c *Change) lastKnown() predict.Guest {
 	for _, key := range pending {
 		g.Pending[key] = predict.Yes
 		switch wanted := g.Wanted.Get(key); {
+		case c.isStale(key) && wanted.Exists() != predict.No:
+			continue // The configuration has no other value.
 		case isRecorded(key):
 			g.Current.Set(key, predict.Value{Text: c.hotplugInputs[key]})
 		case slices.Contains(c.pending.Incoming, key):

@@ -31,6 +31,9 @@ func (d *Draft) planBlockedDrives() {
 	if d.Kind.Kind == guestconfig.KindContainer && d.Changes() {
 		d.EachWritten(addMount)
 		d.EachRemoval(addMount)
+		for _, r := range d.reverts.Changed() {
+			addMount(r.Row, r.At, r.Result, r.Prior)
+		}
 	}
 	slices.Sort(blocked)
 	d.Decided.NeedsUnprotected = slices.Compact(blocked)
@@ -42,6 +45,6 @@ const UnprotectRemedy = "Set protection = false, which works in the same apply."
 // MayTurnProtectionOff reports whether the guest ends up unprotected, or may once all values are known.
 func (c *Change) MayTurnProtectionOff() bool {
 	planned := c.Plan.Values[guests.ProtectionName]
-	isRemoved := settings.IsNull(planned) && c.Applied.Has(settings.At(guests.ProtectionName))
+	isRemoved := settings.IsNull(planned) && c.Applied.Has(settings.At(guests.ProtectionName)) && !c.Decided.StaysProtected()
 	return settings.IsFalse(planned) || planned.IsUnknown() || isRemoved
 }

@@ -29,7 +29,7 @@ type Removal struct {
 func (c *Change) Removals() (all []Removal) {
 	add := func(slot string, configured, prior attr.Value) {
 		exists := c.Device(slot) != "" || c.Kind.OnlyTemplates // A template's state has no devices attribute.
-		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) {
+		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) && !c.Stays(slot) {
 			hasName := !codec.RequestsVolume(c.Device(slot)) // A plan cannot name the volume that a pending mount point will get.
 			all = append(all, Removal{Slot: slot, Destroys: guestschema.DestroysOnRemoval(prior) && hasName, undecided: settings.IsUnknown(configured)})
 		}
@@ -161,15 +161,14 @@ func (c *Change) TouchedSlots() []string {
 	return slices.Compact(slots)
 }
 
-// Removed returns the slots of a map attribute that were applied and are no longer configured.
-func Removed(name string, applied settings.Applied, config settings.Document) []string {
-	configured := config.Values[name]
+// Removed returns the slots of a map attribute that were applied, are no longer configured, and lose their devices.
+func (c *Change) Removed(name string) []string {
+	configured := c.Config.Values[name]
 	if configured != nil && configured.IsUnknown() {
 		return nil
 	}
 	kept := settings.Entries(configured)
-	return slices.DeleteFunc(applied.Slots(settings.At(name)), func(slot string) bool {
-		_, stays := kept[slot]
-		return stays
+	return slices.DeleteFunc(c.Applied.Slots(settings.At(name)), func(slot string) bool {
+		return kept[slot] != nil || c.Stays(slot)
 	})
 }

@@ -151,7 +151,7 @@ func (c *Change) nicsChange() bool {
 			return true
 		}
 	}
-	return c.HasUnknown("network") || len(Removed("network", c.Applied, c.Config)) > 0
+	return c.HasUnknown("network") || len(c.Removed("network")) > 0
 }
 
 // newMAC returns the new MAC address of a network device, or null if it does not change.

@@ -1,6 +1,8 @@
 package guestplan
 
 import (
+	"slices"
+
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -34,8 +36,7 @@ func (c *Change) Current() attr.Value {
 	return c.State.Object()
 }
 
-// EachWritten is like [Change.EachChange], but skips defaults that are already in effect. Those are
-// not written if PVE could reject them.
+// EachWritten is like [Change.EachChange], but skips defaults that are already in effect.
 func (c *Change) EachWritten(visit settings.Visitor) {
 	c.EachChange(func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
 		if !settings.IsNull(prior) || !s.IsAbsent(planned) {
@@ -45,7 +46,7 @@ func (c *Change) EachWritten(visit settings.Visitor) {
 }
 
 // EachRemoval visits the settings in the state that the update removes: the setting or its slot was
-// applied and is no longer configured.
+// applied and is no longer configured. It skips those that [Change.Reverts] has.
 func (c *Change) EachRemoval(visit settings.Visitor) {
 	configured := settings.Applied{}
 	c.Kind.Table.Walk(path.Empty(), c.Config.Object(), func(at path.Path) { configured[at.String()] = true })
@@ -58,6 +59,10 @@ func (c *Change) EachRemoval(visit settings.Visitor) {
 		step, _ := parent.Steps().LastStep()
 		_, inSlot := step.(path.PathStepElementKeyString)
 		slotIsRemoved := inSlot && removed(parent)
+		isReverted := slices.ContainsFunc(c.reverts.Settings, func(r Revert) bool { return r.At.Equal(at) })
+		if isReverted || inSlot && c.Stays(c.Kind.SlotAt(at)) {
+			return
+		}
 		if removed(at) || slotIsRemoved {
 			visit(s, at, planned, prior)
 		}

@@ -16,14 +16,15 @@ import (
 func (c *Change) steps(start predict.Guest) predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
-		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Write: c.WriteSettings, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
+		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
+		Write: func(values *predict.Values) { c.WriteSettings(values, start.Running()) }, Stale: c.PendingCloudInit.Stale,
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)
 	} else {
 		steps.Leftovers = guests.LeftoversIn(c.Known)
 	}
-	if c.Creates() || c.Unfinished() && len(c.Applied) == 0 {
+	if c.isAsCopied() {
 		steps.Drops = c.Kind.Dropped(c.Config, start.Current.Texts())
 	}
 	for _, r := range c.Removals() {
@@ -36,9 +37,12 @@ func (c *Change) steps(start predict.Guest) predict.Steps {
 	return steps
 }
 
-// WriteSettings writes the configured settings, as the apply does.
-func (c *Change) WriteSettings(values *predict.Values) {
-	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged}
+// isAsCopied reports whether no apply has configured the guest yet.
+func (c *Change) isAsCopied() bool { return c.Creates() || c.Unfinished() && len(c.Applied) == 0 }
+
+// WriteSettings writes the configured settings, as the apply does. running is [settings.Writer.Running].
+func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
+	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.isAsCopied()}
 	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
 		return c.predictor.NewDevice(c, g, slot)
 	})
@@ -147,7 +151,11 @@ func (c *Change) addPowerSteps(steps *predict.Steps) {
 	if guests.RebootsForCloudInit(plan) && c.Kind.Kind == guestconfig.KindVM {
 		hasDrive := guests.CloudInitDrive(state.Devices()) != ""
 		steps.RebootsFor = func(key string) bool { return hasDrive && c.Kind.IsCloudInitKey(key) }
-		steps.AwaitsBoot = max(predict.No.Unless(len(c.CloudInitInputs()) > 0), predict.Known(slices.ContainsFunc(state.RebootRequired(), c.Kind.IsCloudInitKey)))
+		isInKeys := func(name string) bool {
+			return name == "cloud_init" && hasDrive && settings.IsFullyKnown(c.Config.Values[name])
+		}
+		others := slices.DeleteFunc(c.CloudInitInputs(), isInKeys)
+		steps.AwaitsBoot = max(predict.No.Unless(len(others) > 0), predict.Known(slices.ContainsFunc(state.RebootRequired(), c.Kind.IsCloudInitKey)))
 	}
 }
 

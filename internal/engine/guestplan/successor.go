@@ -35,21 +35,6 @@ func (c *Change) Successor(ctx context.Context, oldNode string) *Change {
 	return next
 }
 
-// Twin returns a new guest with the configuration of an existing one. What it inherits is unknown if the source
-// cannot be read.
-func (c *Change) Twin(ctx context.Context) *Change {
-	twin := c.Successor(ctx, c.State.Node())
-	if c.Kind.SourceAttribute == "" || guests.IsRestored(c.Config) {
-		return twin
-	}
-	if listed, exists, _ := c.Client.View.Guest(ctx, c.Plan.Integer(c.Kind.SourceAttribute)); exists && listed.Type == string(c.Kind.Kind) {
-		if source, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, listed.Node, listed.VMID); err == nil {
-			twin.inherit(source)
-		}
-	}
-	return twin
-}
-
 // RestoresPredecessor reports whether a new guest is restored from a backup of the guest that it replaces.
 func (c *Change) RestoresPredecessor() bool {
 	old := cmp.Or(c.Predecessor, c.Tainted)

@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -23,7 +24,7 @@ import (
 // cloud-init reads its drive only at boot. PVE lists the changes until the drive is regenerated, which
 // the apply does at once, and knows nothing about seeds. So the provider records them itself, together
 // with the VM's process, and reports them until another process runs the VM. The same record has the
-// network devices that a failed change has left disconnected.
+// network devices that a failed change has left disconnected, and what a running container has yet to read.
 
 // SeedKey stands for a changed seed in reboot_required.
 const SeedKey = "seed"
@@ -65,23 +66,30 @@ type PendingCloudInit struct {
 	// reverted is no longer pending.
 	Keys      map[string]string `json:"keys"`
 	Addresses map[string]string `json:"addresses,omitempty"`
+	// Stale is what a container still runs with, although its configuration has changed.
+	Stale predict.Stale `json:"stale,omitempty"`
 }
 
 // Save writes the changes to the private state, or removes the key if there are none.
 func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, diags *diag.Diagnostics) {
-	if len(p.Keys) == 0 {
+	if p.IsEmpty() {
 		PrivateCloudInit.Drop(ctx, to, diags)
 		return
 	}
 	PrivateCloudInit.Set(ctx, to, *p, diags)
 }
 
+// IsEmpty reports whether nothing is pending.
+func (p *PendingCloudInit) IsEmpty() bool { return len(p.Keys) == 0 && len(p.Stale) == 0 }
+
 // SortedKeys returns the pending keys, sorted.
-func (p *PendingCloudInit) SortedKeys() []string { return slices.Sorted(maps.Keys(p.Keys)) }
+func (p *PendingCloudInit) SortedKeys() []string {
+	return append(slices.Sorted(maps.Keys(p.Keys)), p.Stale.Keys()...) // No guest has both.
+}
 
 // BootedWith reports whether a key is pending, and had a value when the VM booted.
 func (p *PendingCloudInit) BootedWith(key, value string) bool {
-	return p.Keys[key] == hashOfInput(value)
+	return p.Keys[key] == hashOfInput(key, value)
 }
 
 // Add records changes, and forgets those that they revert.
@@ -95,27 +103,31 @@ func withChanges(booted map[string]string, changes map[string]CloudInitChange) m
 	maps.Copy(pending, booted)
 	for key, change := range changes {
 		if pending[key] == "" {
-			pending[key] = hashOfInput(change.Before)
+			pending[key] = hashOfInput(key, change.Before)
 		}
-		if pending[key] == hashOfInput(change.After) {
+		if pending[key] == hashOfInput(key, change.After) {
 			delete(pending, key)
 		}
 	}
 	return pending
 }
 
-func hashOfInput(value string) string {
+func hashOfInput(key, value string) string {
+	if key == "ciupgrade" && value == "1" {
+		value = "" // That is the default.
+	}
 	const enough = 8
 	sum := sha256.Sum256([]byte(value))
 	return hex.EncodeToString(sum[:enough])
 }
 
 // Observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
-// nothing, because a live migration starts one too.
+// nothing, because a live migration starts one too. A container has no live migration.
 func (p *PendingCloudInit) Observe(node string, status proxmox.GuestStatus) {
 	isOtherProcess := int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime
 	restarted := p.PID != 0 && node == p.Node && isOtherProcess
-	if restarted || !status.Running() {
+	isMigratedContainer := len(p.Stale) > 0 && p.Node != "" && node != p.Node
+	if restarted || isMigratedContainer || !status.Running() {
 		*p = PendingCloudInit{}
 	}
 	if p.PID == 0 || node != p.Node {

@@ -15,8 +15,10 @@ type Decision struct {
 	Configured settings.Shape
 	// Applied is the set of paths that the apply records as applied.
 	Applied settings.Applied
-	// Removed is the set of devices that the apply removes, and of settings that it resets.
-	Removed settings.Applied
+	// Removed is the set of devices that the apply removes, and of settings that it reverts. Baseline has what they
+	// return to, and the devices that stay.
+	Removed  settings.Applied
+	Baseline settings.Baseline `json:",omitzero"`
 	// Touches lists the slots whose devices the apply compares with the prior state, because it adds,
 	// changes or removes them. NeedsUnprotected lists the drives whose change protection prevents.
 	Touches, NeedsUnprotected []string
@@ -66,6 +68,8 @@ type Decision struct {
 	KeepsPassword bool
 	// Namesake is the guest with the same name that the plan has warned of, so that the apply does not.
 	Namesake string `json:",omitempty"`
+	// DeletedTags are the tags that were not configured, and of whose deletion the plan has warned.
+	DeletedTags []string `json:",omitempty"`
 	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.
 	Nodes  []string
 	Memory int64
@@ -85,24 +89,14 @@ const (
 
 // Clone returns a decision that shares no list or map with this one.
 func (d Decision) Clone() Decision {
-	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor} {
+	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags} {
 		*list = slices.Clone(*list)
 	}
 	d.StorageMap = maps.Clone(d.StorageMap)
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
+	d.Baseline = d.Baseline.Clone()
 	return d
 }
 
-// Written returns the paths that an apply treats as applied: those that it removes, and the configured ones that
-// were applied before or are unchanged. The latter avoids writing out an imported guest's defaults, some of
-// which PVE accepts only from root.
-func (d Decision) Written(before, unchanged settings.Applied) settings.Applied {
-	applied := settings.Applied{}
-	maps.Copy(applied, d.Removed)
-	for at := range d.Applied {
-		if before[at] || unchanged[at] {
-			applied[at] = true
-		}
-	}
-	return applied
-}
+// StaysProtected reports whether a guest whose protection attribute is removed inherits protection.
+func (d Decision) StaysProtected() bool { return d.Baseline.Values[ProtectionName].Text == "1" }

@@ -93,11 +93,11 @@ func TestSettingsOfAnOCIImageReturnWithAReinstall(t *testing.T) {
 	image, container := lab.Manage(t, "proxmox_image"), lab.Manage(t, "proxmox_container")
 	settleWith(t, image, protocol.Object{"storage": "local", "content": "vztmpl", "oci_reference": "localhost/app:1"}, protocol.Create)
 	config := protocol.Object{"hostname": "app", "vmid": 20000, "template": image.State["volume_id"], "power": "stopped", "reinstall": protocol.Object{"trigger": "a"}}
-	settleWith(t, container, extended(config, protocol.Object{"entrypoint": "/bin/sh", "environment": []any{"TZ=UTC"}, "console": protocol.Object{"mode": "shell"}}), protocol.Create)
+	settleWith(t, container, extended(config, protocol.Object{"entrypoint": "/bin/sh", "environment": []any{"PATH=/bin"}, "console": protocol.Object{"mode": "shell"}}), protocol.Create)
 	container.Save(t, protocol.Step{Config: config}).Planning.WantContains(t, "Removing entrypoint", "Removing environment", "Removing console.mode", "reinstall.trigger")
 	settleWith(t, container, config.With(t, "reinstall.trigger", "b"), protocol.Update)
 	wantInPVE(t, lab, "lxc/20000", "entrypoint", "/usr/bin/app")
-	wantInPVE(t, lab, "lxc/20000", "env", "PATH=.*")
+	wantInPVE(t, lab, "lxc/20000", "env", "PATH=/usr/local/bin.*")
 	wantInPVE(t, lab, "lxc/20000", "cmode", "console")
 }
 

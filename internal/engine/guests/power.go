@@ -61,8 +61,8 @@ const BootKey = "boot"
 // PendingChanges returns the statement about changes that are pending until the next start of a state's guest. power
 // is its power state after the apply, and waiting has attributes or PVE's keys.
 func (k *Kind) PendingChanges(state settings.Document, power string, waiting []string) consequences.Statement {
-	// The boot order only matters at the next start anyway.
-	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == BootKey || name == "boot_order" })
+	// A configured boot order is named by its attribute. What Proxmox VE does to it by itself needs no reboot.
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == BootKey })
 	mode := guestschema.RebootAuto
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
 		mode = guestschema.RebootCloudInit

@@ -45,6 +45,10 @@ const (
 	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source and
 	// configuration have volumes. The apply writes it for the steps that follow an unfinished creation.
 	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
+	// PrivateReturns tells the plan that the last apply had the [settings.Setting.Returns] settings in its
+	// configuration. Early releases planned nothing for the removal of one, so their states may list a bridge as
+	// applied that has not been configured for a long time.
+	PrivateReturns tfbase.PrivateKey[bool] = "returns"
 	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
 	// Nothing writes them, and [AppliedIn] reads them.
 	privateApplied tfbase.PrivateKey[[]string] = "applied"

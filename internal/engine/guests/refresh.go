@@ -190,10 +190,10 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
 	cloudInit := PrivateCloudInit.Get(ctx, f.Private, f.Diags)
-	if len(cloudInit.Keys) > 0 {
+	if !cloudInit.IsEmpty() {
 		cloudInit.Observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
-		addresses.Booted = len(cloudInit.Keys) == 0
+		addresses.Booted = cloudInit.IsEmpty()
 		cloudInit.Save(ctx, f.Private, f.Diags)
 	}
 	f.kind.Report(state, config, cloudInit.SortedKeys(), false)

@@ -85,7 +85,8 @@ func Attributes(w Texts) map[string]schema.Attribute {
 		},
 		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
 		settings.AppliedName: computed.String("Internal bookkeeping, abbreviated. Records the settings last applied from the configuration, " +
-			"so that a removed setting is reset to PVE's default. Also records the slots of the volumes that are destroyed with the guest."),
+			"so that a removed setting is reverted. Also records the slots of the volumes that are destroyed with the guest."),
+		RevertedName: Reverted(),
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
@@ -145,3 +146,12 @@ func LinkedCloneChanges(kind string) string {
 
 // EarlierUIDsName is the attribute that lists the uids in a recovered guest's older backups.
 const EarlierUIDsName = "earlier_uids"
+
+// RevertedName is the attribute in which a plan shows what removed settings return to.
+const RevertedName = "reverted"
+
+// Reverted returns the attribute of that name.
+func Reverted() schema.Attribute {
+	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/vm-settings.md#removing-a-setting), " +
+		"by path, such as `memory.mib`. The plan shows them here, and the apply writes no others. They are not refreshed. Null if there are none.")
+}

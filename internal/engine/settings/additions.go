@@ -16,6 +16,10 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 		if isWritten && IsNull(has[s.Name]) && IsKnown(is[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {
 			added[s.Name] = is[s.Name]
 		}
+		if s.ByName && IsKnown(has[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {
+			gained := onlyNamed(is[s.Name], UnlistedNames(is[s.Name], has[s.Name]))
+			added[s.Name] = TextSetOf(append(ItemsOf(has[s.Name]), ItemsOf(gained)...)...)
+		}
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {

@@ -19,7 +19,7 @@ const AppliedName = "applied"
 const volumeMark = "volume:"
 
 // Applied is the set of setting and slot paths that were applied from the configuration. Only these
-// are deleted when they are no longer configured.
+// are reverted when they are no longer configured.
 type Applied map[string]bool
 
 // Has reports whether the path was applied.

@@ -36,8 +36,8 @@ func SplitDescription(description string) (opening, rest string) {
 	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
 }
 
-// literal formats a value as Markdown code, or returns "" for an empty one.
-func literal(value attr.Value) string {
+// Literal formats a known value as it is configured, but a string without its quotes.
+func Literal(value attr.Value) string {
 	text := value.String()
 	switch v := value.(type) {
 	case types.String:
@@ -47,6 +47,12 @@ func literal(value attr.Value) string {
 	case types.Set, types.List:
 		text = strings.ReplaceAll(text, `","`, `", "`)
 	}
+	return text
+}
+
+// literal formats a value as Markdown code, or returns "" for an empty one.
+func literal(value attr.Value) string {
+	text := Literal(value)
 	if text == "" || text == "[]" {
 		return ""
 	}

@@ -85,7 +85,9 @@ func (s *Setting) effects() []effect {
 		return nil
 	}
 	effects := []effect{restartEffect("A change", s.Live)}
-	if s.Kept && s.Source == Configured {
+	if s.Returns {
+		effects = append(effects, effect{"Removing the attribute keeps the current value if that of a new guest is not known.", "remov"})
+	} else if s.Kept && s.Source == Configured {
 		effects = append(effects, effect{"Removing the attribute keeps the current value.", "remov"})
 	}
 	_, isFlag := s.Form.(Boolean)

@@ -80,3 +80,9 @@ func (r KeptRemoval) Warn(diags *diag.Diagnostics, owner string) {
 	detail := fmt.Sprintf("%s of %s stays %s. The apply records that the attribute is no longer configured, and does not reset it.", r.At, owner, r.value)
 	diags.AddAttributeWarning(r.At, "A removed attribute keeps its value in Proxmox VE", detail)
 }
+
+// HasReturning reports whether a configuration has a [Setting.Returns] setting.
+func (g *Group) HasReturning(config Document) (found bool) {
+	g.eachKept(config, func(s *Setting, _ path.Path) { found = found || s.Returns })
+	return found
+}

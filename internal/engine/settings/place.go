@@ -182,3 +182,24 @@ func (p IPMethod) Drop(value string) (string, error) {
 	}
 	return p.Prop.Drop(value)
 }
+
+// Revert gives the property its address or method in the baseline.
+func (p IPAddress) Revert(value, baseline string) (string, error) { return p.copyFrom(value, baseline) }
+
+// Revert is like [IPAddress.Revert], and brings back the gateway that another method has removed.
+func (p IPMethod) Revert(value, baseline string) (string, error) {
+	gateway := Prop{Name: p.Gateway}
+	value, err := p.copyFrom(value, baseline)
+	if _, hasGateway := gateway.Get(value); hasGateway || err != nil {
+		return value, err
+	}
+	return gateway.copyFrom(value, baseline)
+}
+
+// copyFrom returns value with the property as another value has it.
+func (p Prop) copyFrom(value, other string) (string, error) {
+	if text, isSet := p.Get(other); isSet {
+		return p.Put(value, text)
+	}
+	return p.Drop(value)
+}

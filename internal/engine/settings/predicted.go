@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Predict writes a table like [Writer.Object], into values that are known only in part. What is unknown in the
+// Predict writes a table like [Writer.Guest], into values that are known only in part. What is unknown in the
 // configuration becomes unknown there. create returns the initial value of a slot that is empty, or may be.
 func (w *Writer) Predict(table *Group, values *predict.Values, config, planned attr.Value, create func(g *Group, slot string) predict.Value) {
 	w.predicted, w.Desired = values, values.Texts()
@@ -28,7 +28,7 @@ func (w *Writer) Predict(table *Group, values *predict.Values, config, planned a
 		values.Set(key, value)
 		return value.Text, nil
 	}
-	w.Object(table, path.Empty(), "", config, planned)
+	w.Guest(table, config, planned)
 }
 
 // keyOf returns the configuration key of one of a group's slots, or of its device.

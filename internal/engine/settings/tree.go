@@ -29,6 +29,9 @@ type Setting struct {
 	Place place
 	// Absent is the value that applies when PVE's configuration omits the setting; nil means null.
 	Absent attr.Value
+	// Implied is set if the default of a guest's setting depends on others. It reports whether PVE treats the omitted
+	// setting like a text. A text of which that is not certain is written.
+	Implied func(text string, in Surroundings) bool
 	// Default replaces Absent in the description's sentence "Defaults to …", for example "the
 	// node's keyboard". [NoDefault] omits the sentence.
 	Default string
@@ -41,6 +44,10 @@ type Setting struct {
 	// Kept settings keep their value when they are no longer configured, because PVE has no default
 	// for them, or because they describe how a device was created.
 	Kept bool
+	// Returns lets a Kept setting of a guest return to the value that a new guest would have, if that is known.
+	Returns bool
+	// ByName marks a set of NAME=value items, which manages only the names that it lists.
+	ByName bool
 	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
 	AlwaysRecorded bool
 	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured

@@ -13,8 +13,8 @@ import (
 //   - A configured value is planned as is, or in the state's spelling if the two are equivalent.
 //   - A value that is not configured is null: it is inherited and not managed.
 //   - A value that an import filled in is kept.
-//   - A value that was applied and is no longer configured reverts to PVE's default, and is
-//     null.
+//   - A value that was applied and is no longer configured is null. See [Baseline] for what it
+//     returns to.
 type Planner struct {
 	Applied Applied
 	// KeepLocal keeps the state's value of local settings even if another is configured, so that an

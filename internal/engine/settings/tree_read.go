@@ -146,10 +146,22 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 		return s.None()
 	}
 	actual := r.Value(s, slotKey)
-	if r.Purpose == Refreshing && IsKnown(prior) && r.equivalent(s, prior, actual) {
+	if r.Purpose != Refreshing || !IsKnown(prior) {
+		return actual
+	}
+	if s.ByName && IsKnown(actual) {
+		actual = onlyNamed(actual, itemNames(prior))
+	}
+	if r.equivalent(s, prior, actual) || IsNull(actual) && r.implies(s, slotKey, prior) {
 		return prior
 	}
 	return actual
+}
+
+// implies reports whether a setting that the configuration omits has a value because of other settings.
+func (r *Reader) implies(s *Setting, slotKey string, value attr.Value) bool {
+	get := func(key string) string { return r.Values[key] }
+	return s.Implied != nil && s.Implied(s.Form.Print(value), Surroundings{Own: get(s.keyIn(slotKey)), Get: get})
 }
 
 // own reads a setting of an object that the resource manages entirely. It keeps values that PVE

@@ -18,13 +18,44 @@ type Writer struct {
 	Applied Applied
 	// Unchanged is the set of paths that are not written, even if PVE has another value by now.
 	Unchanged Applied
-	// Actual contains the actual values, Now the desired ones.
+	// Baseline is what removed settings return to. Without one, they are deleted.
+	Baseline Baseline
+	// IsNew is set for a guest that has yet to start. Its configured defaults are written, so that they survive
+	// a change of PVE's defaults.
+	IsNew bool
+	// Actual contains the actual values, and Desired those that result.
 	Actual, Desired map[string]string
+	// Running has the values in effect of the keys with a pending change. It is "" for one that is not set.
+	Running map[string]string
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
 	// predicted is set by [Writer.Predict].
 	predicted *predict.Values
+	// isForGuest is set by [Writer.Guest].
+	isForGuest bool
+	// dependents are the writes that wait until the settings on which their defaults depend are written. They get
+	// the values from before the first write.
+	dependents []func(start predict.Values)
+}
+
+// Guest writes a guest's table. A write may restart the guest, so a key changes only if its meaning does.
+func (w *Writer) Guest(table *Group, config, planned attr.Value) {
+	w.isForGuest = true
+	start := w.values().Clone()
+	w.Object(table, path.Empty(), "", config, planned)
+	for _, write := range w.dependents {
+		write(start)
+	}
+	w.dependents = nil
+}
+
+// values returns the guest after the writes so far.
+func (w *Writer) values() predict.Values {
+	if w.predicted != nil {
+		return *w.predicted
+	}
+	return predict.ValuesOf(w.Desired)
 }
 
 // group writes a group from its configured and planned values.
@@ -43,7 +74,7 @@ func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	wanted := Entries(config)
 	for _, slot := range w.Applied.Slots(at) {
 		if _, kept := wanted[slot]; !kept {
-			w.remove(g.Slots.KeyOf(slot))
+			w.omittedSlot(g, at.AtMapKey(slot), g.Slots.KeyOf(slot))
 		}
 	}
 	for slot, element := range wanted {
@@ -58,14 +89,31 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	case w.Applied.Has(at) && g.NeverRemoved:
 		w.Object(g, at, g.Device, nil, planned)
 	case w.Applied.Has(at):
-		w.remove(g.Device)
+		w.replace(g.Device, predict.Value{})
 	}
 }
 
-func (w *Writer) remove(key string) {
-	w.Desired[key] = ""
-	if w.predicted != nil {
-		w.predicted.Set(key, predict.Value{})
+// omittedSlot writes a slot whose entry was deleted.
+func (w *Writer) omittedSlot(g *Group, at path.Path, key string) {
+	switch {
+	case g.Slots.MayBeEmpty:
+		w.replace(key, w.Baseline.Values[key])
+	case slices.Contains(w.Baseline.Staying, key):
+		w.Object(g, at, key, nil, nil)
+	default:
+		w.replace(key, predict.Value{})
+	}
+}
+
+func (w *Writer) replace(key string, value predict.Value) {
+	w.Desired[key] = value.Text
+	switch {
+	case w.predicted == nil:
+		return
+	case value.IsKnown():
+		w.predicted.Set(key, value)
+	default:
+		w.predicted.Write(key, predict.Unknown)
 	}
 }
 
@@ -113,55 +161,81 @@ func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned 
 }
 
 func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, planned attr.Value) {
-	if s.Source != Configured && s.Source != Required || w.Unchanged.Has(at) {
+	isIrreversible := IsNull(config) && s.Kept && !w.Baseline.Returning.Has(at)
+	if s.Source != Configured && s.Source != Required || isIrreversible {
 		return
 	}
-	key := s.keyIn(slotKey)
-	if w.predicted != nil && config != nil && !IsFullyKnown(config) {
-		w.predictSetting(s, key, false)
-		return
+	to := target{row: s, at: at, key: s.keyIn(slotKey)}
+	if !IsNull(config) && IsKnown(planned) {
+		to.text = s.Form.Print(planned)
 	}
-	if IsUnknown(config) {
+	switch {
+	case w.Unchanged.Has(at):
+		w.keepMeaning(to)
+	case w.predicted != nil && !IsFullyKnown(config):
+		w.predictSetting(s, to.key, false)
+	case IsUnknown(config):
 		return // A new device keeps its initial value.
-	}
-	isConfigured := !IsNull(config)
-	if !isConfigured && (!w.Applied.Has(at) || s.Kept) {
-		return
-	}
-	var value string
-	var err error
-	if isConfigured && IsKnown(planned) && s.Form.Print(planned) != "" {
-		value, err = w.put(s, at, key, w.Desired[key], planned)
-	} else {
-		value, err = s.Place.Drop(w.Desired[key])
-	}
-	if err != nil {
-		w.fail(at, err)
-	} else {
-		w.Desired[key] = value
-	}
-	if w.predicted != nil {
-		w.predictSetting(s, key, err == nil)
+	case !w.isForGuest:
+		w.put(to, planned)
+	case s.ByName:
+		w.merge(to)
+	case IsNull(config):
+		w.revert(to)
+	case w.IsNew && s.textIn(w.Desired[to.key]) == "" && !s.mayBeRejected(to.key):
+		w.edit(to, to.into)
+	default:
+		w.assign(to)
 	}
 }
 
-// put changes a setting within a key's value, unless that already has an equivalent one. A newly
-// configured setting is written even if it equals PVE's default, so that it appears in PVE's
-// configuration, unless PVE might reject it.
-func (w *Writer) put(s *Setting, at path.Path, key, value string, want attr.Value) (string, error) {
-	text, said := s.Place.Get(value)
-	if !said && s.IsAbsent(want) && (w.Applied.Has(at) || s.mayBeRejected(key)) {
-		return value, nil
+// target is the text that a setting is to have in a key, or "" if it is to be omitted.
+type target struct {
+	row       *Setting
+	at        path.Path
+	key, text string
+	// isExact is set if a more specific value does not do in place of the text.
+	isExact bool
+}
+
+// into returns the value of the target's key with its text.
+func (t target) into(value string) (string, error) {
+	if t.text == "" {
+		return t.row.Place.Drop(value)
 	}
-	if said {
+	return t.row.Place.Put(value, t.text)
+}
+
+// edit changes the value of a target's key.
+func (w *Writer) edit(to target, change func(value string) (string, error)) {
+	value, err := change(w.Desired[to.key])
+	if err != nil {
+		w.fail(to.at, err)
+	} else {
+		w.Desired[to.key] = value
+	}
+	if w.predicted != nil {
+		w.predictSetting(to.row, to.key, err == nil)
+	}
+}
+
+// put writes a setting of an object, unless that already has an equivalent value. A newly configured default is
+// written too, because PVE creates some objects with another value, unless PVE might reject it.
+func (w *Writer) put(to target, want attr.Value) {
+	s := to.row
+	text, isSet := s.Place.Get(w.Desired[to.key])
+	if to.text != "" && !isSet && s.IsAbsent(want) && (w.Applied.Has(to.at) || s.mayBeRejected(to.key)) {
+		return
+	}
+	if to.text != "" && isSet {
 		if actual, err := s.Form.Parse(text); err == nil && Satisfies(s.Form, actual, want) {
-			return value, nil
+			return
 		}
 	}
-	if items, isItems := s.Form.(Items); isItems {
-		return s.Place.Put(value, items.Rewrite(text, want))
+	if items, isItems := s.Form.(Items); isItems && to.text != "" {
+		to.text = items.Rewrite(text, want)
 	}
-	return s.Place.Put(value, s.Form.Print(want))
+	w.edit(to, to.into)
 }
 
 // mayBeRejected reports whether PVE may reject the setting at a key, even with its default value: it is

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -43,10 +44,25 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err := a.addMountPoints(ctx, config); err != nil {
 		return err
 	}
-	if err := a.Configure(ctx, a.compare); err != nil {
+	return a.write(ctx, config)
+}
+
+// write writes the configuration, and records what a running container does not take of it. before is its
+// configuration at the start of the update.
+func (a *containerApply) write(ctx context.Context, before *guestconfig.Config) error {
+	var after map[string]string
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update, err := a.compare(config)
+		after = config.WantedValues()
+		maps.Copy(after, update.Set)
+		maps.DeleteFunc(after, func(key, _ string) bool { return slices.Contains(update.Delete, key) })
+		return update, err
+	})
+	if err != nil {
 		return err
 	}
 	a.Configured = true
+	guestapply.RecordStale(ctx, a.Apply, before.Current, after)
 	return nil
 }
 
@@ -85,10 +101,9 @@ func (a *containerApply) changedValues(name string) map[string]attr.Value {
 }
 
 // initialSettings returns the configuration keys for creating a container: the configured ones and,
-// in a reinstall, the others that it had, such as its interfaces' addresses. PVE's defaults are
-// written only if they are configured.
+// in a reinstall, the others that it had, such as its interfaces' addresses.
 func (a *containerApply) initialSettings(had map[string]string) (map[string]string, error) {
-	w := &settings.Writer{Actual: map[string]string{}, Desired: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+	w := &settings.Writer{IsNew: had == nil, Actual: map[string]string{}, Desired: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		if a.State.Exists() && slices.Contains(ctmodel.KeptSlots(a.Plan), slot) {
 			return "", nil // The reinstall moves its volume back.
 		}
@@ -103,13 +118,14 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 			isRemovedVolume := ctmodel.OtherVolumes.Has(key) && !stays
 			return isRemovedVolume || slices.Contains(ctmodel.KeysFromTemplate(a.State.Text("template")), key)
 		})
-		planned = settings.Planner{Applied: a.Decided.Removed, Whole: true}.Object(ctmodel.Table, path.Empty(), config, ctmodel.Kind.AllSettings(had))
-		w.Applied = settings.Applied{}
-		ctmodel.Table.Walk(path.Empty(), planned, func(at path.Path) { w.Applied[at.String()] = true })
-		ctmodel.Table.Walk(path.Empty(), config, func(at path.Path) { delete(w.Applied, at.String()) })
+		removed := maps.Clone(a.Decided.Removed)
+		for _, slot := range a.Decided.Baseline.Staying { // The next write reverts its options.
+			removed.Forget(ctmodel.NetworkGroup.PathOf(slot))
+		}
+		planned = settings.Planner{Applied: removed, Whole: true}.Object(ctmodel.Table, path.Empty(), config, ctmodel.Kind.AllSettings(had))
 		config = planned
 	}
-	w.Object(ctmodel.Table, path.Empty(), "", config, planned)
+	w.Guest(ctmodel.Table, config, planned)
 	if err := errors.Join(w.Problems...); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ var newer = map[string]struct {
 	configured protocol.Object
 	key, value string
 }{
-	"entrypoint":  {protocol.Object{"entrypoint": "/sbin/init"}, "entrypoint", "/sbin/init"},
+	"entrypoint":  {protocol.Object{"entrypoint": "/bin/sh"}, "entrypoint", "/bin/sh"},
 	"environment": {protocol.Object{"environment": []any{"A=1"}}, "env", "A=1"},
 	"root_volume.id_map": {
 		protocol.Object{"root_volume": protocol.Object{"storage": "local-lvm", "size_gib": 1.0, "id_map": "passthrough"}},

@@ -176,12 +176,17 @@ resource "proxmox_vm" "test" {
 	})
 }
 
-// TestAccVM_removedSettingIsReset sets a value and removes it again. That restores PVE's default, not the value
-// of a template that may no longer exist.
+// TestAccVM_removedSettingIsReset sets a value and removes it again. That restores what the VM has inherited.
 func TestAccVM_removedSettingIsReset(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	name := "acc-removed"
+	var inherited string
+	remembered := func(value string, _ bool) error {
+		inherited = value
+		return nil
+	}
+	asInherited := func(value string, _ bool) error { return acctest.Equal(inherited)(value, true) }
 	config := func(body string) string {
 		return target.Provider() + fmt.Sprintf(`
 resource "proxmox_vm" "test" {
@@ -197,20 +202,21 @@ resource "proxmox_vm" "test" {
 		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
+			{Config: config(""), Check: target.CheckConfig(address, map[string]acctest.Want{"cores": remembered})},
 			{
 				Config: config(`tags = ["one"]
   description = "words"
   on_boot = true
-  cpu = { cores = 2 }`),
+  cpu = { cores = 3 }`),
 				Check: target.CheckConfig(address, map[string]acctest.Want{
-					"tags": acctest.Equal("one"), "onboot": acctest.Equal("1"), "cores": acctest.Equal("2"),
+					"tags": acctest.Equal("one"), "onboot": acctest.Equal("1"), "cores": acctest.Equal("3"),
 					"description": acctest.HasPrefix("words\n"),
 				}),
 			},
 			{
 				Config: config(""),
 				Check: target.CheckConfig(address, map[string]acctest.Want{
-					"tags": acctest.Absent, "onboot": acctest.Absent, "cores": acctest.Absent,
+					"tags": acctest.Absent, "onboot": acctest.Absent, "cores": asInherited,
 					"description": acctest.HasPrefix("terraform-proxmox-uid="),
 				}),
 			},

@@ -2,7 +2,6 @@ package vm_test
 
 import (
 	"fmt"
-	"regexp"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
@@ -143,8 +142,8 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 				}),
 			},
 			{
-				Config:      settingsConfig(target, name, "agent = { enabled = true }\nwait_for = \"agent\"\ndisks = {}"),
-				ExpectError: regexp.MustCompile("scsi0 cannot be removed"),
+				Config: settingsConfig(target, name, "agent = { enabled = true }\nwait_for = \"agent\"\ndisks = {}"),
+				Check:  target.CheckConfig(address, map[string]acctest.Want{"scsi0": acctest.Contains("size="), "unused1": acctest.Absent}),
 			},
 			{
 				// A detached volume is destroyed with the VM only on request.

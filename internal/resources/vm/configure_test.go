@@ -78,13 +78,13 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 			applied: paths(`disks["scsi0"].backup`, `network["net0"].link_down`, "cloud_init.upgrade"),
 			set:     map[string]string{},
 		},
-		"a newly configured value is written even if it is PVE's default": {
+		"a newly configured default is not written": {
 			config: o{"name": "web", "cpu": o{"sockets": 1}, "tablet": true, "network": o{"net0": o{"link_down": false}}},
-			set:    map[string]string{"sockets": "1", "tablet": "1", "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,tag=20,link_down=0"},
+			set:    map[string]string{},
 		},
 		"scalars": {
 			config: o{"name": "new", "cpu": o{"cores": 4, "sockets": 1}, "tags": []string{"x"}, "on_boot": false},
-			set:    map[string]string{"name": "new", "cores": "4", "sockets": "1", "tags": "x", "onboot": "0"},
+			set:    map[string]string{"name": "new", "cores": "4", "tags": "x", "onboot": "0"},
 		},
 		"changing a property keeps the key's other properties": {
 			config: o{

@@ -52,7 +52,7 @@ func (d *device) apply(t *testing.T, config block) {
 		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
 			strings.HasSuffix(said.Summary, "stays in the guest") || strings.HasSuffix(said.Summary, "stays valid in the guest") ||
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
-			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings get") ||
+			strings.HasPrefix(said.Summary, "A removed attribute keeps") ||
 			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
@@ -203,10 +203,10 @@ func TestHardware(t *testing.T) {
 
 		d.apply(t, config(block{"network": block{"net0": block{}}}))
 		d.has(t, map[string]string{
-			"ostype": "", "bios": "", "scsihw": "", "boot": "", "hotplug": "", "tablet": "", "cpulimit": "", "cpuunits": "", "numa": "", "numa0": "",
-			"cores": "", "cpu": "kvm64", "memory": "", "balloon": "", "agent": "enabled=0", "startup": "", "machine": "", "efidisk0": "", "tpmstate0": "",
-			"vga": "", "audio0": "", "rng0": "", "watchdog": "", "serial1": "", "serial0": "socket", "usb0": "", "hostpci0": "", "virtiofs0": "",
-			"ciuser": "", "citype": "", "cicustom": "", "scsi1": "", "protection": "", "net0": "virtio=BC:24:11:00:00:99,bridge=vmbr1",
+			"ostype": "l26", "bios": "", "scsihw": "virtio-scsi-single", "boot": "order=scsi0", "hotplug": "", "tablet": "", "cpulimit": "", "cpuunits": "", "numa": "", "numa0": "",
+			"cores": "2", "cpu": "x86-64-v2-AES", "memory": "2048", "balloon": "", "agent": "enabled=1", "startup": "", "machine": "", "efidisk0": "", "tpmstate0": "",
+			"vga": "serial0", "audio0": "", "rng0": "", "watchdog": "", "serial1": "", "serial0": "socket", "usb0": "", "hostpci0": "", "virtiofs0": "",
+			"ciuser": "", "citype": "", "cicustom": "", "scsi1": "", "protection": "", "net0": "virtio=BC:24:11:00:00:99,bridge=vmbr0",
 		})
 		if got := d.real(t)["smbios1"]; got != fmt.Sprint("uuid=", uuid) {
 			t.Errorf("smbios1 is %q, want only the original uuid %v", got, uuid)
@@ -334,7 +334,7 @@ func TestRootOnlySettingsAreRejected(t *testing.T) {
 	})
 }
 
-// TestConfiguredDefaultsAreWritten checks that a value is written even if it is PVE's default, so
+// TestConfiguredDefaultsAreWritten checks that a new VM's value is written even if it is PVE's default, so
 // that it survives a change of the default and other tools can read it.
 func TestConfiguredDefaultsAreWritten(t *testing.T) {
 	t.Parallel()

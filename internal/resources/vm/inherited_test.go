@@ -70,7 +70,7 @@ func TestReportInheritedValues(t *testing.T) {
 	more := config(block{"memory": block{"mib": 1024}, "disks": block{"scsi1": block{"size_gib": 1}}, "network": block{"net1": block{"bridge": "vmbr0"}}, "tpm": block{"version": "v2.0"}})
 	d.run(t, protocol.Step{Config: more}).Planning.Single(t, "removed that stay as they are", `disks["scsi0"]`, `network["net0"]`)
 	d.apply(t, config(block{"power": "running"}))
-	d.State.At(t, "memory").Want(t, block{"mib": 512.0})
+	d.State.At(t, "memory").Want(t, block{"mib": 2048.0})
 	d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs"})
 }
 

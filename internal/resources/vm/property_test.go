@@ -99,7 +99,9 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, difference := range vm.Differences(t, config, before, real) {
+		template, err := lab.Hand.Config(t.Context(), 9000)
+		protocol.Must(t, err)
+		for _, difference := range vm.Differences(t, config, before, real, template) {
 			t.Errorf("%s: %s", what, difference)
 		}
 		before = config

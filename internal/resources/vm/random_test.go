@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmplan"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -349,9 +350,9 @@ func (r *Random) interfaces(nics o) o {
 }
 
 // Differences lists how a guest's configuration in PVE's API differs from the configured one:
-// configured values that are missing, and previously configured values that were not reset to PVE's
-// default.
-func Differences(t *testing.T, config, before o, real map[string]string) []string {
+// configured values that are missing, and previously configured values that were not reverted to those
+// of the template.
+func Differences(t *testing.T, config, before o, real, template map[string]string) []string {
 	t.Helper()
 	real = maps.Clone(real)
 	real["description"] = records.SplitDescription(real["description"])
@@ -361,9 +362,12 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 	must(t, r.Err())
 	found := vmsettings.Table.Object(read)
 	given := value(t, vmsettings.Table.Typ(), config)
+	isImplied := func(s *settings.Setting, value attr.Value) bool {
+		return s.Implied != nil && s.Implied(s.Form.Print(value), settings.Surroundings{Get: func(key string) string { return real[key] }})
+	}
 	var differences []string
 	vmsettings.Table.EachIn(path.Empty(), given, given, found, func(s *settings.Setting, at path.Path, want, got attr.Value) {
-		if s.Source == settings.Local || same(s, want, got) {
+		if s.Source == settings.Local || same(s, want, got) || settings.IsNull(got) && isImplied(s, want) {
 			return
 		}
 		differences = append(differences, fmt.Sprintf("%s is %v, want the configured %s", at, got, want))
@@ -374,11 +378,20 @@ func Differences(t *testing.T, config, before o, real map[string]string) []strin
 	configuredNow := map[string]bool{}
 	vmsettings.Table.EachIn(path.Empty(), given, given, given, func(_ *settings.Setting, at path.Path, _, _ attr.Value) { configuredNow[at.String()] = true })
 	prior := value(t, vmsettings.Table.Typ(), before)
-	vmsettings.Table.EachIn(path.Empty(), prior, prior, found, func(s *settings.Setting, at path.Path, _, got attr.Value) {
-		if s.Source != settings.Configured || s.Kept || configuredNow[at.String()] || settings.IsNull(got) || got.Equal(s.None()) || settings.TextOf(got) == settings.MethodStatic {
+	vmsettings.Table.EachIn(path.Empty(), prior, vmmodel.Kind.AllSettings(template), found, func(s *settings.Setting, at path.Path, inherited, got attr.Value) {
+		if inherited == nil {
+			inherited = s.None()
+		}
+		if drives, _ := config["cdrom"].(o); s.Name == "boot_order" { // PVE appends the drives of a new clone too.
+			inherited, _ = s.Form.Parse(strings.Join(append(settings.ItemsOf(inherited), slices.Sorted(maps.Keys(drives))...), ";"))
+		}
+		if inherited.IsNull() && settings.IsKnown(got) && isImplied(s, got) {
+			return
+		}
+		if s.Source != settings.Configured || s.Kept || configuredNow[at.String()] || got == nil || got.Equal(inherited) || settings.TextOf(got) == settings.MethodStatic {
 			return // An address implies that it is static.
 		}
-		differences = append(differences, fmt.Sprintf("%s is still %s although it is no longer configured", at, got))
+		differences = append(differences, fmt.Sprintf("%s is no longer configured, and is %s instead of %s", at, got, inherited))
 	})
 	return append(differences, leftSlots(config, before, real)...)
 }

@@ -84,7 +84,9 @@ func TestDisksOfARunningVM(t *testing.T) {
 	if again := d.uptimeTask(t); again != started {
 		t.Errorf("the VM was restarted: its last start task changed from %s to %s", started, again)
 	}
-	d.wantPlanError(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}), "scsi0 cannot be removed")
+	boot := d.real(t)["scsi0"]
+	d.apply(t, config(block{"power": nil, "disks": block{}, "cpu": block{"cores": 2}}))
+	d.has(t, map[string]string{"scsi0": boot})
 }
 
 // TestManuallyStartedVMIsRestarted checks that a manually started VM is restarted for pending
@@ -119,20 +121,12 @@ func TestDevicesThatCannotBeRemoved(t *testing.T) {
 	drive := block{"ide2": block{"volume_id": "none"}}
 	d.wantPlanError(t, with(block{"cdrom": drive}), "ide2 is the cloud-init drive and cannot be removed", "use seed instead")
 	d.apply(t, config(all))
-	for _, refusal := range []struct {
-		changes block
-		words   []string
-	}{
-		{block{"disks": block{"scsi1": all["disks"].(block)["scsi1"]}}, []string{"scsi0 cannot be removed", "it is the boot disk", "scsi0 = {}", "change boot_order first"}},
-		{block{"cdrom": drive}, []string{"ide2 is the cloud-init drive and cannot be removed", "use seed instead"}},
-	} {
-		d.wantPlanError(t, with(refusal.changes), refusal.words...)
-	}
+	d.wantPlanError(t, with(block{"cdrom": drive}), "ide2 is the cloud-init drive and cannot be removed", "use seed instead")
 	// A setting that is no longer configured removes no device, and blocks none of the other
 	// changes.
 	d.apply(t, with(block{"cloud_init": nil, "boot_order": []any{"scsi1"}, "network": block{"net0": block{"link_down": true}}}))
 	d.has(t, map[string]string{"ciuser": "", "ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom,size=4M", "net1": ""})
-	d.apply(t, with(block{"cloud_init": nil, "boot_order": []any{"scsi1"}, "disks": block{"scsi1": block{}}, "cdrom": drive}))
+	d.try(t, with(block{"cloud_init": nil, "boot_order": []any{"scsi1"}, "disks": block{"scsi1": block{}}, "cdrom": drive})).WantContains(t, "An inherited device will be removed: scsi0")
 	d.has(t, map[string]string{"scsi0": "", "ide2": "none,media=cdrom"})
 }
 

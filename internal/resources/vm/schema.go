@@ -35,7 +35,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a QEMU virtual machine.\n\nThe VM is cloned from a template, restored from a backup, " +
 			"or created from disk images or blank disks. The provider then grows its disks, configures it and its cloud-init data, and starts it. " +
 			"Settings that you omit are inherited from the template or take PVE's default, and cause no diff. " +
-			"A setting that you remove from the configuration is reset to PVE's default.\n\n" +
+			"A setting that you remove from the configuration returns to that value.\n\n" +
 			"A marker line in the VM's notes proves ownership: a VM without it is never changed or deleted. " +
 			"If Terraform is killed during creation, the next apply reports the incomplete VM, which you can import or destroy. " +
 			"If Terraform is killed after the VM is complete but before the state is saved, the next apply creates another VM and warns about the first.",

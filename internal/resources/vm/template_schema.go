@@ -49,8 +49,9 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		"uid":                 computed.String("The random id in the template's marker, the line in its notes that proves that this resource owns it."),
 		"provisioned":         computed.Bool("Whether the provider has finished building the template. While this is `false`, the next apply resumes the build."),
 		settings.AppliedName: computed.String("Internal bookkeeping: the settings last applied from the configuration. A setting that " +
-			"is later removed from the configuration is reset to PVE's default."),
-		"timeouts": timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
+			"is later removed from the configuration is reverted."),
+		guestschema.RevertedName: guestschema.Reverted(),
+		"timeouts":               timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true}),
 	})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a VM template, built from disk images, for `proxmox_vm` to clone.\n\nIt has the settings of a VM, " +

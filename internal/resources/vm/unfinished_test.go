@@ -65,7 +65,7 @@ func (d *device) wantResumes(t *testing.T, config block) {
 }
 
 // TestKilledInAnUpdate covers a killed update, after which the CLI keeps the VM's state but loses
-// its private state. Removed settings are still reset to PVE's default, and the VM's own disks are
+// its private state. Removed settings are still reverted, and the VM's own disks are
 // still destroyed with it.
 func TestKilledInAnUpdate(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ func TestKilledInAnUpdate(t *testing.T) {
 	d.apply(t, config(block{"cpu": block{"cores": 3}, "tags": []any{"a"}, "disks": block{"scsi1": block{"size_gib": 1}}}))
 	d.LosePrivate()
 	d.apply(t, config(block{"disks": block{"scsi1": block{"size_gib": 1}}}))
-	d.has(t, map[string]string{"cores": "", "tags": ""})
+	d.has(t, map[string]string{"cores": "2", "tags": ""})
 	d.LosePrivate()
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {
 		t.Error(diagnostics)

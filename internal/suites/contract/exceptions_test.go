@@ -83,16 +83,16 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"The plan keeps the prior value, since another would force replacement. The next only drops it from the state.",
 	},
 	{
-		`vm\+inherited/disks[^./]*/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*cannot be removed: it is`,
-		"A VM keeps its boot disk.",
-	},
-	{
 		`vm\+inherited/disks\["scsi0"\]\.storage/.*`, `^the plan did not show storage:`,
 		"PVE does not store a VM's storage. An import takes it from the boot disk.",
 	},
 	{
 		`template/network/.*`, `^the plan did not show boot_order`,
 		"PVE itself takes a removed device out of the boot order.",
+	},
+	{
+		`container\+pending/hostname/changed in PVE under ignore_changes`, `wrong about whether (anything|hostname) is pending: it has no`,
+		"PVE does not tell which host name a container has started with, so the provider knows only of its own changes.",
 	},
 	{
 		`container/rolling_update\.ready_command.*`, `(plan|apply) refuses.*ready_command`,

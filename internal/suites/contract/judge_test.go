@@ -226,11 +226,34 @@ func (r *round) judgeUnshown(a *attribute) (faults []string) {
 		}
 	}
 	for _, path := range seen {
+		if result, isNamed := r.reverted(path); isNamed && r.planned[path].value == nil {
+			faults = append(faults, r.judgeReverted(path, result)...)
+			continue
+		}
 		if !slices.Contains(shown, path) && !slices.ContainsFunc(explaining, func(each string) bool { return within(path, each) }) {
 			faults = append(faults, fmt.Sprintf("the plan did not show %s: %v -> %v", path, r.seenBefore[path].value, r.seenAfter[path].value))
 		}
 	}
 	return faults
+}
+
+// reverted returns what a guest's plan has named as the result of a removed setting or entry.
+func (r *round) reverted(path string) (result string, isNamed bool) {
+	all, _ := r.next.Before["reverted"].(o)
+	result, isNamed = all[strings.NewReplacer(`["`, ".", `"]`, "").Replace(path)].(string)
+	return result, isNamed
+}
+
+// judgeReverted checks that PVE has the result that the plan has named.
+func (r *round) judgeReverted(path, result string) []string {
+	seen, words := r.seenAfter[path].value, func(text string) []string {
+		return slices.Sorted(strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(`[]", `, r) }))
+	}
+	isOmittedDefault := seen == nil && r.before[path].schema != nil && isDefault(r.before[path].schema, result)
+	if seen == present || isOmittedDefault || slices.Equal(words(plain(seen)), words(result)) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the plan showed that %s returns to %s, but it is %v", path, result, seen)}
 }
 
 // judgeRemovals checks that PVE no longer has what the state has lost. The next plan cannot tell,
@@ -242,6 +265,15 @@ func (r *round) judgeRemovals() (faults []string) {
 	var stayed []string
 	for _, path := range differing(r.before, r.final) {
 		was, seen := r.before[path], r.seenAfter[path]
+		if result, isNamed := r.reverted(path); isNamed && r.final[path].value == nil {
+			faults = append(faults, r.judgeReverted(path, result)...)
+			continue
+		}
+		if device, name, _ := strings.Cut(path, "]."); name == "storage" || name == "mac_address" {
+			if _, stays := r.reverted(device + "]"); stays {
+				continue // The state only reported it.
+			}
+		}
 		isSingleObject := was.value == present && !strings.HasSuffix(path, "]")
 		if r.final[path].value == nil && !isSingleObject && reflect.DeepEqual(was.value, seen.value) && !isDefault(was.schema, was.value) {
 			stayed = append(stayed, path)

@@ -208,7 +208,7 @@ func TestNewlyConfiguredTagsNameThoseThatTheyRemove(t *testing.T) {
 			lab := newLab(t, nil)
 			r := applied(t, lab, s.resource, s.config)
 			s.configure(t, lab, byhand.Params{"tags": "kept;manual"})
-			run(t, r, step{Config: with(s.config, object{"tags": []any{"kept"}})}).Applying.WantContains(t, "had the tags manual")
+			run(t, r, step{Config: with(s.config, object{"tags": []any{"kept"}})}).Planning.WantContains(t, "loses the tags manual")
 		})
 	}
 }

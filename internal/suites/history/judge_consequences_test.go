@@ -98,7 +98,12 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	// Proxmox VE does not list these as pending: a container's MTU is only stored, and cloud-init reads its drive at boot.
 	mtu := setting{"net1", "mtu"}
 	hasOtherMTU := before.kind == "lxc" && mtu.in(before) != mtu.in(after) && before.config[mtu.key] != "" && after.config[mtu.key] != ""
-	hasUnlisted := hasOtherMTU || after.instance != before.instance
+	awaiting := r.lab.AwaitingStart(after.vmid)
+	if s.block["boot_order"] != nil && after.config["boot"] != after.current["boot"] {
+		awaiting = append(awaiting, "boot")
+	}
+	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
+	hasUnlisted := hasOtherMTU || len(awaiting) > 0 || after.instance != before.instance
 
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
@@ -152,7 +157,7 @@ func (r *run) deletionOf(s said, before *guest) effect {
 	return e
 }
 
-// pendingKeys returns the keys whose values wait for the next start. The boot order only matters then anyway.
+// pendingKeys returns the keys whose values wait for the next start. It omits the boot order, which PVE also changes by itself.
 func (g *guest) pendingKeys() []string {
 	return slices.DeleteFunc(slices.Concat(keys(g.config), keys(g.current)), func(key string) bool { return g.config[key] == g.current[key] || key == "boot" })
 }

@@ -1,7 +1,9 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -41,6 +43,16 @@ func (s setting) in(g *guest) string {
 	return value
 }
 
+// meaningIn is like [setting.in], with the default that PVE has for a missing value.
+func (s setting) meaningIn(g *guest) string {
+	defaults := map[string]string{"qemu cores": "1", "qemu memory": "512", "lxc memory": "512", "lxc tty": "2", "qemu cache": "none"}
+	fallback := defaults[g.kind+" "+cmp.Or(s.option, s.key)]
+	if fallback != "" && g.config[s.key] == "0" {
+		return "0"
+	}
+	return cmp.Or(s.in(g), fallback)
+}
+
 // checkEffects checks in the lab that an apply has done what is configured. An empty next plan does
 // not prove that, because a provider can be wrong in the same way twice.
 func (r *run) checkEffects(s said, g *guest) {
@@ -56,7 +68,7 @@ func (r *run) checkEffects(s said, g *guest) {
 		case bool:
 			want((at.in(g) != "") == value, path)
 		default:
-			want(at.in(g) == fmt.Sprint(value) || at.key == "cores" && at.in(g) == "" && value == 1.0, path)
+			want(at.meaningIn(g) == fmt.Sprint(value), path)
 		}
 	}
 	for _, slot := range g.disks() {
@@ -104,14 +116,44 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 // without the option at a path, and its plan shows that the option is removed.
 func (r *run) resetsLeftOption(s said, path string, after *guest) bool {
 	at := s.settings()[path]
-	return slices.Contains(r.leftOptions[after.uid()], path) && get(s.block, s.attributeOf(at.key)) != nil && s.changes(path) && at.in(after) == ""
+	return slices.Contains(r.leftOptions[after.uid()], path) && get(s.block, s.attributeOf(at.key)) != nil && s.changes(path) && at.in(after) == at.in(r.sourceOf(s, after))
 }
 
-// checkAdditions checks that what an update has added is gone once it is no longer configured.
-func (r *run) checkAdditions(s said, g *guest) {
-	for _, path := range r.additions[g.uid()] {
-		if value := s.settings()[path].in(g); get(s.block, path) == nil && value != "" {
-			r.fail("a "+typeOf(s.address)+" keeps a setting that is no longer configured", "%s %s: %s", s.address, path, value)
+// sourceOf reads the template or backup of a guest from the lab. It has no values if there is none.
+func (r *run) sourceOf(s said, g *guest) *guest {
+	source := &guest{kind: g.kind, config: map[string]string{}}
+	state := r.state.values(s.address)
+	vmid, isClone := state[map[string]string{"qemu": "template", "lxc": "clone_from"}[g.kind]].(float64)
+	if backup := text(state, "restore_from"); backup != "" && (s.block["restore_from"] != nil || !isClone) {
+		lines, _ := r.lab.Do(http.MethodGet, "/nodes/"+g.node+"/vzdump/extractconfig", params{"volume": backup}) // It may be gone.
+		for line := range strings.Lines(fmt.Sprint(lines)) {
+			key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+			source.config[key] = value
+		}
+	} else if template := r.now.guests[int(vmid)]; template != nil {
+		source.config = template.current
+	}
+	return source
+}
+
+// checkOmitted checks that a setting has its source's value once it is no longer configured, and that an added device
+// is gone. That holds for what this update removes, and for what an earlier one has added, even if it failed.
+func (r *run) checkOmitted(s said, g *guest) {
+	for path, at := range s.settings() {
+		isDevice, isAdded := at.option == "" && (diskSlot.MatchString(at.key) || netSlot.MatchString(at.key)), slices.Contains(r.additions[g.uid()], path)
+		isRemovedNow := s.Verb == protocol.Update && len(s.inForce) == 1 && s.had(path, nil) && get(s.Before, path) != nil && get(s.After, path) == nil
+		if get(s.block, path) != nil || !isAdded && (isDevice || !isRemovedNow) {
+			continue
+		}
+		source := &guest{kind: g.kind}
+		if !isDevice && (at.option == "" || g.config[at.key] != "") {
+			source = r.sourceOf(s, g)
+		}
+		if at.meaningIn(g) != at.meaningIn(source) {
+			r.fail("a "+typeOf(s.address)+" keeps a setting that is no longer configured", "%s %s is %q, and not %q", s.address, path, at.in(g), at.in(source))
+		}
+		if !isDevice { // The source may change later.
+			r.additions[g.uid()] = slices.DeleteFunc(r.additions[g.uid()], func(each string) bool { return each == path })
 		}
 	}
 }

@@ -165,7 +165,7 @@ func isSameButForSizes(a, b object) bool {
 }
 
 // checkRevert checks that the earlier configuration takes back what failed updates have changed, and nothing else.
-// A setting that was inherited may return to PVE's default.
+// A setting that was not configured returns to its source's value, which [run.checkOmitted] judges.
 func (r *run) checkRevert(s said, o *origin, g *guest) {
 	r.counts[reverts]++
 	for _, name := range slices.Concat(o.facts.changedTo(g.facts), keys(o.excused)) {

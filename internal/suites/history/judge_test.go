@@ -68,7 +68,7 @@ func (r *run) judgeGuest(s said) {
 	}
 	if g := r.now.guestOf(r.state.values(s.address)); g != nil && r.isSettled() {
 		r.checkEffects(s, g)
-		r.checkAdditions(s, g)
+		r.checkOmitted(s, g)
 	}
 	r.followFailures(s)
 }

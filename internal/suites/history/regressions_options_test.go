@@ -20,7 +20,7 @@ func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
 			{Edits: []edit{{Of: vm, Path: "disks.scsi0.ssd", Value: "true"}}, Want: succeeded},
 		}})
 		diary := strings.Join(r.diary, "\n")
-		if !strings.Contains(diary, "it resets that option") || strings.Contains(diary, "disks.scsi0.cache: writeback -> <nil>") != isReset {
+		if !strings.Contains(diary, "that option returns to") || strings.Contains(diary, "disks.scsi0.cache: writeback -> <nil>") != isReset {
 			t.Errorf("want a warning, and a plan that resets the option = %v:\n%s", isReset, diary)
 		}
 	}

@@ -83,7 +83,7 @@ func TestAChangeThatInterruptsNoTrafficIsQuiet(t *testing.T) {
 	eachGuest(t, func(t *testing.T, g guest) {
 		story(t, g.subject, applied("network.net1", object{"bridge": "vmbr0", "link_down": true}), later, set("network.net1.link_down", false), announces(), appliesQuietly)
 	})
-	story(t, container, applied("network.net0.ipv4.address", "10.0.0.5/24"), later, set("network.net0.ipv6.method", "auto"), announces(), appliesQuietly)
+	story(t, container, applied("network.net0.ipv4.address", "10.0.0.5/24"), later, set("network.net0.ipv6.address", "2001:db8::5/64"), announces(), appliesQuietly)
 }
 
 func TestAnUnlistedOptionIsPendingBesideAListedOne(t *testing.T) {
@@ -167,48 +167,11 @@ func TestAGuestInAnotherPowerStateIsNamed(t *testing.T) {
 	})
 }
 
-func TestThePlanNamesTheValueOfARemovedSetting(t *testing.T) {
-	t.Parallel()
-	blank := do(omit("template"), set("boot_order", list{"net0"}, "network.net0.bridge", "vmbr0"))
-	source := do(post("/nodes/pve1/lxc", params{"vmid": 8000, "ostemplate": osTemplate, "rootfs": "local-zfs:1", "memory": 2048, "unprivileged": 1}), later)
-	for _, test := range []struct {
-		subject
-		first action
-		name  string
-		value any
-		// result is "" if a new guest would have the same value.
-		result, remedy string
-	}{
-		{vm, do(), "cpu.type", "host", `"kvm64"`, `"x86-64-v2-AES"`},
-		{vm, do(), "vga.type", "qxl", `"std"`, `"serial0"`},
-		{vm, do(), "on_boot", true, "", ""},
-		{vm, blank, "scsi_controller", "pvscsi", `"lsi"`, `"virtio-scsi-single"`},
-		{vm, blank, "cpu.type", "host", "", ""},
-		{template, do(), "scsi_controller", "pvscsi", `"lsi"`, `"virtio-scsi-single"`},
-		{container, do(), "memory.mib", 1024, "", ""},
-		{container, do(source, omit("template"), set("clone_from", 8000)), "memory.mib", 1024, "512", "2048"},
-	} {
-		t.Run(test.resource+"/"+test.name, func(t *testing.T) {
-			isNamed := announces()
-			if test.result != "" {
-				isNamed = do(announces(resets+test.name+" = "+test.result), planSays(test.name+" = "+test.remedy))
-			}
-			off := stopped
-			if test.resource == template.resource {
-				off = do()
-			}
-			story(t, test.subject, test.first, off, applied(test.name, test.value), omit(test.name), isNamed, appliesQuietly, announces())
-		})
-	}
-	// What an imported guest was cloned from is unknown.
-	story(t, vm, stopped, apply, reimported, omit("template"), applied("cpu.type", "host"), omit("cpu.type"), announces(resets+`cpu.type = "kvm64"`), planSays(`cpu.type = "host"`))
-}
-
 func TestTheFirstNetworkDeviceCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	twoDevices := do(applied("network", object{"net0": object{"bridge": "vmbr0"}, "net1": object{"bridge": "vmbr1"}}), later)
 	eachGuest(t, func(t *testing.T, g guest) {
-		story(t, g.subject, twoDevices, omit("network.net0"), announces("is disconnected from a network by this apply"), appliesQuietly, func(u *user) {
+		story(t, g.subject, twoDevices, omit("network.net0"), planSays("disconnected from a network"), appliesQuietly, func(u *user) {
 			if device := u.managed.State.Get(u.t, "devices.net0"); device != nil {
 				u.t.Errorf("net0 is still %v", device)
 			}

@@ -101,12 +101,12 @@ func TestChangedVM(t *testing.T) {
 		{"to let the apply do that", do(apply, set("cpu.cores", 3)), either(do(apply, applied("reboot", "auto"), has("reboot_required", "[]")))},
 		{
 			"To keep it, set network = { net0 = {} }",
-			do(applied("network.net0.bridge", "vmbr0"), omit("network")),
+			do(templateHas(params{"delete": "net0"}), applied("network.net0.bridge", "vmbr0"), omit("network")),
 			either(set("network.net0", object{})),
 		},
 		{
-			"To boot from another disk, change boot_order first",
-			do(applied("disks.scsi0.size_gib", 10, "disks.scsi1.size_gib", 1), omit("disks.scsi0")),
+			"To remove it, first change boot_order",
+			do(omit("template"), set("storage", "local-zfs"), applied("disks.scsi0.size_gib", 10, "disks.scsi1.size_gib", 1), omit("disks.scsi0")),
 			either(set("disks.scsi0", object{}), do(applied("disks.scsi0", object{}, "boot_order", list{"scsi1"}), rebooted, omit("disks.scsi0"))),
 		},
 		{

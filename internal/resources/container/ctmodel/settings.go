@@ -24,7 +24,7 @@ const UnmanagedOS = "unmanaged"
 var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
-			Name: "hostname", Key: "hostname", Kept: true, Place: settings.Whole{}, Live: settings.Immediate,
+			Name: "hostname", Key: "hostname", Kept: true, Returns: true, Place: settings.Whole{},
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The container's host name, a DNS name. It does not have to be unique. Defaults to the name of the container that is cloned or restored, or to `CT<vmid>`.",
 		},
@@ -36,28 +36,30 @@ var Table = &settings.Group{
 			Doc: "The time zone, such as `Europe/Paris`, or `host` for the node's time zone. Defaults to the time zone of the OS template.",
 		},
 		{
-			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true,
+			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true, Returns: true,
 			Form: settings.Choice("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gentoo", "nixos", "opensuse", "ubuntu", UnmanagedOS),
 			Doc: "The distribution whose files Proxmox VE sets up inside (host name, network, DNS): `alpine`, `archlinux`, `centos`, `debian`, `devuan`, `fedora`, `gentoo`, `nixos`, " +
-				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template. Removing the attribute keeps the current value.",
+				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template.",
 		},
 		{
-			Name: "architecture", Key: "arch", Place: settings.Whole{}, Kept: true,
+			Name: "architecture", Key: "arch", Place: settings.Whole{}, Kept: true, Returns: true,
 			Form: settings.Choice("amd64", "arm64", "armhf", "i386", "riscv32", "riscv64"),
 			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
-				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`. Removing the attribute keeps the current value.",
+				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`.",
 		},
 		guestschema.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
 			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1",
+			Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" },
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to the entrypoint of an OCI image, or `/sbin/init`. " +
 				"If you remove it later, the image's entrypoint returns only with a reinstall or a replacement.",
 		},
 		{
-			Name: "environment", Key: "env", Place: settings.Whole{}, Since: "9.1",
+			Name: "environment", Key: "env", ByName: true, Place: settings.Whole{}, Since: "9.1",
 			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(stringvalidator.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
-			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They replace those of an OCI image, including its `PATH`, which return only with a reinstall or a replacement. " +
+			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
+				"An image's value that was replaced returns only with a reinstall or a replacement. " +
 				"Do not put secrets here: they are stored in the container's configuration.",
 		},
 		{
@@ -112,7 +114,8 @@ var memoryGroup = &settings.Group{
 		},
 		{
 			Name: "swap_mib", Key: "swap", Place: resetTo{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512), Live: settings.Immediate,
-			Doc: "Swap in MiB, in addition to the memory.",
+			Implied: func(string, settings.Surroundings) bool { return false }, // A container that lacks the key has no swap.
+			Doc:     "Swap in MiB, in addition to the memory.",
 		},
 	},
 }

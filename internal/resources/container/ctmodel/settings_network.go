@@ -24,10 +24,11 @@ const (
 // NetworkGroup is the network attribute.
 var NetworkGroup = &settings.Group{
 	Name: "network", Slots: settings.Numbered("net"), Live: settings.Immediate, InDevices: true,
-	Doc: "The network interfaces, by slot (`net0` …). They can be added, changed and removed while the container runs.",
+	Doc: "The network interfaces, by slot (`net0` …). They can be added, changed and removed while the container runs. " +
+		"DHCP starts and ends only with a restart, also on a new or renamed interface, unless that is `host_managed`. So does a change to or from SLAAC.",
 	Settings: []settings.Setting{
 		{
-			Name: "name", Live: settings.Immediate, Place: settings.Prop{Name: "name"}, Kept: true,
+			Name: "name", Live: settings.Immediate, Place: settings.Prop{Name: "name"}, Kept: true, Returns: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
 			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
@@ -38,7 +39,7 @@ var NetworkGroup = &settings.Group{
 			Doc:  "The MAC address. Defaults to one that Proxmox VE generates.",
 		},
 		{
-			Name: "bridge", Live: settings.Immediate, Place: settings.Prop{Name: "bridge"}, Kept: true,
+			Name: "bridge", Live: settings.Immediate, Place: settings.Prop{Name: "bridge"}, Kept: true, Returns: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
 		},
@@ -47,7 +48,7 @@ var NetworkGroup = &settings.Group{
 			Doc: "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source.",
 		},
 		{
-			Name: "trunks", Live: settings.Immediate, Place: settings.Prop{Name: "trunks"},
+			Name: "trunks", Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "must be a VLAN ID such as 20"))}},
 			Doc: "The VLAN IDs whose traffic reaches the container with its tags (VLAN trunks), such as `[\"10\", \"20\"]`. Ranges are not supported.",
@@ -69,7 +70,7 @@ var NetworkGroup = &settings.Group{
 			Doc: "Whether the link is disconnected.",
 		},
 		{
-			Name: "host_managed", Live: settings.Immediate, Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",
+			Name: "host_managed", Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",
 			Doc: "Whether the node configures the addresses, including DHCP, for a container without its own network management. Requires PVE 9.1. " +
 				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
 		},

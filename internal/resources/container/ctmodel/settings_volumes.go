@@ -152,7 +152,7 @@ func IsVolume(value string) bool { return codec.ParseMount(value).IsVolume() }
 func IsHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
 // arrangeMount plans in_backup. If backup is not configured, it may have been changed manually, so
-// in_backup is unknown when backup reverts to PVE's default.
+// in_backup is unknown when backup is removed.
 func arrangeMount(_, planned, prior map[string]attr.Value) {
 	backup := planned["backup"]
 	switch {

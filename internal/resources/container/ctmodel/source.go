@@ -65,7 +65,7 @@ var ImageSettings = []struct {
 	Without string
 }{
 	{settings.At("entrypoint"), "starts /sbin/init, which most application images lack"},
-	{settings.At("environment"), "has none of the image's environment variables, not even its PATH"},
+	{settings.At("environment"), "has no PATH"},
 	{settings.At("console").AtName("mode"), "has the console mode tty, which works only with an init system"},
 }
 

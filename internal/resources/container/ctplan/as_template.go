@@ -37,7 +37,7 @@ func (d *containerDraft) planTemplateVolumes() {
 		d.Diags.AddWarning("A value is unknown until apply, and may force replacement",
 			"A volume of "+ctmodel.Kind.Describe(d.State)+" is unknown, and this plan keeps the template. If it turns out to differ, the apply fails, and the next plan replaces the template.")
 	}
-	if len(guestplan.Removed(ctmodel.MountGroup.Name, d.Applied, d.Config)) > 0 {
+	if len(d.Removed(ctmodel.MountGroup.Name)) > 0 {
 		d.Replaces.Append(settings.At(ctmodel.MountGroup.Name))
 	}
 	for slot, size := range ctmodel.VolumeValues(d.Config, "size_gib") {

@@ -209,11 +209,14 @@ func renamedSlots(c *guestplan.Change) []string {
 // warnOfLostImageSettings warns that removing a setting does not bring back the value of an OCI image.
 func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := c.State.Text("template")
-	if c.Creates() || c.RunsReinstall || len(c.Replaces) > 0 || template != "" && !ctmodel.MayBeOCIImage(template) {
+	if !c.Reverts().Origin.IsNone || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
 		return
 	}
 	for _, s := range ctmodel.ImageSettings {
-		if at := s.At; c.Applied.Has(at) && settings.IsKnown(c.State.At(at)) && settings.IsNull(c.Plan.At(at)) && !c.HasUnknown(at.Steps()[0].String()) {
+		isLost := func(r guestplan.Revert) bool { // PATH is the one variable that every image has.
+			return r.At.Equal(s.At) && (!r.Row.ByName || slices.Contains(c.Decided.Baseline.Unlisted[r.Key], "PATH"))
+		}
+		if at := s.At; slices.ContainsFunc(c.Reverts().Settings, isLost) {
 			f.AddAttributeWarning(at, fmt.Sprintf("Removing %s does not restore the value of an OCI image", at.String()),
 				fmt.Sprintf("Proxmox VE reads an image's settings only when it creates a container. From its next start, %s %s. If it comes from an OCI image, "+
 					"set %s to the image's value, or create the container again: change reinstall.trigger, or use -replace.", ctmodel.Kind.Describe(c.State), s.Without, at))

@@ -69,7 +69,7 @@ var checks = guestplan.Checks{
 		checkTemplateStorages,
 	},
 	Last: []guestplan.Check{
-		guestcheck.ResetSettings,
+		guestcheck.Reverts,
 		guestcheck.Backups,
 		guestcheck.Namesake,
 	},

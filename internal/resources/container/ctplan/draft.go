@@ -64,6 +64,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		return
 	}
 	d.planTemplateVolumes()
+	d.PlanReverts(ctx)
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planUndo(ctx)

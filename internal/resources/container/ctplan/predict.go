@@ -56,6 +56,9 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 	return predict.NewVolume(c.Defaults.Storage)
 }
 
+// WriteBaseline adds nothing, because the API does not tell what an OS template sets.
+func (predictor) WriteBaseline(_ *guestplan.Change, _ *predict.Values, write func()) { write() }
+
 // AddSteps adds what a container gets from its OS template, and a reinstall.
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])

@@ -29,6 +29,20 @@ func FirstToBoot[V any](devices map[string]V) string {
 	})
 }
 
+// FirstBootOrder returns the boot order of a new VM without a template, and whether PVE chooses that by itself. PVE
+// takes the first disk, CD-ROM drive and network device, even if that disk is empty. An imported disk goes before them.
+func FirstBootOrder(values map[string]string, plan settings.Document) (order []string, isDefault bool) {
+	vm := &guestconfig.Config{Current: values}
+	disks, drives := vm.Disks(), vm.CDROMs()
+	if slot := DriveLocationOf(vm).Slot; slot != "" { // PVE makes it a CD-ROM drive when it creates it.
+		drives[slot] = disks[slot]
+		delete(disks, slot)
+	}
+	image, disk := FirstToBoot(ConfiguredImages(plan)), FirstToBoot(disks)
+	order = slices.Compact([]string{image, disk, FirstToBoot(drives), FirstToBoot(vm.NICs())})
+	return slices.DeleteFunc(order, func(slot string) bool { return slot == "" }), image == "" || image == disk
+}
+
 // BootDisk returns the disk that a VM boots from once the plan is applied, or "".
 func BootDisk(vm *guestconfig.Config, plan settings.Document) string {
 	disks := vm.Disks()

@@ -82,7 +82,7 @@ func integerOf(value attr.Value) int64 {
 // from the order.
 func checkBootOrder(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for _, name := range []string{"network", "cdrom"} {
-		for _, slot := range guestplan.Removed(name, c.Applied, c.Config) {
+		for _, slot := range c.Removed(name) {
 			_, isDisk := c.Config.Disks()[slot]
 			if len(c.Replaces) == 0 && !isDisk && slices.Contains(c.Config.List("boot_order"), slot) {
 				f.AddAttributeError(settings.At("boot_order"), "boot_order names "+slot+", which this plan removes", "Remove "+slot+" from boot_order too, or keep it in the "+name+" attribute.")

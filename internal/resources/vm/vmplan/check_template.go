@@ -215,20 +215,3 @@ func checkTemplateDisk(c *guestplan.Change, f *guestplan.Findings, template *gue
 		checkGrowth(c, f, here, slot, disk["size_gib"], *actual.Size, "of "+origin(template)+" is")
 	}
 }
-
-// checkDiskRemovals rejects detaching the boot disk.
-func checkDiskRemovals(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	removed := guestplan.Removed("disks", c.Applied, c.Config)
-	if c.Creates() || len(removed) == 0 {
-		return
-	}
-	config, err := c.Client.View.VMConfig(ctx, c.State.Node(), c.State.VMID())
-	if err != nil {
-		explain.AddError(&f.Diagnostics, "read the VM's boot order", err)
-		return
-	}
-	if boot, ok := config.BootDisk(); ok && slices.Contains(removed, boot) {
-		f.AddAttributeError(settings.At("disks"), boot+" cannot be removed: it is the boot disk", "Keep it unchanged with disks = { "+boot+" = {} }. To boot from another disk, "+
-			"change boot_order first, in an apply that keeps the disk, and reboot the VM if it is running.")
-	}
-}

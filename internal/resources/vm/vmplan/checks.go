@@ -30,6 +30,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.Texts,
 			guestcheck.Dropped,
 			v.checkDisks,
+			checkStayingBootDisk,
 			checkAddresses,
 			checkLUNSlots,
 			checkMedia,
@@ -57,7 +58,6 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.SourceStorages,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
-			checkDiskRemovals,
 			checkMovesOfPending,
 			checkHostDeviceOptions,
 			checkInterfaces,
@@ -93,7 +93,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkNode,
 		},
 		Last: []guestplan.Check{
-			guestcheck.ResetSettings,
+			guestcheck.Reverts,
 			guestcheck.Backups,
 			guestcheck.Namesake,
 		},
@@ -141,7 +141,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 			guestcheck.IfNew(checkImports),
 		},
 		Last: []guestplan.Check{
-			guestcheck.ResetSettings,
+			guestcheck.Reverts,
 			guestcheck.Namesake,
 		},
 	}

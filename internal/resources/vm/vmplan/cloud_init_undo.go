@@ -28,7 +28,7 @@ func (v *vmFacts) undoesCloudInitChanges(c *guestplan.Change, before predict.Gue
 		return false
 	}
 	after := before.Wanted.Clone()
-	c.WriteSettings(&after)
+	c.WriteSettings(&after, nil)
 	return !slices.ContainsFunc(slices.Concat(pending, after.Changed(before.Wanted)), func(key string) bool {
 		return c.Kind.IsCloudInitKey(key) && !c.PendingCloudInit.BootedWith(key, after.Get(key).Text)
 	})

@@ -41,6 +41,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		return
 	}
 	d.planImports()
+	d.PlanReverts(ctx)
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
 	d.planDueSeeds()

@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -66,16 +67,23 @@ func plannedEffective(c *guestplan.Change) map[string]attr.Value {
 }
 
 // predictEffective writes the plan over the state's effective values as the apply would, and reads the
-// result. It uses nothing from the cluster, so the plan that the apply repeats predicts the same. It
-// returns nil if that fails.
+// result. It starts from the state, so the plan that the apply repeats predicts the same. It returns nil if what
+// a setting returns to is unknown.
 func predictEffective(c *guestplan.Change) map[string]attr.Value {
 	g, prior := vmsettings.CloudInitGroup, c.State.Values[vmmodel.EffectiveName]
 	w := &settings.Writer{Desired: map[string]string{}}
 	w.Object(g, settings.At(g.Name), "", prior, prior)
-	w.Applied = c.Applied
-	w.Object(g, settings.At(g.Name), "", c.Config.Values[g.Name], c.Plan.Values[g.Name])
-	if len(w.Problems) > 0 {
-		return nil
+	values := predict.ValuesOf(w.Desired)
+	values.Set(vmmodel.OsTypeKey, c.LastKnown(vmmodel.OsTypeKey))
+	c.WriteSettings(&values, nil)
+	for key, value := range c.Decided.Baseline.Values {
+		if c.Kind.IsCloudInitKey(key) && !value.IsKnown() {
+			return nil
+		}
 	}
-	return settings.Fields(vmmodel.EffectiveIn(w.Update().Set))
+	effective := settings.Fields(vmmodel.EffectiveIn(values.Texts()))
+	if format := c.Kind.Table.PredictedAt(values, "cloud_init.type"); effective != nil && format.IsUnknown() {
+		effective["type"] = format
+	}
+	return effective
 }

@@ -83,7 +83,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	}
 	effects, lines := map[string]attr.Value{}, []string{}
 	for _, slot := range slices.Sorted(maps.Keys(d.reinstalled.Disks())) {
-		if vmreinstall.IsStaged(d.reinstalled.Get(slot)) || slices.Contains(guestplan.Removed("disks", d.Applied, d.Config), slot) {
+		if vmreinstall.IsStaged(d.reinstalled.Get(slot)) || slices.Contains(d.Removed("disks"), slot) {
 			continue
 		}
 		effect, detail := d.effectOn(d.Change, slot)
@@ -161,7 +161,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.reinstalled, d.reinstallFrom)
-	for _, slot := range guestplan.Removed("disks", d.Applied, d.Config) {
+	for _, slot := range d.Removed("disks") {
 		delete(d.NewDisks, slot)
 	}
 	return err == nil

@@ -53,7 +53,7 @@ func mayMoveLinkedEFIDisk(c *guestplan.Change) bool {
 func (v *vmFacts) checkStillLinked(c *guestplan.Change, f *guestplan.Findings) {
 	here, volumes := settings.At(vmsettings.ReinstallGroup.Name), v.reinstalled.Volumes()
 	swap, _ := vmreinstall.SwapOf(v.reinstalled)
-	removed := guestplan.Removed("disks", c.Applied, c.Config)
+	removed := c.Removed("disks")
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		mayBeReplaced := !v.sourcesKnown && v.reinstalled.Disks()[slot].Volume != "" && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)

@@ -72,7 +72,7 @@ func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
 // checkRevertedRemovals rejects the removal of a disk whose slot gets its old disk back. The plan shows the new
 // disk there, but the apply would remove the old one.
 func checkRevertedRemovals(c *guestplan.Change, f *guestplan.Findings) {
-	for _, slot := range guestplan.Removed("disks", c.Applied, c.Config) {
+	for _, slot := range c.Removed("disks") {
 		if c.Decided.RestoresOldDisks && replacesDisk(c, slot) {
 			f.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, vmmodel.Kind.Describe(c.State)),
 				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")

@@ -100,7 +100,7 @@ func changesSeededDevices(c *guestplan.Change, given vmmodel.SeedModel) bool {
 	if !c.MACsChange() {
 		return false
 	}
-	slots, removed := maps.Keys(given.Interfaces.Elements()), guestplan.Removed("network", c.Applied, c.Config)
+	slots, removed := maps.Keys(given.Interfaces.Elements()), c.Removed("network")
 	return c.HasUnknown("network") || changesMAC(c, slots) || slices.ContainsFunc(slices.Collect(slots), func(slot string) bool {
 		return guestnet.MACs(c.State)[slot] == "" || slices.Contains(removed, slot) || settings.IsUnknown(c.Plan.Network()[slot])
 	})

@@ -36,6 +36,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	d.loadTemplate(ctx)
 	d.planTemplateStorage()
 	d.planTemplateVolumes(ctx)
+	d.PlanReverts(ctx)
 }
 
 // planTemplatePlace plans where the template is, and its marker.

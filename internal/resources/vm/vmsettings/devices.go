@@ -42,7 +42,7 @@ var NetworkGroup = &settings.Group{
 			Doc:  "The MAC address. If omitted, PVE generates one for a new device.",
 		},
 		{
-			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Live: settings.Immediate, Kept: true,
+			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Live: settings.Immediate, Kept: true, Returns: true,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
 		},
@@ -107,8 +107,8 @@ var CloudInitGroup = &settings.Group{
 			Doc: "Whether all packages are upgraded at the first boot.",
 		},
 		{
-			Name: "type", Live: settings.AtCloudInit, Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
-			Doc: "The cloud-init data format. If omitted, PVE decides by `os_type`: `configdrive2` for Windows, else `nocloud`.",
+			Name: "type", Live: settings.AtCloudInit, Key: "citype", Implied: impliedCloudInitType, Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
+			Doc: "The cloud-init data format. Defaults to `nocloud`, or to `configdrive2` for Windows.",
 		},
 		{
 			Name: DriveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},

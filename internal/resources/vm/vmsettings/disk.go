@@ -54,7 +54,7 @@ var DisksGroup = &settings.Group{
 		},
 		formatSetting,
 		{
-			Name: "cache", Place: settings.Prop{Name: "cache"}, Absent: types.StringValue("none"),
+			Name: "cache", Implied: impliedCache, Place: settings.Prop{Name: "cache"}, Absent: types.StringValue("none"),
 			Form: settings.Choice("none", "writethrough", "writeback", "unsafe", "directsync"),
 			Doc:  "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`.",
 		},
@@ -67,8 +67,8 @@ var DisksGroup = &settings.Group{
 			Doc: "Whether to pass the guest's discard (TRIM) requests to the storage.",
 		},
 		{
-			Name: "detect_zeroes", Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{}, Live: settings.AtRestartUnlisted,
-			Doc: "Whether to detect writes of zeroes and turn them into discards. If omitted, this follows `discard`.",
+			Name: "detect_zeroes", Implied: impliedZeroDetection, Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{}, Live: settings.AtRestartUnlisted,
+			Doc: "Whether to detect writes of zeroes and, with `discard`, turn them into discards. Defaults to `true`.",
 		},
 		{
 			Name: "ssd", Place: settings.Prop{Name: "ssd"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Buses: []string{"scsi", "sata", "ide"},

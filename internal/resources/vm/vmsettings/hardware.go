@@ -67,7 +67,7 @@ var machineGroup = &settings.Group{
 	Doc: "The emulated machine. What is not set is inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "machine", Place: settings.Prop{Name: "type", Bare: true},
+			Name: "type", Key: "machine", Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
 			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{stringvalidator.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
@@ -130,7 +130,7 @@ var vgaGroup = &settings.Group{
 	Doc: "The display.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "vga", Place: settings.Prop{Name: "type", Bare: true}, Absent: types.StringValue("std"),
+			Name: "type", Key: "vga", Implied: impliedDisplay, Place: settings.Prop{Name: "type", Bare: true}, Absent: types.StringValue("std"),
 			Form: settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
 			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist.",
 		},

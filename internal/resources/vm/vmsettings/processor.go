@@ -31,11 +31,11 @@ var cpuGroup = &settings.Group{
 			Doc: "The number of CPU sockets.",
 		},
 		{
-			Name: "vcpus", Key: "vcpus", Place: settings.Whole{}, Form: settings.Integer{Least: 1}, Live: settings.HotplugCPU,
+			Name: "vcpus", Key: "vcpus", Implied: impliedVCPUs, Place: settings.Whole{}, Form: settings.Integer{Least: 1}, Live: settings.HotplugCPU,
 			Doc: "The number of hotplugged vCPUs, at most `cores` times `sockets`. Defaults to all of them.",
 		},
 		{
-			Name: "type", Key: "cpu", Place: CPUType, Absent: types.StringValue(DefaultCPU),
+			Name: "type", Key: "cpu", Implied: impliedCPU, Place: CPUType, Absent: types.StringValue(DefaultCPU),
 			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
 			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
 				"A custom model is named `custom-…` and requires `Mapping.Use` on `/mapping/cpu/…` (PVE 8: `Sys.Audit` on `/nodes`).",

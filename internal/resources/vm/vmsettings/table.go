@@ -66,8 +66,8 @@ var Table = &settings.Group{
 				"A change that involves `cpu` or `memory` is pending until the next start.",
 		},
 		{
-			Name: "tablet", Key: "tablet", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.HotplugUSB, Uses: []settings.Use{hardware},
-			Doc: "Whether to add a USB tablet, which gives the console an absolute mouse pointer.",
+			Name: "tablet", Key: "tablet", Implied: impliedTablet, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Live: settings.HotplugUSB, Uses: []settings.Use{hardware},
+			Doc: "Whether to add a USB tablet, which gives the console an absolute mouse pointer. Defaults to `true`, except with a SPICE or serial display.",
 		},
 		{
 			Name: "keyboard", Key: "keyboard", Place: settings.Whole{},
@@ -76,8 +76,8 @@ var Table = &settings.Group{
 			Doc: "The keyboard layout of the VNC console, such as `en-us`.",
 		},
 		{
-			Name: "local_time", Key: "localtime", Place: settings.Whole{}, Form: settings.Boolean{},
-			Doc: "Whether the real-time clock uses the node's local time instead of UTC. If omitted, PVE decides by `os_type`.",
+			Name: "local_time", Key: "localtime", Implied: impliedLocalTime, Place: settings.Whole{}, Form: settings.Boolean{},
+			Doc: "Whether the real-time clock uses the node's local time instead of UTC. Defaults to `false`, except for Windows.",
 		},
 		{
 			Name: "start_date", Key: "startdate", Place: settings.Whole{}, Absent: types.StringValue("now"),
@@ -86,15 +86,15 @@ var Table = &settings.Group{
 			Doc: "The initial date of the real-time clock at each start: `now`, or a date such as `2006-06-17T16:01:21`.",
 		},
 		{
-			Name: "time_drift_fix", Key: "tdf", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether to enable the time drift fix, which delivers lost clock ticks later.",
+			Name: "time_drift_fix", Key: "tdf", Implied: impliedDriftFix, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether to enable the time drift fix, which delivers lost clock ticks later. Defaults to `false`, except for Windows.",
 		},
 		{
 			Name: "acpi", Key: "acpi", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Uses: []settings.Use{hardware},
 			Doc: "Whether to enable ACPI.",
 		},
 		{
-			Name: "kvm", Key: "kvm", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Uses: []settings.Use{hardware},
+			Name: "kvm", Key: "kvm", Implied: impliedKVM, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Uses: []settings.Use{hardware},
 			Doc: "Whether to enable KVM hardware virtualization.",
 		},
 		{

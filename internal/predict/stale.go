@@ -1,0 +1,141 @@
+package predict
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Proxmox VE stores some changes of a running container without putting them into effect, and does not list them as
+// pending. It sets the host name only at a start. It starts and stops no DHCP client inside the container, only its
+// own for a host-managed interface whose address changes. And it applies trunks only when it connects an interface.
+
+// Stale has what a running container still works with in place of its configuration. Its entries are "hostname",
+// or a slot and a property, such as "net0.ip". Private state stores it, so their form never changes.
+type Stale map[string]string
+
+const hostnameKey = "hostname"
+
+// byHost is the addressing of an interface that the node configures.
+const byHost = "host"
+
+// Keys returns the sorted configuration keys that wait for a start.
+func (s Stale) Keys() (keys []string) {
+	for entry := range s {
+		key, _, _ := strings.Cut(entry, ".")
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// After returns what is stale once the configuration of the running container has changed.
+func (s Stale) After(before, after map[string]string) Stale {
+	next, was, is := Stale(maps.Collect(maps.All(s))), ValuesOf(before), ValuesOf(after)
+	for _, key := range is.Changed(was) {
+		next.write(key, was.Get(key), is.Get(key))
+	}
+	return next
+}
+
+// write follows the change of one key, and reports whether the values were known well enough for that.
+func (s Stale) write(key string, before, after Value) (isCertain bool) {
+	switch {
+	case key == hostnameKey:
+		was, knowsOld := before.Plain()
+		is, knowsNew := after.Plain()
+		s.set(key, s.inEffect(key, was), is)
+		return knowsOld && knowsNew
+	case !guestconfig.NetworkSlots.Has(key):
+		return true
+	case after.Exists() == No:
+		maps.DeleteFunc(s, func(entry, _ string) bool { return strings.HasPrefix(entry, key+".") })
+		return true
+	}
+	change := &interfaceChange{before: before, after: after}
+	for _, family := range []string{"ip", "ip6"} {
+		entry, wanted := key+"."+family, change.addressing(after, family)
+		s.set(entry, change.addressingInEffect(family, s.inEffect(entry, change.addressing(before, family)), wanted), wanted)
+	}
+	entry, wanted := key+".trunks", change.read(after, "trunks")
+	trunks := s.inEffect(entry, change.read(before, "trunks"))
+	if trunks != wanted && change.changes(interruptingInContainer...) {
+		trunks = wanted
+	}
+	s.set(entry, trunks, wanted)
+	return !change.isOpen
+}
+
+func (s Stale) inEffect(entry, configured string) string {
+	if value, isStale := s[entry]; isStale {
+		return value
+	}
+	return configured
+}
+
+func (s Stale) set(entry, inEffect, wanted string) {
+	if s[entry] = inEffect; inEffect == wanted {
+		delete(s, entry)
+	}
+}
+
+// interfaceChange is the change of a container's network interface. isOpen is set once an unknown property was read.
+type interfaceChange struct {
+	before, after Value
+	isOpen        bool
+}
+
+func (c *interfaceChange) read(device Value, property string) string {
+	text, _ := device.Property(property)
+	c.isOpen = c.isOpen || !device.Knows(property)
+	return text
+}
+
+// changes reports whether the interface is new, or differs in one of some properties.
+func (c *interfaceChange) changes(properties ...string) bool {
+	return c.before.Exists() == No || slices.ContainsFunc(properties, func(name string) bool { return c.read(c.before, name) != c.read(c.after, name) })
+}
+
+// addressing returns who gets the address of a family: "dhcp" or "auto" inside the container, the node, or nobody.
+func (c *interfaceChange) addressing(device Value, family string) string {
+	switch address := c.read(device, family); {
+	case address == "" || address == "manual":
+		return ""
+	case c.read(device, "host-managed") == "1":
+		return byHost
+	case strings.Contains(address, "/"):
+		return ""
+	default:
+		return address
+	}
+}
+
+// addressingInEffect returns the addressing that the interface has after the change.
+func (c *interfaceChange) addressingInEffect(family, former, wanted string) string {
+	if former == "" && wanted == "" {
+		return ""
+	}
+	isCreated, isInside := c.changes("name", "hwaddr"), former != "" && former != byHost
+	switch {
+	case !isCreated && (isInside || !c.changes(family)):
+		return former
+	case wanted == byHost, wanted == "auto" && isCreated: // The kernel does SLAAC on a new interface.
+		return wanted
+	}
+	return ""
+}
+
+// staysStale tells whether a key of a running container still waits for a start after a write.
+func (r *run) staysStale(key string, before, after Value) Fact {
+	if !r.isUp || r.Kind != guestconfig.KindContainer {
+		return No
+	}
+	stale := Stale{}
+	if r.GoesDown == No {
+		maps.Copy(stale, r.steps.Stale)
+	}
+	isCertain := stale.write(key, before, after)
+	return Known(slices.Contains(stale.Keys(), key)).Unless(!isCertain)
+}

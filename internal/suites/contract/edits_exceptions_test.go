@@ -1,0 +1,45 @@
+package contract
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/checkout"
+)
+
+const (
+	lastingVolume   = "A volume keeps its size, storage and format."
+	lastingKept     = "Some values have nothing to return to, and the plan warns that they stay."
+	lastingCreation = "Some values count only at creation."
+	lastingByPVE    = "Proxmox VE adds some things by itself."
+)
+
+// irreversible is what an edit cannot undo. Each reason begins an item of the manual's list.
+var irreversible = []exception{
+	{`.*\.(size_gib|storage|format)/removed`, `^(\S+\.)?(size_gib|storage|format) is `, lastingVolume},
+	{`container/root_volume\.size_gib/added`, `^the plan refuses.*cannot shrink`, lastingVolume},
+	{`.*\.mac_address/removed|template/(efi_disk|tpm)\.\w+/removed`, `in a new one.*keeps its value`, lastingKept},
+	{`(storage|sdn_zone|sdn_fabric|ceph_pool)\b.*/removed`, `in a new one.*keeps its value`, lastingKept},
+	{`ceph_pool/erasure_coding.*`, `^the plan refuses.*Ceph fixes it at creation`, lastingCreation},
+	{`acme_account/terms_of_service/.*`, `^terms_of_service is .*(does not change an existing|keeps its value)`, lastingCreation},
+	{`template/(cdrom[^./]*|network|cloud_init)/.*`, `^boot_order is `, lastingByPVE},
+	{`template/os_type/removed`, `^machine\.type is pc-`, lastingByPVE},
+}
+
+func isLasting(name, fault string) bool {
+	return slices.ContainsFunc(irreversible, func(each exception) bool {
+		return regexp.MustCompile("^(?:"+each.cases+")$").MatchString(name) && regexp.MustCompile("(?s)"+each.fault).MatchString(fault)
+	})
+}
+
+func TestTheManualListsWhatLasts(t *testing.T) {
+	t.Parallel()
+	manual := string(checkout.Read(t, "templates/guides/vm-settings.md"))
+	for _, each := range irreversible {
+		if !strings.Contains(manual, "\n- "+each.reason) {
+			t.Errorf("the manual does not list: %s", each.reason)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package pvelab
+
+import (
+	"terraform-provider-proxmox/pvelab/internal/guestconf"
+)
+
+// A running container keeps the host name of its start. When an interface changes, PVE sets static addresses and
+// rewrites the system's files, but runs no network service of the container.
+
+// ctLink is how an interface of a running container works.
+type ctLink struct {
+	families [2]ctAddressing
+	trunks   string
+}
+
+// ctAddressing is what looks after the address of one family.
+type ctAddressing struct {
+	// inside is "dhcp" or "auto" if the container's system does.
+	inside string
+	byNode bool
+}
+
+var addressProperties = [2]string{"ip", "ip6"}
+
+// linkAtStart returns how an interface works after a start.
+func linkAtStart(p guestconf.Props) ctLink {
+	link := ctLink{trunks: p["trunks"]}
+	for i, name := range addressProperties {
+		if p["host-managed"] == "1" {
+			link.families[i].byNode = p[name] != "" && p[name] != "manual"
+		} else if p[name] == "dhcp" || p[name] == "auto" {
+			link.families[i].inside = p[name]
+		}
+	}
+	return link
+}
+
+func (g *guest) link(slot string) ctLink {
+	if link, hasChanged := g.run.links[slot]; hasChanged {
+		return link
+	}
+	return linkAtStart(guestconf.ParseProps(g.conf[slot], ""))
+}
+
+// followChange records how a running container works once it has another configuration.
+func (g *guest) followChange(next guestConfig) {
+	if g.run.startedAs == "" && next["hostname"] != g.conf["hostname"] {
+		g.run.startedAs = g.ctName()
+	}
+	links := map[string]ctLink{}
+	for slot, value := range next {
+		if guestconf.IsNet(slot) {
+			links[slot] = g.link(slot).changed(guestconf.ParseProps(g.conf[slot], ""), guestconf.ParseProps(value, ""))
+		}
+	}
+	g.run.links = links
+}
+
+func (link ctLink) changed(old, next guestconf.Props) ctLink {
+	isCreated, started := !sameProps(old, next, "name", "hwaddr"), linkAtStart(next)
+	if isCreated {
+		link = ctLink{}
+	}
+	if isCreated && next["ip6"] == "auto" { // That is the kernel's default.
+		link.families[1].inside = "auto"
+	}
+	if isCreated || !sameProps(old, next, "bridge", "tag", "firewall", "link_down") {
+		link.trunks = started.trunks
+	}
+	for i, name := range addressProperties {
+		if isCreated || old[name] != next[name] {
+			link.families[i].byNode = started.families[i].byNode
+		}
+	}
+	return link
+}
+
+// AwaitingStart returns the sorted keys of a running container whose changes take effect only at its next start,
+// although Proxmox VE does not list them as pending.
+func (l *Lab) AwaitingStart(vmid int) (keys []string) {
+	l.locked(func() {
+		g := l.guests[vmid]
+		if g == nil || g.run == nil {
+			return
+		}
+		if g.run.startedAs != "" && g.run.startedAs != g.ctName() {
+			keys = append(keys, "hostname")
+		}
+		for _, slot := range sortedKeys(g.run.links) {
+			if g.conf[slot] != "" && g.link(slot) != linkAtStart(guestconf.ParseProps(g.conf[slot], "")) {
+				keys = append(keys, slot)
+			}
+		}
+	})
+	return keys
+}
