@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -20,9 +21,22 @@ type State struct {
 // locations are the settings with which the backends name a state. The others include credentials, which may differ between a
 // plan and its apply.
 var locations = []string{
-	"address", "bucket", "container_name", "hostname", "key", "namespace", "organization", "path", "prefix", "schema_name",
-	"secret_suffix", "storage_account_name", "workspace_dir", "workspace_key_prefix", "workspaces",
+	"address", "bucket", "config_context", "config_context_cluster", "conn_str", "container_name", "datacenter", "endpoint", "endpoints",
+	"host", "hostname", "key", "namespace", "organization", "path", "prefix", "region", "schema_name", "secret_suffix",
+	"storage_account_name", "storage_custom_endpoint", "table_name", "workspace_dir", "workspace_key_prefix", "workspaces",
 }
+
+// locationVariables stand in for such settings, by backend. `init` does not record them.
+var locationVariables = map[string][]string{
+	"cloud":      {"TF_CLOUD_HOSTNAME", "TF_CLOUD_ORGANIZATION"},
+	"consul":     {"CONSUL_HTTP_ADDR"},
+	"http":       {"TF_HTTP_ADDRESS"},
+	"kubernetes": {"KUBE_CTX", "KUBE_HOST", "KUBE_NAMESPACE"},
+	"pg":         {"PG_CONN_STR", "PG_SCHEMA_NAME", "PGDATABASE", "PGHOST"},
+}
+
+// login matches the credentials in a URL, and in a connection string of PostgreSQL.
+var login = regexp.MustCompile(`//[^/@\s]*@|(user|password)=('[^']*'|[^\s&\\"]*)`)
 
 // FindState returns the state that the CLI uses in the working directory. stateFile is its option -state, or "".
 func (s Store) FindState(stateFile string) State {
@@ -52,7 +66,12 @@ func (s Store) readBackend() (backend, location string) {
 	}
 	for _, name := range locations {
 		if value := string(recorded.Backend.Config[name]); value != "" && value != "null" {
-			location += name + "=" + value
+			location += name + "=" + login.ReplaceAllString(value, "")
+		}
+	}
+	for _, name := range locationVariables[recorded.Backend.Type] {
+		if value := os.Getenv(name); value != "" {
+			location += name + "=" + login.ReplaceAllString(value, "")
 		}
 	}
 	return cmp.Or(recorded.Backend.Type, "local"), location

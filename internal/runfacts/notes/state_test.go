@@ -29,6 +29,10 @@ func bucket(key, token string) string {
 	return `{"backend": {"type": "s3", "config": {"bucket": "b", "key": "` + key + `", "token": "` + token + `"}}}`
 }
 
+func database(connection string) string {
+	return `{"backend": {"type": "pg", "config": {"schema_name": "s", "conn_str": "` + connection + `"}}}`
+}
+
 func storeIn(temporary string) Store { return Store{TempDir: temporary, State: Store{}.FindState("")} }
 
 func TestANoteServesOnlyItsState(t *testing.T) {
@@ -42,6 +46,10 @@ func TestANoteServesOnlyItsState(t *testing.T) {
 		"TF_WORKSPACE":            {"", func(t *testing.T) { t.Setenv("TF_WORKSPACE", "other") }, false},
 		"another directory":       {"", func(t *testing.T) { enter(t, backend, "") }, false},
 		"another key":             {bucket("a", "1"), func(t *testing.T) { record(t, backend, bucket("b", "1")) }, false},
+		"another database":        {database("postgres://u:1@db/a"), func(t *testing.T) { enter(t, backend, database("postgres://u:1@db/b")) }, false},
+		"another login":           {database("postgres://u:1@db/a"), func(t *testing.T) { enter(t, backend, database("postgres://v:2@db/a")) }, true},
+		"another password":        {database("password=1 dbname=a"), func(t *testing.T) { enter(t, backend, database("password=2 dbname=a")) }, true},
+		"TF_HTTP_ADDRESS":         {`{"backend": {"type": "http"}}`, func(t *testing.T) { t.Setenv("TF_HTTP_ADDRESS", "https://git.example/b") }, false},
 		"the default is selected": {"", func(t *testing.T) { record(t, "environment", "default\n") }, true},
 		"another job's checkout":  {bucket("a", "1"), func(t *testing.T) { enter(t, backend, bucket("a", "2")) }, true},
 	} {
