@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -77,6 +78,7 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 	}
 	destroys, isKnown := isDestroy(args[1:], os.Getenv)
 	found.Destroys, found.StateFile = destroys, stateFileIn(args[1:], os.Getenv)
+	found.PlanFile, found.OnlyPlans = planFileIn(args[1:], os.Getenv)
 	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
 		found.ID = fmt.Sprint(processName(ctx, pid), "/", started)
 	}
@@ -99,11 +101,31 @@ func splitArguments(args []string, getenv func(string) string) (command string, 
 }
 
 // stateFileIn returns the value of the option -state, or "".
-func stateFileIn(args []string, getenv func(string) string) (file string) {
+func stateFileIn(args []string, getenv func(string) string) string {
 	_, flags := splitArguments(args, getenv)
+	return fileOption(flags, "-state")
+}
+
+// planFileIn returns the path that a plan is saved to, or applied from. For an apply without a saved plan it may be the value of
+// the last option, to which no plan has been saved.
+func planFileIn(args []string, getenv func(string) string) (file string, onlyPlans bool) {
+	command, flags := splitArguments(args, getenv)
+	if onlyPlans = command == "plan"; onlyPlans {
+		file = fileOption(flags, "-out")
+	} else if last := len(flags) - 1; command == "apply" && last >= 0 && !strings.HasPrefix(flags[last], "-") {
+		file = flags[last]
+	}
+	if absolute, err := filepath.Abs(file); file != "" && err == nil {
+		file = absolute
+	}
+	return file, onlyPlans
+}
+
+// fileOption returns the last value of an option, or "".
+func fileOption(flags []string, option string) (file string) {
 	for i, flag := range flags {
 		name, value, hasValue := strings.Cut(flag, "=")
-		if name != "-state" && name != "--state" {
+		if name != option && name != "-"+option {
 			continue
 		}
 		if file = value; !hasValue && i+1 < len(flags) {

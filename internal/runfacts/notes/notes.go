@@ -119,9 +119,9 @@ func (k Kind) write(path string, content []byte, mode int) error {
 	return errors.Join(err, file.Close())
 }
 
-// Content returns the content of a note, or nil if there is none.
+// Content returns the content of a note, or nil if there is none. It prefers the data directory's, which has come with the plan.
 func (s Store) Content(kind Kind, fact string) []byte {
-	for _, file := range s.files(kind, fact) {
+	for _, file := range slices.Backward(s.files(kind, fact)) {
 		if content, err := os.ReadFile(file); err == nil && kind.isValid(file) { //nolint:gosec // Its name is a digest.
 			return content
 		}

@@ -196,3 +196,29 @@ func TestAccRotationsInTwoClusters(t *testing.T) {
 		}
 	}
 }
+
+func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "creates a token")
+	workspace := target.Workspace(t)
+	workspace.StayOnOneMachine()
+	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	run := func(command string) string { return acctest.MustRun(t, workspace, strings.Fields(command)...) }
+	const rotated = "1 added, 1 changed, 1 destroyed"
+	run("apply -auto-approve")
+
+	run("plan -var=year=2031 -out=whole")
+	acctest.OutputContains(t, run(`plan -var=year=2031 -target=proxmox_user_token.ci["2031"] -out=part`), "0 to destroy", "already exists")
+	acctest.OutputContains(t, run("apply whole"), rotated)
+
+	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"] -out=part`)
+	run("plan -var=year=2032 -out=whole")
+	wantFailure(t, workspace, "already exists", "apply", "./part")
+
+	run("plan -var=year=2032 -out whole")
+	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"]`)
+	acctest.Must(t, os.Rename(filepath.Join(workspace.Dir(), "whole"), filepath.Join(workspace.Dir(), "moved")))
+	acctest.OutputContains(t, run("apply moved"), rotated)
+	acctest.OutputContains(t, run("apply -auto-approve -var year=2033"), rotated)
+}

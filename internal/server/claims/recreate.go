@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,8 +23,9 @@ import (
 // The destroy cannot be the only one to delete: with create_before_destroy and a dependent, the create has to return a
 // token's new secret first, and no request of the apply has mentioned the old token by then.
 //
-// Only that note allows a create to delete anything, so it belongs to one state and one cluster. Every plan of the create
-// takes it, and only a plan that also has the destroy writes it again. So the apply finds that of its state's latest plan.
+// Only that note allows a create to delete anything, so it belongs to one state, one cluster and one plan. A saved plan has a
+// note under its path, which is empty if it lacks the destroy. The note of the latest plan serves an apply that has planned
+// by itself, and a plan file that was moved.
 
 // recreation is the part of an [entry] that concerns a recreatable thing.
 type recreation struct {
@@ -40,7 +42,8 @@ type destruction struct{ State, Private []byte }
 
 // recreationNotes passes destroys from a plan to its apply.
 type recreationNotes struct {
-	store notes.Store
+	store   notes.Store
+	command handover.Command
 	// cluster is set by [Connect]. endpoint keeps apart the provider blocks of cloned clusters, which share a CA.
 	cluster  string
 	endpoint rawvalue.Value
@@ -55,22 +58,54 @@ func Connect(ctx context.Context, cluster string) {
 	}
 }
 
-func (n *recreationNotes) fact(thing claim.Thing) string {
-	return fmt.Sprintf("%s %x %s", n.cluster, n.endpoint, thing.Name)
+// latestPlan stands for the path of the last plan that can be applied.
+const latestPlan = ""
+
+func (n *recreationNotes) fact(thing claim.Thing, plan string) string {
+	return fmt.Sprintf("%s %x %q %s", n.cluster, n.endpoint, plan, thing.Name)
 }
 
-func (n *recreationNotes) put(thing claim.Thing, d *destruction) {
-	if content, err := json.Marshal(d); err == nil {
-		_ = n.store.Put(notes.Recreated, n.fact(thing), content) // Without it, the create only waits.
+// ownFacts returns the notes that the command's plan writes. One that is neither saved nor applied has none.
+func (n *recreationNotes) ownFacts(thing claim.Thing) []string {
+	switch {
+	case !n.command.OnlyPlans:
+		return []string{n.fact(thing, latestPlan)}
+	case n.command.PlanFile != "":
+		return []string{n.fact(thing, latestPlan), n.fact(thing, n.command.PlanFile)}
+	}
+	return nil
+}
+
+func (n *recreationNotes) put(thing claim.Thing, content []byte) {
+	for _, fact := range n.ownFacts(thing) {
+		_ = n.store.Put(notes.Recreated, fact, content) // Without it, the create only waits.
 	}
 }
 
-// takeInto moves a thing's note, if there is one, into its entry. The caller holds the entry's lock.
+// takeInto removes the notes that the plan of a create outdates, and gives an apply the destroy of its own plan.
+// The caller holds the entry's lock.
 func (n *recreationNotes) takeInto(e *entry, thing claim.Thing) {
-	content, d := n.store.Content(notes.Recreated, n.fact(thing)), new(destruction)
-	if n.store.Take(notes.Recreated, n.fact(thing)) && json.Unmarshal(content, d) == nil {
-		e.noted = d
+	if !n.command.OnlyPlans {
+		e.noted = cmp.Or(e.noted, n.read(thing))
 	}
+	for _, fact := range n.ownFacts(thing) {
+		n.store.Take(notes.Recreated, fact)
+	}
+	if n.command.OnlyPlans && e.isInTheWay {
+		n.put(thing, nil)
+	}
+}
+
+// read returns the destroy in the plan that is applied, or nil. A note serves once, but an empty one stays for another attempt.
+func (n *recreationNotes) read(thing claim.Thing) *destruction {
+	fact, d := n.fact(thing, n.command.PlanFile), new(destruction)
+	if !n.store.Has(notes.Recreated, fact) {
+		fact = n.fact(thing, latestPlan)
+	}
+	if json.Unmarshal(n.store.Content(notes.Recreated, fact), d) != nil || !n.store.Take(notes.Recreated, fact) {
+		return nil
+	}
+	return d
 }
 
 // fateOf implements [handover.Plan.FateOf]. The CLI may load the state that has the thing only after this plan,
@@ -116,7 +151,9 @@ func (s *server) planRecreation(v verb, thing claim.Thing, req *tfprotov6.PlanRe
 		e.planned = &destruction{State: state, Private: resp.PlannedPrivate}
 	}
 	if other, conflicts := e.parts[whole].conflict(e.imported); conflicts && other == creates && e.planned != nil {
-		s.notes.Load().put(thing, e.planned)
+		if content, err := json.Marshal(e.planned); err == nil {
+			s.notes.Load().put(thing, content)
+		}
 	}
 }
 

@@ -99,7 +99,7 @@ func (s *server) configuredThing(typeName string, state, config *tfprotov6.Dynam
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.things.Clear()
 	s.applying.Store(false)
-	recreations := &recreationNotes{store: notes.StoreOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
+	recreations := &recreationNotes{store: notes.StoreOf(ctx), command: handover.CommandOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
 	defer s.notes.Store(recreations)
 	s.unchecked.Store(s.neverChecks || handover.CommandOf(ctx).Destroys)
 	return s.Server.ConfigureProvider(context.WithValue(ctx, notesKey{}, recreations), req)

@@ -10,6 +10,10 @@ type Command struct {
 	Destroys bool
 	// StateFile is the value of the option -state, or "".
 	StateFile string
+	// OnlyPlans is set for the command plan.
+	OnlyPlans bool
+	// PlanFile is the absolute path of the plan that the command saves or may apply, or "".
+	PlanFile string
 }
 
 type commandKey struct{}
