@@ -182,3 +182,44 @@ func TestRevertedKeyDoesNotBlockALaterReplacement(t *testing.T) {
 		r.settle(t, merged(workingVM, object{"template": 9001}))
 	})
 }
+
+func TestKeptGuestWhoseSuccessorWasDeleted(t *testing.T) {
+	t.Parallel()
+	for _, resource := range []string{vmType, containerType} {
+		keep := func(t *testing.T) *createFirst {
+			blue := newCreateFirst(t, newLab(t), resource, guestNamed(resource, "blue"))
+			blue.SetPrivate(t, "kept_for", []object{{"vmid": firstVMID + 50, "uid": "deleted", "name": "green"}})
+			blue.lab.NextRun(t)
+			return blue
+		}
+		wantDestroyed := func(t *testing.T, blue *createFirst) {
+			if said := blue.Run(t, protocol.Step{}).Diagnostics(); blue.State != nil {
+				t.Errorf("the old guest stays: %s", said)
+			}
+		}
+		onFakeClock(t, resource+" for good", func(t *testing.T) { wantDestroyed(t, keep(t)) })
+		onFakeClock(t, resource+" and is planned late", func(t *testing.T) {
+			blue := keep(t)
+			lab, green := blue.lab, blue.lab.Manage(t, resource)
+			step := protocol.Step{Config: merged(guestNamed(resource, "green"), object{"power": "stopped"})}
+			blue.Save(t, protocol.Step{})
+			green.Save(t, step).Planning.Errors().Single(t, "its successor has to be created first", "-target")
+			lab.NextRun(t)
+			green.Run(t, step)
+			for _, isInTime := range []bool{false, true} {
+				lab.NextRun(t)
+				if isInTime {
+					green.Save(t, step)
+				}
+				removal := blue.Save(t, protocol.Step{})
+				lab.Restart(t)
+				removal.Apply(t).Single(t, keptForSuccessor, "It is not running")
+			}
+			step.Config = merged(step.Config, object{"power": "running"})
+			green.Run(t, step)
+			time.Sleep(time.Minute)
+			wantDestroyed(t, blue)
+			green.WantSettled(t, step)
+		})
+	}
+}

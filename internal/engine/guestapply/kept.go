@@ -22,8 +22,9 @@ const (
 	reasonUnreadable = "It cannot be read: "
 )
 
-// whyStillNotReady tests the successor of an earlier run once, and returns "" if it is ready or gone.
-func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successor) string {
+// whyStillNotReady tests the successor of an earlier run once, and returns "" if it is ready, or gone without a replacement.
+// The CLI itself orders a deposed guest after that replacement.
+func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successor, isDeposed bool) string {
 	if guest.VMID == 0 {
 		return s.whyNamesakesAreNotReady(ctx, guest)
 	}
@@ -31,7 +32,12 @@ func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successo
 	switch {
 	case err != nil:
 		return reasonUnreadable + err.Error()
+	case found.Ownership.Lost() && (isDeposed || guest.Name == ""):
+		return ""
 	case found.Ownership.Lost():
+		if reason := s.whyNamesakesAreNotReady(ctx, guest); reason != reasonNotCreated && reason != "" {
+			return "Another guest has taken its name. " + reason
+		}
 		return ""
 	case found.Config == nil:
 		return reasonUnreadable + found.Detail
@@ -39,7 +45,7 @@ func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successo
 	return s.whyNotServing(ctx, found.Config, guest)
 }
 
-// whyNamesakesAreNotReady tests a successor that was recorded before it had a VMID, and that the plan has not seen.
+// whyNamesakesAreNotReady tests a successor whose present VMID is neither recorded nor known from the plan.
 // Any managed guest with its name may be the one, so all have to be ready.
 func (s *succession) whyNamesakesAreNotReady(ctx context.Context, guest guests.Successor) string {
 	if guest.Name == "" {

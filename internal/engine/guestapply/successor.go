@@ -185,7 +185,7 @@ func (s *succession) unready(ctx context.Context, isDeposed bool) (unready []rol
 			report(guests.Successor{Name: guest.Name, WaitFor: guest.WaitFor}, reasonNotCreated, true)
 			continue
 		}
-		report(guest, s.whyStillNotReady(ctx, guest), true)
+		report(guest, s.whyStillNotReady(ctx, guest, isDeposed), true)
 	}
 	guests.SaveKeptFor(ctx, s.private, keptFor, s.Diags)
 	return unready
