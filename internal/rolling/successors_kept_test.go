@@ -201,7 +201,11 @@ func TestKeptGuestWhoseSuccessorWasDeleted(t *testing.T) {
 		onFakeClock(t, resource+" and is planned late", func(t *testing.T) {
 			blue := keep(t)
 			lab, green := blue.lab, blue.lab.Manage(t, resource)
-			step := protocol.Step{Config: merged(guestNamed(resource, "green"), object{"power": "stopped"})}
+			step := protocol.Step{Config: merged(guestNamed(resource, "green"), object{"power": "stopped", "vmid": firstVMID + 50})}
+			green.Run(t, step)
+			deleted := *green // Its destroy leaves the guest in the state of green.
+			deleted.Run(t, protocol.Step{})
+			lab.NextRun(t)
 			blue.Save(t, protocol.Step{})
 			green.Save(t, step).Planning.Errors().Single(t, "its successor has to be created first", "-target")
 			lab.NextRun(t)

@@ -39,7 +39,7 @@ func (d *Draft) announceToKept() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		plannedCreates.Add(d.Client.Facts, guest)
 	}
-	if kept, isLate := givenUp.Get(d.Client.Facts, guest); isLate && d.Creates() && d.Predecessor == 0 {
+	if kept, isLate := givenUp.Get(d.Client.Facts, guest); isLate && d.Creates() {
 		d.Diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
 			fmt.Sprintf("The old guest is kept until the new %s %q is ready. That was deleted, and Terraform has planned it again too late to hold the destroy back. "+
 				"Create it with `terraform apply -target=<address of the new guest>`, and then apply again.", d.Kind, guest.name))
