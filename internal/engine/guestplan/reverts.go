@@ -123,7 +123,7 @@ func (d *Draft) bootsFrom(ctx context.Context, slot string) bool {
 	all := []map[string]string{{guests.BootKey: d.hotplugInputs[guests.BootKey]}}
 	maps.Copy(all[0], guests.DevicesIn(d.State))
 	if d.Client != nil { // The state lacks the legacy key bootdisk.
-		config, err := d.Client.View.VMConfig(ctx, d.State.Node(), d.State.VMID())
+		config, err := d.peek(ctx)
 		if err != nil {
 			explain.AddError(d.Diags, "read the VM's boot order", err)
 			return true
@@ -137,6 +137,15 @@ func (d *Draft) bootsFrom(ctx context.Context, slot string) bool {
 		boot, _ := (&guestconfig.Config{Current: values}).BootDisk()
 		return boot == slot
 	})
+}
+
+// peek returns the guest's configuration without caching it. Otherwise the plan that an apply repeats would reject
+// what has changed since the first one, which the apply itself explains better.
+func (c *Change) peek(ctx context.Context) (*guestconfig.Config, error) {
+	if config, isCached := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID()); isCached {
+		return config, nil
+	}
+	return c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
 }
 
 // baselineValues returns a new guest with the configuration, as far as its settings go.
