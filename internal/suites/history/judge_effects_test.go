@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -130,8 +131,13 @@ func (r *run) sourceOf(s said, g *guest) *guest {
 			key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 			source.config[key] = value
 		}
-	} else if template := r.now.guests[int(vmid)]; template != nil {
-		source.config = template.current
+		return source
+	}
+	for _, each := range r.readList("/cluster/resources", params{"type": "vm"}) { // The truth omits the lab's own templates.
+		if source.vmid, source.node = int(vmid), each["node"]; each["vmid"] == strconv.Itoa(source.vmid) {
+			source.config = r.read(source.path()+"/config", nil)
+			break
+		}
 	}
 	return source
 }

@@ -11,6 +11,7 @@ var exceptions = map[string]string{
 	"41e721be configurations/whole-guests.tf": "without changing any real infrastructure",
 	"2d28bcfb configurations/whole-guests.tf": "without changing any real infrastructure",
 	"3128b596 configurations/whole-guests.tf": "without changing any real infrastructure",
+	"157bd295 configurations/whole-guests.tf": "+ reverted",
 	// Each lab generates other SSH host keys, which these outputs show.
 	"3128b596 first-fleet/main.tf":                            "~ known_hosts =",
 	"3128b596 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
