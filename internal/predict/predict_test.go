@@ -65,7 +65,7 @@ func TestWriteToARunningGuest(t *testing.T) {
 		"an MTU without hotplug":        {start: vm(yes, texts{"hotplug": "disk"}), key: "net0", value: vmNIC + ",mtu=1400", pending: yes},
 		"a container's MTU":             {start: container(yes, nil), key: "net0", value: containerNIC + ",mtu=1400"},
 		"a container's first address":   {start: container(yes, nil), key: "net0", value: containerNIC + ",ip=192.0.2.5/24"},
-		"a container's address":         {start: container(yes, texts{"net0": containerNIC + ",ip=192.0.2.5/24"}), key: "net0", value: containerNIC + ",ip=dhcp", pending: yes, disconnects: yes},
+		"a container's address":         {start: container(yes, texts{"net0": containerNIC + ",ip=192.0.2.5/24"}), key: "net0", value: containerNIC + ",ip=192.0.2.6/24", disconnects: yes},
 		"a removed mount point":         {start: container(yes, nil), key: "mp0", pending: yes},
 		"a new device on PVE 8":         {start: container(yes, nil), key: "dev0", value: "/dev/fuse", major: 8, pending: yes},
 		"a new device on PVE 9":         {start: container(yes, nil), key: "dev0", value: "/dev/fuse", major: 9},
@@ -233,5 +233,14 @@ func TestCopy(t *testing.T) {
 		if values := got.Wanted; values.Get("hotplug").Text != "network" || values.Get("template").Exists() != no || values.Get("net0").Knows("macaddr") {
 			t.Errorf("%s: got %v, want the source's hotplug, no template, and an unknown MAC address", name, values.Texts())
 		}
+	}
+}
+
+func TestDHCPIsStoredButWaitsForAStart(t *testing.T) {
+	t.Parallel()
+	dhcp := predict.Value{Text: containerNIC + ",ip=dhcp"}
+	got := predict.Apply(container(yes, nil), predict.Steps{Write: func(wanted *predict.Values) { wanted.Set("net0", dhcp) }})
+	if got.Pending["net0"] != yes || !got.Current.Get("net0").IsSame(dhcp) {
+		t.Errorf("net0 is %v with %v pending, want it stored and pending", got.Current.Get("net0"), got.Pending)
 	}
 }
