@@ -99,6 +99,12 @@ var (
 	textHAError = regexp.MustCompile(`service '([^']*)' in error state`)
 	// textCopyLeft captures a volume that a migration has copied, and failed to delete on the source node.
 	textCopyLeft = regexp.MustCompile(`removing local copy of '([^']+)' failed`)
+	// PVE's HTTP server rejects a request before it becomes an API call.
+	textServer = regexp.MustCompile(`^(chunked transfer encoding not supported|for data too large|no such uri$|proxy loop detected` +
+		`|upload 'Content-Type '|Unexpected content for method '|write to temporary file failed|[^<{\n]* at /usr/share/perl5/PVE/)`)
+	// The credentials, the parameters or the call itself are not accepted.
+	textRejected = regexp.MustCompile(`^(Authentication failed!|authentication failure|No ticket|Permission denied - invalid ` +
+		`|Parameter verification failed|[Mm]ethod '[^']*' not (implemented|available))`)
 	// The transferred data does not match the expected checksum.
 	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )

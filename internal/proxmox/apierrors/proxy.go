@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
 )
 
 // ProxyError is a response that Proxmox VE did not write. It says nothing about the object, nor about the call's
@@ -37,4 +39,15 @@ func IsProxyRefusal(err error) bool {
 func IsTooLargeForProxy(err error) bool {
 	var e *ProxyError
 	return errors.As(err, &e) && e.Status == http.StatusRequestEntityTooLarge
+}
+
+// IsWordedByServer reports whether a text is an error of PVE's HTTP server.
+func IsWordedByServer(text string) bool { return textServer.MatchString(text) }
+
+// IsWordedByPVE reports whether a reason phrase is one of PVE's errors that callers act on.
+func IsWordedByPVE(reason string) bool {
+	return slices.ContainsFunc([]*regexp.Regexp{
+		textServer, textRejected, textPermission, textRootOnly, textNotFound, textExists, textLocked, textLockTimeout, textDigest, textNoNode,
+		textNoQuorum, textNoWorker, textInterrupted, textRunning, textStopped, textAgent, textAgentRefused, textNoStorage,
+	}, func(text *regexp.Regexp) bool { return text.MatchString(reason) })
 }

@@ -82,16 +82,15 @@ func mayHaveStarted(e *apierrors.Error) bool {
 func apiPath(req *http.Request) string { return strings.TrimPrefix(req.URL.Path, apiPrefix) }
 
 func readError(req *http.Request, resp *http.Response) *apierrors.Error {
-	_, reason, _ := strings.Cut(resp.Status, " ")
-	e := &apierrors.Error{Status: resp.StatusCode, Reason: reason, Method: req.Method, Path: apiPath(req)}
+	e := &apierrors.Error{Status: resp.StatusCode, Reason: reasonOf(resp), Method: req.Method, Path: apiPath(req)}
 	var body struct {
 		Message string                `json:"message"`
 		Errors  map[string]codec.Text `json:"errors"`
 	}
 	sent := paramsOf(req)
-	if content := contentOf(resp); !hasData(content) {
+	if content := contentOf(resp); isServerRefusal(resp) {
 		e.Message = scrub(strings.TrimSpace(string(content)), sent)
-	} else if json.Unmarshal(content, &body) == nil {
+	} else if isAPIError(content) && json.Unmarshal(content, &body) == nil {
 		e.Message = scrub(strings.TrimSpace(body.Message), sent)
 		for name, text := range body.Errors {
 			if e.Params == nil {

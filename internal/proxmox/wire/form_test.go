@@ -54,9 +54,6 @@ func readRecording(t *testing.T, name string) (all []exchange) {
 		if err := decoder.Decode(&e); err != nil {
 			t.Fatal(name, err)
 		}
-		if e.Headers["Date"] == "" { // Some recordings omit the headers that PVE adds to every response.
-			e.Headers["Cache-Control"], e.Headers["Pragma"] = "max-age=0", "no-cache"
-		}
 		if e.Status != 0 { // PVE has closed the connection otherwise.
 			all = append(all, e)
 		}
@@ -73,6 +70,11 @@ func TestRecordedResponsesAreFromPVE(t *testing.T) {
 		for _, e := range readRecording(t, name) {
 			count++
 			direct := e.result()
+			bare := e
+			bare.Headers = nil
+			if isWordless := e.Reason == "Bad Request"; e.Status != http.StatusOK && !isWordless && !apierrors.HasStatus(bare.result(), e.Status) {
+				t.Errorf("%s: %v is not recognized without its headers", name, direct)
+			}
 			e.Reason, e.Headers["Server"] = "", "proxy" // As an HTTP/2 proxy passes it on.
 			proxied := e.result()
 			for _, err := range []error{direct, proxied} {
@@ -97,7 +99,10 @@ func TestRecordedResponsesAreFromPVE(t *testing.T) {
 func TestOtherResponsesAreFromAProxy(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{200, 204, 302, 400, 401, 403, 404, 413, 429, 500, 501, 502, 520, 524} {
-		for _, text := range []string{"", "no such user", `{"message":"no such user"}`, `["data"]`, "<title>no such user</title>"} {
+		for _, text := range []string{"", "no such user", `{"message":"no such user"}`, `{"data":null,"code":404}`, `["data"]`, "<title>no such user</title>"} {
+			if status == http.StatusOK && hasData([]byte(text)) {
+				continue
+			}
 			e := exchange{Method: http.MethodGet, Status: status, Text: text, Headers: map[string]string{"WWW-Authenticate": "Basic"}}
 			read := e.result()
 			e.Method = http.MethodDelete
@@ -111,6 +116,31 @@ func TestOtherResponsesAreFromAProxy(t *testing.T) {
 					t.Errorf("%d %q: got %v, want an error that names the proxy and proves nothing", status, text, err)
 				}
 			}
+		}
+	}
+}
+
+func TestErrorsThatAProxyHasRewritten(t *testing.T) {
+	t.Parallel()
+	const page = "<html>Sorry</html>"
+	for _, each := range []struct {
+		response exchange
+		is       func(error) bool
+	}{
+		{exchange{Status: 403, Headers: map[string]string{"Server": "pve-api-daemon/3.0", "Cache-Control": "no-store"}}, apierrors.IsPermission},
+		{exchange{Status: 403, Reason: "Permission check failed (/storage/local, Datastore.AllocateTemplate)"}, apierrors.IsPermission},
+		{exchange{Status: 500, Text: "write to temporary file failed - No space left on device"}, apierrors.IsNoSpace},
+		{exchange{Status: 500, Reason: "no such user ('ci@pve')", Text: page}, apierrors.IsNotFound},
+		{exchange{Status: 401, Reason: "Authentication failed!", Text: page}, apierrors.IsUnauthorized},
+		{exchange{Status: 501, Reason: "Method 'POST /cluster/ha/rules' not implemented", Text: page}, apierrors.IsNotImplemented},
+		{exchange{Status: 595, Text: page}, apierrors.DidNotStart},
+		{exchange{Status: 596, Text: page}, apierrors.IsLostResponse},
+		{exchange{Status: 500, Reason: "Proxy Error", Text: page}, apierrors.IsLostResponse},
+		{exchange{Status: 504, Text: `{"data":null,"message":"timeout"}`}, apierrors.IsLostResponse},
+	} {
+		each.response.Method = http.MethodPost
+		if err := each.response.result(); !each.is(err) || strings.Contains(err.Error(), "Sorry") {
+			t.Errorf("%+v has lost its meaning: %v", each.response, err)
 		}
 	}
 }
