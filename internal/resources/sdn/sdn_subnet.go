@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -15,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -74,12 +76,13 @@ func readSubnets(ctx context.Context, client *proxmox.Client, names map[string]s
 func rangesOf(reported string) string {
 	var lines []string
 	for line := range strings.Lines(reported) {
-		var each struct {
-			First string `json:"start-address"`
-			Last  string `json:"end-address"`
-		}
+		var each map[string]codec.Text
 		if json.Unmarshal([]byte(line), &each) == nil {
-			line = "start-address=" + each.First + ",end-address=" + each.Last
+			line = "start-address=" + string(each["start-address"])
+			delete(each, "start-address")
+			for _, name := range slices.Sorted(maps.Keys(each)) {
+				line += "," + name + "=" + string(each[name])
+			}
 		}
 		lines = append(lines, strings.TrimSpace(line))
 	}
