@@ -110,13 +110,14 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, diags *diag.Di
 	for _, node := range nodes {
 		err := m.readNode(ctx, client, node.Node, found)
 		if apierrors.IsUnavailable(err) {
-			diags.AddWarning("A node does not respond, so some backups are not listed", "Node "+node.Node+" does not respond. Backups that only this node can read are omitted, so a guest's entry in the attribute latest may name an older backup, or be missing.")
+			found.silent = append(found.silent, node.Node)
 			continue
 		}
 		if err != nil {
 			return err
 		}
 	}
+	m.reportSilent(ctx, client, found, diags)
 	m.reportInactive(found, diags)
 	if err := m.reportUnseen(ctx, client, found, diags); err != nil {
 		return err
@@ -162,6 +163,8 @@ type storages struct {
 	read map[string]bool
 	// inactive lists, for each enabled storage, the nodes on which it is down.
 	inactive map[string][]string
+	// silent are the nodes that do not respond.
+	silent []string
 }
 
 func (m *model) readNode(ctx context.Context, client *proxmox.Client, node string, found *storages) error {
@@ -188,6 +191,22 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 		}
 	}
 	return nil
+}
+
+// reportSilent warns of each node that does not respond, unless the others have listed all that it can read.
+func (m *model) reportSilent(ctx context.Context, client *proxmox.Client, found *storages, diags *diag.Diagnostics) {
+	for _, node := range found.silent {
+		configs, err := client.View.StorageConfigs(ctx)
+		isUnlisted := func(s proxmox.StorageConfig) bool {
+			isWanted := m.Storage.IsNull() || m.Storage.ValueString() == s.Storage
+			isOnNode := !bool(s.Disabled) && (len(s.Nodes) == 0 || slices.Contains(s.Nodes, node))
+			return isWanted && isOnNode && slices.Contains(s.Content, "backup") && !found.read[s.Storage]
+		}
+		if err != nil || slices.ContainsFunc(configs, isUnlisted) {
+			diags.AddWarning("A node does not respond, so some backups are not listed", "Node "+node+" does not respond. Backups that only this node can read are omitted, "+
+				"so a guest's entry in the attribute latest may name an older backup, or be missing. For a result that needs no particular node, set storage to a shared storage.")
+		}
+	}
 }
 
 // reportInactive warns about each storage whose backups are missing. It adds an error instead if

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -239,14 +240,17 @@ func Bridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkBridgesAtStart rejects the start of a stopped guest with an inactive bridge that has not been checked yet.
+// checkBridgesAtStart rejects the start of a new or stopped guest with an inactive bridge that has not been checked yet,
+// such as one that it inherits.
 func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, checked map[string]path.Path) {
-	if c.State.Status() != guests.PowerStopped || c.After().Up != predict.Yes {
+	isDown := c.Creates() || c.State.Status() == guests.PowerStopped
+	if !isDown || c.After().Up != predict.Yes {
 		return
 	}
-	for slot, device := range c.Elements("network") {
-		name := settings.TextOf(device["bridge"])
-		if _, isChecked := checked[name]; isChecked || name == "" {
+	devices := c.After().Wanted
+	for _, slot := range devices.Keys(guestconfig.NetworkSlots) {
+		name, isKnown := devices.Get(slot).Property("bridge")
+		if _, isChecked := checked[name]; isChecked || !isKnown || name == "" {
 			continue
 		}
 		bridges, _ := c.Client.View.Bridges(ctx, c.Node) // What cannot be listed is left to the start.

@@ -36,7 +36,7 @@ func (m model) urlSize(ctx context.Context, client *proxmox.Client) (size int64,
 	if m.isStaged() {
 		size, err = m.origin(ctx).Download.Size(ctx)
 	} else {
-		size, err = client.Storage.DownloadSize(ctx, m.Node.ValueString(), m.download())
+		size, err = client.Storage.DownloadSize(ctx, client.View.NodeWith(ctx, m.Node.ValueString(), m.Storage.ValueString()), m.download())
 	}
 	if err == nil && size <= 0 {
 		return 0, errors.New("the server reports no Content-Length")

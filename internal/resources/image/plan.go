@@ -53,6 +53,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planFile(ctx)
 	d.awaitUnknown()
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
+		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
 		d.announce(ctx, r.Data.Client)
 	}
@@ -68,6 +69,8 @@ type draft struct {
 	config, state, plan model
 	creates             bool
 	replaces            path.Paths
+	// through is the node that stores a new file: see [Resource.nodeToUse].
+	through string
 	// replacedVolume is the volume of the resource that this one replaces.
 	replacedVolume string
 	// local describes the local file that the volume was uploaded from.
@@ -94,7 +97,7 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	case r.Data == nil:
 		d.plan.Node = types.StringUnknown()
 	default:
-		d.plan.Node = types.StringValue(r.Data.NodeFor(ctx, r.Data.RequireNode("", path.Root("node"), d.diags), d.plan.Storage.ValueString()))
+		d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
 	}
 	if d.creates || !differs(d.state.Node, d.plan.Node) {
 		return
@@ -108,6 +111,16 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 	if !shared {
 		d.replace("node")
 	}
+}
+
+// nodeToUse returns the node that stores a new file. Another node stands in for the default one without a change of
+// the attribute, so that a plan still holds if the default node fails or returns.
+func (r *Resource) nodeToUse(ctx context.Context, plan model) string {
+	node := plan.Node.ValueString()
+	if node != r.Data.Defaults.Node {
+		return node
+	}
+	return r.Data.NodeFor(ctx, node, plan.Storage.ValueString())
 }
 
 // planFile plans the computed attributes, and whether the file is replaced.
@@ -257,7 +270,7 @@ func verifies(state, plan model) bool {
 
 // check checks that the file can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
-	client, node, storage, content := r.Data.Client, d.plan.Node.ValueString(), d.plan.Storage.ValueString(), d.plan.Content.ValueString()
+	client, node, storage, content := r.Data.Client, d.through, d.plan.Storage.ValueString(), d.plan.Content.ValueString()
 	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
 		return
 	}
@@ -284,7 +297,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	switch {
 	case !there || d.replacedVolume == file.VolID():
-	case handover.PlanOf(ctx).Recreates(thingOf(node, file.VolID()), path.Root("file_name"), d.diags):
+	case handover.PlanOf(ctx).Recreates(thingOf(file.Node, file.VolID()), path.Root("file_name"), d.diags):
 		d.replacedVolume = file.VolID()
 	default:
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
@@ -300,7 +313,7 @@ func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
 	file := d.plan.file()
 	planned := proxmox.PlannedFile{VolID: file.VolID(), Replaces: d.replacedVolume == file.VolID()}
 	if file.Node != "" {
-		storages, _ := client.View.Storages(ctx, file.Node) // The check of the storage reports an error.
+		storages, _ := client.View.Storages(ctx, d.through) // The check of the storage reports an error.
 		if storage := storages.Named(file.Storage); storage.Type != "" && !bool(storage.Shared) {
 			planned.Node = file.Node
 		}
@@ -331,7 +344,7 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 // checkAppliance rejects a template that is not in PVE's appliance list.
 func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 	name := d.config.Appliance.ValueString()
-	offered, err := r.Data.Client.View.Appliances(ctx, d.plan.Node.ValueString())
+	offered, err := r.Data.Client.View.Appliances(ctx, d.through)
 	if err != nil {
 		explain.AddAttributeError(d.diags, path.Root("appliance"), "list the appliances", err)
 		return
@@ -350,5 +363,5 @@ func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
 	if len(others) > 0 {
 		detail = "The list has " + strings.Join(others, ", ") + ". " + detail
 	}
-	d.diags.AddAttributeError(path.Root("appliance"), "The appliance list of node "+d.plan.Node.ValueString()+" has no "+name, detail)
+	d.diags.AddAttributeError(path.Root("appliance"), "The appliance list of node "+d.through+" has no "+name, detail)
 }

@@ -45,6 +45,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	defer cancel()
 
 	file := plan.file()
+	file.Node = r.nodeToUse(ctx, plan)
 	defer client.View.UnplanFile(file.Node, file.VolID())
 	var local localFile
 	if !plan.SourceFile.IsNull() {

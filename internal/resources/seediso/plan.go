@@ -1,6 +1,7 @@
 package seediso
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -41,11 +42,11 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			d.plan.Node = types.StringValue(r.Data.RequireNode("", path.Root("node"), d.diags))
 		}
 		if d.config.Node.IsNull() {
-			d.plan.Node = types.StringValue(r.Data.NodeFor(ctx, d.plan.Node.ValueString(), d.plan.Storage.ValueString()))
+			d.through = r.Data.NodeFor(ctx, d.plan.Node.ValueString(), d.plan.Storage.ValueString())
 		}
 		r.check(ctx, &d)
 	}
-	tfbase.RecordDecision(ctx, resp.Private, decision{InstanceIDConfigured: !d.config.InstanceID.IsNull()}, d.diags)
+	tfbase.RecordDecision(ctx, resp.Private, decision{InstanceIDConfigured: !d.config.InstanceID.IsNull(), Through: d.through}, d.diags)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 }
 
@@ -53,6 +54,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 type decision struct {
 	// InstanceIDConfigured is false if the planned instance ID is derived from the contents.
 	InstanceIDConfigured bool `json:"instance_id_configured"`
+	// Through is the node that receives the upload if none is configured. It stands in for an offline node without
+	// a change of the attribute, so that a plan still holds if that node fails or returns.
+	Through string `json:"through,omitempty"`
 }
 
 // contents returns what the planned image is built from. An unknown instance ID is derived from them.
@@ -76,7 +80,9 @@ type draft struct {
 	creates             bool
 	// wasGiven is set if the instance ID in the state was configured.
 	wasGiven bool
-	diags    *diag.Diagnostics
+	// through is [decision.Through].
+	through string
+	diags   *diag.Diagnostics
 }
 
 func (d *draft) planNode(data *tfbase.ProviderData) {
@@ -144,13 +150,13 @@ func (d *draft) uploads() bool { return d.plan.VolumeID.IsUnknown() }
 // check checks that the image can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client := r.Client(d.diags)
-	node, storage := d.plan.Node, d.plan.Storage
-	if client == nil || node.IsUnknown() || node.ValueString() == "" {
+	node, storage := cmp.Or(d.through, d.plan.Node.ValueString()), d.plan.Storage
+	if client == nil || node == "" {
 		return
 	}
-	if !tfbase.CheckNode(ctx, client, node.ValueString(), path.Root("node"), d.diags) || storage.IsUnknown() {
+	if !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage.IsUnknown() {
 		return
 	}
-	seedconfig.CheckStorage(ctx, client, node.ValueString(), storage.ValueString(), path.Root("storage"), d.diags)
-	d.config.CheckResolver(ctx, client, node.ValueString(), path.Empty(), d.diags)
+	seedconfig.CheckStorage(ctx, client, node, storage.ValueString(), path.Root("storage"), d.diags)
+	d.config.CheckResolver(ctx, client, node, path.Empty(), d.diags)
 }

@@ -2,6 +2,7 @@
 package seediso
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -35,7 +36,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	k := imageStore{client: client, diags: &resp.Diagnostics}
+	k := imageStore{client: client, diags: &resp.Diagnostics, through: cmp.Or(decided.Through, plan.Node.ValueString())}
 	image, name, err := k.compose(ctx, contents(plan, writeOnly), &plan)
 	if err != nil {
 		resp.Diagnostics.AddError("Cannot build the seed image", err.Error())
@@ -49,7 +50,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	stored, err := seedconfig.Put(ctx, client, plan.Node.ValueString(), name, image)
+	stored, err := seedconfig.Put(ctx, client, k.through, name, image)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "upload the seed "+name.String(), err)
 		if proxmox.IsStoreRefused(err) {
@@ -125,7 +126,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	k := imageStore{client: client, diags: &resp.Diagnostics}
+	k := imageStore{client: client, diags: &resp.Diagnostics, through: cmp.Or(decided.Through, plan.Node.ValueString())}
 	outdated = k.deleteUnused(ctx, outdated)
 	if plan.VolumeID.IsUnknown() {
 		k.former = state.former(ctx, req.Private, &resp.Diagnostics)

@@ -22,7 +22,7 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 	if plan.UID.IsUnknown() {
 		plan.UID = types.StringValue(records.NewUID())
 	}
-	resolver, err := from.NodeResolver(ctx, k.client, plan.Node.ValueString(), path.Empty(), k.diags)
+	resolver, err := from.NodeResolver(ctx, k.client, k.through, path.Empty(), k.diags)
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
@@ -42,6 +42,8 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 type imageStore struct {
 	client *proxmox.Client
 	diags  *diag.Diagnostics
+	// through is the node that receives an upload.
+	through string
 	// ctime is the creation time of the uploaded image, or 0 if none was uploaded.
 	ctime int64
 	// former is the seed that an update replaces.
@@ -60,7 +62,7 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 		return outdated
 	}
 	fresh := image{plan.Node.ValueString(), name.String()}
-	stored, err := seedconfig.Put(ctx, k.client, fresh.Node, name, made)
+	stored, err := seedconfig.Put(ctx, k.client, k.through, name, made)
 	if err != nil {
 		explain.AddError(k.diags, "upload the seed "+fresh.VolID, err)
 		if !proxmox.IsStoreRefused(err) {

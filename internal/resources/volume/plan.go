@@ -125,7 +125,20 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	r.Data.Volumes().Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
+	if !placed && r.isStandIn(ctx, plan.Node.ValueString()) {
+		plan.Node = types.StringUnknown()
+	}
 	return plan
+}
+
+// isStandIn reports whether [Resource.defaultNode] would choose another node if all were online. The apply then
+// chooses again, because a node that the plan named would not hold if the other one were back.
+func (r *Resource) isStandIn(ctx context.Context, node string) bool {
+	if preferred := r.Data.Defaults.Node; preferred != "" {
+		return node != preferred
+	}
+	nodes, _ := r.Data.Client.View.Nodes(ctx) // The choice has reported an error.
+	return slices.ContainsFunc(nodes, func(other proxmox.Node) bool { return other.Node < node && !other.Online() })
 }
 
 // warnUnguarded warns if the token cannot keep bulk actions from a new holder.

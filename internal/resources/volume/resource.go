@@ -38,6 +38,11 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
+	if plan.Node.IsUnknown() {
+		if plan.Node = r.defaultNode(bounded, plan.Storage, diags); diags.HasError() {
+			return
+		}
+	}
 	v, warnings, err := volumes.CreateVolume(bounded, client, volumes.VolumeSpec{
 		Name: plan.Name.ValueString(), Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(),
 		Format: plan.Format.ValueString(), Pool: r.Data.Defaults.Pool, Size: plan.size(),

@@ -184,3 +184,62 @@ func TestHaltedVMIsReportedAndHaltsItsGroup(t *testing.T) {
 		c.apply(working, larger)
 	})
 }
+
+func TestInheritedBridgeMustBeActive(t *testing.T) {
+	t.Parallel()
+	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+		c.do("POST", "/nodes/pve3/network", params{"iface": "vmbr7", "type": "bridge", "autostart": "1"})
+		c.do("PUT", "/nodes/pve1/qemu/9000/config", params{"net0": "virtio,bridge=vmbr7"})
+		guest, config := c.Manage(t, vm), with(onStorage(vm, "shared-nfs"), o{"power": "running"})
+		c.plan(guest, config).Planning.Errors().Single(t, `Bridge "vmbr7" is not active`)
+		c.apply(guest, with(config, o{"power": "stopped"}))
+		c.plan(guest, config).Planning.Errors().Single(t, `Bridge "vmbr7" is not active`)
+		c.apply(guest, with(config, o{"network": o{"net0": o{"bridge": "vmbr0"}}}))
+	})
+}
+
+func TestSavedPlanHoldsIfTheDefaultNodeFailsOrReturns(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "tools.iso")
+	protocol.Must(t, os.WriteFile(file, []byte("tools"), 0o600))
+	seed, image := o{"user": "ops"}, o{"content": "iso", "source_file": file}
+	for _, each := range []struct {
+		kind    string
+		config  o
+		returns bool
+	}{
+		{"proxmox_seed_iso", seed, true},
+		{"proxmox_seed_iso", seed, false},
+		{"proxmox_image", image, true},
+		{"proxmox_image", image, false},
+		{"proxmox_volume", o{"name": "data", "size_gib": 1}, true},
+	} {
+		withDefaultNode(t, func(t *testing.T, c cluster) {
+			r, config, change := c.Manage(t, each.kind), with(each.config, o{"storage": "shared-nfs"}), c.Faults().NodeOffline
+			if each.returns {
+				c.silence()
+				change = c.Faults().NodeOnline
+			}
+			saved := r.Save(t, protocol.Step{Config: config})
+			protocol.Must(t, change("pve3"))
+			time.Sleep(time.Minute)
+			c.Restart(t)
+			if said := saved.Apply(t); len(said) != 0 || r.State["node"] != "pve3" {
+				t.Fatalf("%+v: the node is %v: %s", each, r.State["node"], said)
+			}
+			c.wantQuiet(r, config)
+			c.apply(r, nil)
+		})
+	}
+}
+
+func TestBackupsWarnOnlyOfANodeThatMayHaveSome(t *testing.T) {
+	t.Parallel()
+	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+		c.do("PUT", "/storage/shared-nfs", params{"content": "images,backup"})
+		c.silence()
+		_, said := c.ReadDataSource(t, "proxmox_backups", o{})
+		said.Single(t, "Node pve3 does not respond", "set storage to a shared storage")
+		c.read("proxmox_backups", o{"storage": "shared-nfs"})
+	})
+}
