@@ -223,7 +223,7 @@ func (v *volume) nameOn(s *storage) (string, error) {
 		return v.file, nil
 	case !slices.Contains(s.formats(), v.format):
 		return "", fail("unsupported format '%s' for storage type %s", v.format, s.kind)
-	case from == typeZFS || s.kind == typeZFS:
+	case from == typeZFS || s.kind == typeZFS, v.format != "qcow2" && len(v.snapshots) > 0:
 		return "", fail("cannot migrate from storage type '%s' to '%s'", from, s.kind)
 	}
 	return s.fileName(strings.TrimSuffix(v.file, "."+v.format), v.format), nil

@@ -130,6 +130,9 @@ func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk fa
 			return
 		}
 		runfacts.ConfinedByGuest.Add(c.Client.Facts, vmid)
+		if !risk.IsFinal {
+			advice = strings.TrimSpace(advice + " If this plan changes the rule, that may not count yet, because Terraform plans a rule after its guests.")
+		}
 	}
 	outcome := "If %s fails, HA may move %s to a node where it cannot start."
 	if risk.IsCertain {

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/predict"
@@ -50,6 +51,14 @@ func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move 
 	started := slices.Contains(power, guests.PowerRunning) || keepsRunning
 	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
 	return move, refusal, err
+}
+
+// ifLeavesHA returns the way out of HA's refusal for a guest whose ha is removed, or else "".
+func ifLeavesHA(c *guestplan.Change) string {
+	if !c.ServiceChanged(guestschema.HA) || !settings.IsNull(c.Plan.Values[guestschema.HA.Name]) {
+		return ""
+	}
+	return "HA does not allow it, and the guest leaves HA only after the migration. First apply the removal of ha, and change node in a second apply"
 }
 
 // warnOfMovedAlong names the guests that HA migrates together with this one. Their own plans do not show that.
@@ -125,7 +134,8 @@ func withoutMigration(c *guestplan.Change) string {
 const IfAddsNode = "If this apply provides it on that node, refer to its resource, or name that in depends_on"
 
 // HowToLeaveStorage is [IfAddsNode] for a storage.
-const HowToLeaveStorage = IfAddsNode + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply"
+const HowToLeaveStorage = IfAddsNode + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply. " +
+	"A volume that is unused, or that this plan removes, has to be moved or deleted before"
 
 // describeStorageMap names the storages that the migration changes, also for volumes that are not configured.
 func describeStorageMap(c *guestplan.Change) string {
@@ -136,4 +146,19 @@ func describeStorageMap(c *guestplan.Change) string {
 		}
 	}
 	return how
+}
+
+// warnOfCarriedVolumes names the volumes of a stopped guest whose new storage the diff does not show. A running guest has
+// the warning of its migration for that.
+func warnOfCarriedVolumes(c *guestplan.Change, f *guestplan.Findings) {
+	var carried []string
+	for _, v := range c.StoredVolumes() {
+		if target := c.Decided.StorageMap[v.Storage()]; v.Wanted == "" && !v.IsCloudInit() && target != "" && target != predict.Unnamed {
+			carried = append(carried, fmt.Sprintf("%s from %s to %s", v.Slot, v.Storage(), target))
+		}
+	}
+	if len(carried) > 0 && !c.KeepsRunning() {
+		f.AddAttributeWarning(settings.At("node"), "A migration moves volumes that have no storage in the configuration",
+			fmt.Sprintf("%s lacks their storage, so the migration of %s moves %s.", c.Plan.Node(), c.Kind.Describe(c.State), strings.Join(carried, ", ")))
+	}
 }

@@ -69,8 +69,9 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	if err == nil {
 		var byHA string
-		move, byHA, err = checkHAMove(ctx, c, target)
-		refusal = cmp.Or(byHA, refusal)
+		if move, byHA, err = checkHAMove(ctx, c, target); byHA != "" {
+			refusal = cmp.Or(ifLeavesHA(c), byHA)
+		}
 	}
 	switch {
 	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
@@ -91,6 +92,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	default:
 		f.Migration = guestplan.Migration{How: how + describeStorageMap(c), IsTied: move.IsTied()}
 		warnOfMovedAlong(c, f, move)
+		warnOfCarriedVolumes(c, f)
 		return
 	}
 	f.Halt()

@@ -38,7 +38,7 @@ func RejectForeign(c *guestplan.Change, f *guestplan.Findings, at path.Path, slo
 }
 
 // RejectSnapshotted rejects moves of volumes that a snapshot refers to, because Proxmox VE cannot
-// delete the source. moves maps each slot to the attribute that requests the move.
+// delete the source. moves maps each slot to the attribute that requests the move. A migration has its own check.
 func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, moves map[string]path.Path) {
 	if len(moves) == 0 {
 		return
@@ -47,7 +47,7 @@ func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), vmid)
 	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
 	for _, slot := range slices.Sorted(maps.Keys(moves)) {
-		if names := snapshots[codec.VolumeIn(c.Device(slot))]; len(names) > 0 {
+		if names := snapshots[codec.VolumeIn(c.Device(slot))]; len(names) > 0 && !c.ArrivesAsConfigured(slot) {
 			f.AddAttributeError(moves[slot], fmt.Sprintf("Cannot move %s of %s %d: a snapshot refers to the volume", slot, c.Kind, vmid),
 				fmt.Sprintf("Proxmox VE does not move snapshots to another storage or format. Delete these snapshots first, in an apply of their own: %s.", strings.Join(names, ", ")))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -73,7 +74,7 @@ func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict
 func (d *Draft) planStorageMap(ctx context.Context) {
 	d.Decided.StorageMap, d.StorageRefusal = nil, ""
 	isUnconfiguredClone := d.Unfinished() && len(d.Applied) == 0
-	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || d.Recreates() || isUnconfiguredClone || d.Kind.IsTemplate(d.State) {
+	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || isUnconfiguredClone || d.Kind.IsTemplate(d.State) {
 		return
 	}
 	bySource := map[string][]StoredVolume{}
@@ -82,16 +83,48 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 	}
 	d.Decided.StorageMap = proxmox.StorageMap{}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
-		t, exists := d.transferOf(ctx, bySource[source])
-		if !exists || !t.isNeeded && !t.isShortcut(ctx, d.Change) {
-			continue
-		}
-		if obstacle := t.obstacle(ctx, d.Change); obstacle == "" {
-			d.Decided.StorageMap[source] = t.to.Storage
-		} else if t.isNeeded {
+		target, obstacle := d.chooseTarget(ctx, bySource[source])
+		if target != "" {
+			d.Decided.StorageMap[source] = target
+		} else if obstacle != "" {
 			d.StorageRefusal = cmp.Or(d.StorageRefusal, "the target node has no storage "+source+", and "+obstacle)
 		}
 	}
+}
+
+// chooseTarget returns the first configured storage that can receive all volumes of one storage. The VM's own counts only
+// if they have none. Without a target, obstacle is set if the migration needs one.
+func (c *Change) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
+	var candidates []string
+	for _, v := range volumes {
+		if v.Leaves() && !slices.Contains(candidates, v.Wanted) {
+			candidates = append(candidates, v.Wanted)
+		}
+	}
+	if len(candidates) == 0 {
+		candidates = []string{storageName(c.Config.Values["storage"])}
+	}
+	for _, candidate := range candidates {
+		t, exists := c.transferOf(ctx, volumes, candidate)
+		if !exists || !t.isNeeded && !t.isShortcut(ctx, c) {
+			continue
+		}
+		found := t.obstacle(ctx, c)
+		if found == "" {
+			return candidate, ""
+		}
+		if t.isNeeded {
+			obstacle = cmp.Or(obstacle, found)
+		}
+	}
+	return "", obstacle
+}
+
+// ArrivesAsConfigured reports whether the migration leaves a slot's volume on its configured storage, in its configured format.
+func (c *Change) ArrivesAsConfigured(slot string) bool {
+	disk, configured := codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}, c.Kind.DeviceIn(c.Config, slot)
+	format := settings.TextOf(settings.Field(configured, "format"))
+	return c.MigratesTo(disk.Storage(), storageIn(configured, "storage")) && (format == "" || format == disk.VolumeFormat())
 }
 
 // MigratesTo reports whether the migration takes the volumes of a storage to another, so that they need no move.
@@ -107,13 +140,9 @@ type transfer struct {
 	isNeeded bool
 }
 
-// transferOf returns the transfer that the configuration asks for, if any. Volumes without a storage of their own
-// follow the first that has one, or else the VM's. The checks report what cannot be read.
-func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume) (t transfer, exists bool) {
-	source, target := volumes[0].Storage(), storageName(c.Config.Values["storage"])
-	if i := slices.IndexFunc(volumes, StoredVolume.Leaves); i >= 0 {
-		target = volumes[i].Wanted
-	}
+// transferOf returns the transfer to a storage, if that is another one. The checks report what cannot be read.
+func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
+	source := volumes[0].Storage()
 	nodes := c.Targets
 	if c.Plan.Node() != "" {
 		nodes = []string{c.Plan.Node()}
@@ -145,7 +174,9 @@ func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
 
 // obstacle returns why Proxmox VE cannot make the transfer, with the way out, or "".
 func (t transfer) obstacle(ctx context.Context, c *Change) string {
-	const detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
+	if c.Recreates() {
+		return "a container is reinstalled before it migrates. First apply node and storage, and reinstall it in a second apply"
+	}
 	if t.from.Shared {
 		return "a migration copies no volume from a shared storage. " + detour
 	}
@@ -157,12 +188,46 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 			return v.Slot + " is configured to stay there. Give it a storage of the target node too"
 		case !isMirrored && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
 			return fmt.Sprintf("Proxmox VE cannot copy %s (%s) from a storage of type %s to one of type %s: it converts only the attached disks of a running VM. %s",
-				v.Slot, v.Volume, t.from.Type, t.to.Type, detour)
+				v.Slot, v.Volume, t.from.Type, t.to.Type, v.howToDetour())
 		}
+	}
+	if names := t.blockingSnapshots(ctx, c); len(names) > 0 {
+		return fmt.Sprintf("Proxmox VE cannot copy snapshots from there to %s. Delete these first, in an apply of their own: %s", t.to.Storage, strings.Join(names, ", "))
 	}
 	status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()) // The check of the migration reports an error.
 	if isDoubtfulShortcut := err != nil && !t.isNeeded; isDoubtfulShortcut || bool(status.HA.Managed) {
 		return "HA's migrations cannot change a storage. " + detour + ". Or take the guest out of HA in the first"
 	}
 	return ""
+}
+
+const detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
+
+// howToDetour returns the way out for a volume that the migration cannot copy.
+func (v StoredVolume) howToDetour() string {
+	switch {
+	case v.IsCloudInit():
+		return `First apply a cloud_init.drive_storage that both nodes have, with reboot = "auto" if the VM runs, and change node in a second apply`
+	case guests.IsDetached(v.Slot):
+		return "In Proxmox VE, delete that unused volume, or move it to a storage that both nodes have"
+	}
+	return detour
+}
+
+// blockingSnapshots returns the snapshots of the volumes if the new storage keeps snapshots in another way than the old one.
+// The check of the migration finds those that cannot leave the old storage at all.
+func (t transfer) blockingSnapshots(ctx context.Context, c *Change) []string {
+	config, _, _ := c.Client.View.StorageConfig(ctx, t.to.Storage) // The migration's task checks what cannot be read here.
+	isAlike := t.from.Type == t.to.Type || t.from.Features().Files && t.to.Features().Files
+	if t.to.Type == "" || isAlike && !bool(config.VolumeChains) {
+		return nil
+	}
+	snapshots, _ := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
+	var names []string
+	for _, v := range t.volumes {
+		if !v.IsCloudInit() {
+			names = append(names, snapshots[v.Volume]...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }

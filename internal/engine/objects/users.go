@@ -142,7 +142,7 @@ func (c *Change) plannedLater(ctx context.Context) string {
 	case c.Plan.Exists():
 		return "\n\nThe list also has those that this plan updates or replaces because they refer to this resource, since Terraform plans them later."
 	case handover.PlanOf(ctx).Refreshed: // The plan of `terraform destroy` has no refresh.
-		return "\n\nThe list also has those that this plan changes, or drops from a count or for_each, because Terraform may plan them later. " + unordered
+		return "\n\nThe list may have those that this plan changes or removes, because Terraform may plan them later. " + unordered
 	}
 	return "\n\n" + unordered
 }

@@ -83,7 +83,8 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	}
 	use := m.byGuests(c.State.Text("name"))
 	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
-	use.Warn(ctx, c, "Guests cannot start on a node that is removed from their mapping", m.noun+" "+c.State.Text("name"), "Migrate them first.")
+	use.Warn(ctx, c, "Guests cannot start on a node that is removed from their mapping"+inuse.UnlessChanged, m.noun+" "+c.State.Text("name"),
+		"Change their node too, which works in the same apply if they are stopped and refer to this resource.")
 }
 
 // warnOfChangedEntries warns of the running VMs on nodes whose entry gets another device or directory.

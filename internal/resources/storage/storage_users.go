@@ -25,7 +25,8 @@ func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, ob
 	effect := objects.Effect{
 		Summary: "Guests cannot start or be destroyed without a deleted storage", Consequence: haveVolumesOn + c.State.Text("name"),
 		Remedy: "Move their volumes to another storage first.",
-		IfStranded: "Without it, they could neither start nor move their volumes. Unused volumes count too: move or delete those in Proxmox VE. " +
+		IfStranded: "Without it, they could neither start nor move their volumes. A cloud-init drive moves with cloud_init.drive_storage. " +
+			"Unused volumes count too: move or delete those in Proxmox VE. " +
 			"To give the volumes up, apply enabled = false to the storage first.",
 	}
 	switch {

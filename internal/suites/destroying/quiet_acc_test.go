@@ -36,11 +36,21 @@ resource "proxmox_acl" "family" {
 }
 `))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	output := acctest.MustRun(t, workspace, "plan", "-destroy", "-parallelism=1")
+	warningsOf := func(command ...string) []string {
+		output := acctest.Unwrap(acctest.MustRun(t, workspace, append(command, "-parallelism=1")...))
+		acctest.OutputContains(t, output, "4 to destroy")
+		return strings.Split(strings.ReplaceAll(output, "Warning: Provider development overrides", ""), "Warning: ")[1:]
+	}
+	if warnings := warningsOf("plan", "-destroy"); len(warnings) > 0 {
+		t.Errorf("the destroy warns: %q", warnings)
+	}
+
+	// The CLI plans removed blocks in any order, so a warning has to say that it may not apply.
 	acctest.Must(t, workspace.Write(target.Provider()))
-	output += acctest.MustRun(t, workspace, "apply", "-auto-approve", "-parallelism=1")
-	if strings.Count(output, "4 to destroy") != 2 || strings.Contains(output, "with proxmox_") {
-		t.Errorf("want two plans without a resource's warning:\n%s", output)
+	for _, warning := range warningsOf("apply", "-auto-approve") {
+		if !strings.Contains(warning, "Terraform may plan them later") && !strings.Contains(warning, "nothing to do for the items whose resources this plan destroys") {
+			t.Errorf("the removal warns without a condition: %s", warning)
+		}
 	}
 }
 

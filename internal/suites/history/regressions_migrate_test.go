@@ -181,3 +181,22 @@ func TestMigrationAfterRollbackToDeletedCloudInitDrive(t *testing.T) {
 		},
 	}, Obstacles: []outcome{failed + "Cannot update VM"}})
 }
+
+func TestFailedMigrationToAStorageOfTheTargetCanBeRepeated(t *testing.T) {
+	for _, guest := range []struct{ address, block, storage, noun string }{
+		{"proxmox_vm.a", `{"name":"a","template":9000}`, "storage", "VM"},
+		{"proxmox_container.c", container("c"), "root_volume.storage", "container"},
+	} {
+		t.Run(guest.noun, func(t *testing.T) {
+			replay(t, history{Version: "9.2", Storage: "only-pve1", Steps: []step{
+				{Edits: []edit{{Of: guest.address, Value: guest.block}}, Want: succeeded},
+				{
+					Edits:    []edit{{Of: guest.address, Path: "node", Value: `"pve2"`}, {Of: guest.address, Path: guest.storage, Value: `"only-pve2"`}},
+					Troubles: []trouble{{Is: "a task fails"}},
+					Want:     failed + "Cannot update " + outcome(guest.noun) + ": the storage is full",
+				},
+				{Want: succeeded},
+			}})
+		})
+	}
+}

@@ -201,6 +201,11 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		protocol.Must(t, err)
 		return asText(data)
 	}
+	if h.Storage == "only-pve1" {
+		for _, node := range []string{"pve1", "pve2"} {
+			do("POST", "/storage", params{"storage": "only-" + node, "type": "dir", "path": "/mnt/own", "nodes": node, "content": "images,rootdir"})
+		}
+	}
 	do("PUT", "/storage/shared-nfs", params{"content": "images,rootdir,iso,backup"})
 	do("POST", "/access/users", params{"userid": "other@pve"})
 	do("PUT", "/access/acl", params{"path": "/", "users": "other@pve", "roles": "Administrator"})

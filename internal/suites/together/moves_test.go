@@ -115,6 +115,8 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 		"inherited disks":            {clone, "sata -", "nvme -", live, 0},
 		"a container's two sources":  {twoMounts, "sata sas", "nvme local-lvm", down, 0},
 		"a container's two targets":  {twoMounts, "sata sata", "nvme flash", down, 1},
+		"one target is ZFS":          {twoMounts, "sata sata", "nvme tank", down, 1},
+		"a target that is a source":  {twoDisks, "sata local-lvm", "local-lvm nvme", live, 0},
 		"a container's another type": {twoMounts, "local-lvm local-lvm", "tank tank", down, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,6 +137,7 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 func TestImpossibleMigrationNamesItsSteps(t *testing.T) {
 	t.Parallel()
 	underHA := twoDisks.with(o{"ha": o{}})
+	sharedDrive := clone.with(o{"reboot": "auto", "cloud_init": o{"drive_storage": "shared-nfs"}})
 	for name, each := range map[string]struct {
 		guest       layout
 		to, refusal string
@@ -144,6 +147,9 @@ func TestImpossibleMigrationNamesItsSteps(t *testing.T) {
 		"a disk that stays": {twoDisks, "nvme sata", "scsi1 is configured to stay", []protocol.Step{twoDisks.at("pve2 nvme nvme")}},
 		"HA, by a detour":   {underHA, "nvme nvme", "HA's migrations cannot", []protocol.Step{underHA.at("pve1 shared-nfs shared-nfs"), underHA.at("pve2 nvme nvme")}},
 		"HA, without it":    {underHA, "nvme nvme", "out of HA", []protocol.Step{twoDisks.at("pve1 sata sata"), underHA.at("pve2 nvme nvme")}},
+		"a cloud-init drive to ZFS": {
+			clone, "tank -", "First apply a cloud_init.drive_storage", []protocol.Step{sharedDrive.at("pve1 sata -"), sharedDrive.at("pve2 tank -")},
+		},
 		"a container to ZFS": {
 			twoMounts, "tank tank", "of type dir to one of type zfspool",
 			[]protocol.Step{twoMounts.with(o{"reboot": "auto"}).at("pve1 shared-nfs shared-nfs"), twoMounts.at("pve2 tank tank")},

@@ -2,6 +2,7 @@ package together
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -211,11 +212,11 @@ func TestAccGuestAndHARule(t *testing.T) {
 	e.write(true, rule, vm("ha = {}", "node = local.node"))
 	e.wantFailure([]string{"plan"}, "first apply the new nodes of the HA rule db", "both nodes in allowed_nodes")
 
+	e.workspace.Setenv("TF_IN_AUTOMATION", "1") // Only a provider that the CLI starts knows which plan and apply belong together.
 	e.write(true, rule, vm("ha = {}", `node = "pve1"`))
-	if output := acctest.MustRun(t, e.workspace, "plan"); strings.Count(acctest.Unwrap(output), "HA has no other node") != 1 {
+	if output := acctest.MustRun(t, e.workspace, "apply", "-auto-approve"); strings.Count(acctest.Unwrap(output), "HA has no other node") != 1 {
 		t.Errorf("want one warning of the rule's single node:\n%s", output)
 	}
-	acctest.MustRun(t, e.workspace, "apply", "-auto-approve")
 	awaitHA("pve2")
 	e.settle(true, rule, vm("ha = {}", "node = local.node"))
 
@@ -240,4 +241,17 @@ func TestAccObjectThatIsChangedLater(t *testing.T) {
 	e.wantFailure([]string{"plan"}, "is not enabled", "refer to its resource")
 	e.settle(false, storage(), on("proxmox_storage.sata.name"))
 	e.settle(false, storage("enabled = false", later), on(`"local-lvm"`))
+}
+
+func TestAccConvertedVMIsKeptByARemovedBlock(t *testing.T) {
+	t.Parallel()
+	e := newEditor(t, "")
+	e.status = "stopped"
+	e.settle(false, vm(`power = "stopped"`))
+	acctest.Must(t, e.target.Hand.Task(t.Context(), http.MethodPost, e.target.One(t, "user").Path()+"/template", nil))
+	acctest.OutputContains(t, acctest.MustRun(t, e.workspace, "plan"), "removed block that has destroy = false")
+	e.settle(false, "removed {\nfrom = proxmox_vm.user\nlifecycle { destroy = false }\n}\n")
+	if left := e.guests(); len(left) != 1 {
+		t.Errorf("want the template, got %v", left)
+	}
 }
