@@ -65,7 +65,7 @@ func (k *creator) warnUnproven() {
 func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	for _, guest := range s.scanned.Guests {
 		// The check has already read the VMs that may have the name of a new VM.
-		named := s.kind != guestconfig.KindVM && (guest.Name == s.name || IsUnnamed(guest))
+		named := s.kind != guestconfig.KindVM && (guest.MayBeNamed(s.name) || IsUnnamed(guest))
 		if guest.Type != string(guestconfig.KindVM) || !named && guest.VMID != s.vmid || !s.c.VMIDRange().Contains(guest.VMID) || s.c.IDs.IsOurs(guest.VMID) {
 			continue
 		}

@@ -136,13 +136,13 @@ func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error
 // only for a client that creates templates.
 func MayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
 	fits := func(guest proxmox.Resource) bool {
-		return (!bool(guest.Template) || c.ManagesTemplates()) && (IsUnnamed(guest) || guest.Name == name)
+		return (!guest.IsKnownTemplate() || c.ManagesTemplates()) && (IsUnnamed(guest) || guest.MayBeNamed(name))
 	}
 	if fits(guest) {
 		return true, nil
 	}
-	guest, err := c.View.Current(ctx, guest)
-	return fits(guest), err
+	current, err := c.View.Current(ctx, guest)
+	return fits(current.Resource), err
 }
 
 // placeholder returns the name that a node's list shows for an unnamed guest.
@@ -152,7 +152,7 @@ func placeholder(kind guestconfig.Kind, vmid int) string {
 
 // IsUnnamed reports whether the cluster's list shows no real name for the guest.
 func IsUnnamed(guest proxmox.Resource) bool {
-	return guest.Name == "" || guest.Name == placeholder(guestconfig.Kind(guest.Type), guest.VMID)
+	return guest.MayBeNamed(placeholder(guestconfig.Kind(guest.Type), guest.VMID))
 }
 
 // examine checks one candidate. It is undecided while a running clone could still turn it into the

@@ -54,7 +54,7 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 		case err == nil:
 			move.Along = append(move.Along, other)
 		case errors.As(err, &notOurs), !c.VMIDRange().Contains(vmid):
-			unmanaged = append(unmanaged, proxmox.NameGuest(kind, vmid, listed.Name, listed.Node))
+			unmanaged = append(unmanaged, listed.Describe())
 		default:
 			return move, fmt.Errorf("cannot read %s, which HA migrates with it: %w", sid, err)
 		}

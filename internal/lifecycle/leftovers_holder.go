@@ -120,7 +120,7 @@ func finishHolder(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 // FinishDestroy deletes the leftovers of a destroyed VM, if the guest that is listed with its VMID is
 // their holder.
 func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, listed proxmox.Resource) error {
-	if listed.Name != holderNameOf("", vm.VMID) {
+	if !listed.IsKnownAs(holderNameOf("", vm.VMID)) {
 		return nil
 	}
 	seen, err := c.Gate.Observe(ctx, vm)

@@ -161,7 +161,7 @@ func (c *connectedCluster) looksRebuilt(ctx context.Context, recorded clusters.I
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	guests, err := c.client.View.Guests(ctx)
-	return err == nil && !slices.ContainsFunc(guests, func(guest proxmox.Resource) bool { return !bool(guest.Template) })
+	return err == nil && !slices.ContainsFunc(guests, func(guest proxmox.Resource) bool { return !guest.IsKnownTemplate() })
 }
 
 func (c *connectedCluster) refusal(recorded clusters.Identity, more string) (diags diag.Diagnostics) {

@@ -161,10 +161,8 @@ type Resource struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
 	VMID int    `json:"vmid"`
-	Name string `json:"name"`
 	// Status is "running", "stopped", "online", "available", "unknown" …
-	Status   string     `json:"status"`
-	Template codec.Bool `json:"template"`
+	Status string `json:"status"`
 	// Tags are separated by ";".
 	Tags    string `json:"tags"`
 	Pool    string `json:"pool"`
@@ -181,6 +179,10 @@ type Resource struct {
 	Disk   codec.Int   `json:"disk"`
 	// StorageType is the plugin of a storage.
 	StorageType string `json:"plugintype"`
+
+	// name and template may be unknown: see [Resource.Reported].
+	name     string
+	template bool
 }
 
 // versionKey is the cache key of the version, which is read once per client.
@@ -240,8 +242,17 @@ func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
 	query := url.Values{}
 	setNonEmpty(query, "type", kind)
-	var resources []Resource
-	err := s.c.get(ctx, at("cluster", "resources"), query, &resources)
+	var entries []struct {
+		Resource
+		Name     string     `json:"name"`
+		Template codec.Bool `json:"template"`
+	}
+	err := s.c.get(ctx, at("cluster", "resources"), query, &entries)
+	resources := make([]Resource, len(entries))
+	for i, entry := range entries {
+		resources[i] = entry.Resource
+		resources[i].name, resources[i].template = entry.Name, bool(entry.Template)
+	}
 	return resources, err
 }
 

@@ -132,7 +132,7 @@ func (s *search) read(ctx context.Context, r Resource) {
 	defer s.mu.Unlock()
 	if err != nil {
 		if !apierrors.IsNotFound(err) {
-			s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", NameGuest(s.kind, r.VMID, r.Name, r.Node), err))
+			s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", r.Describe(), err))
 		}
 		return
 	}

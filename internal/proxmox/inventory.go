@@ -42,10 +42,10 @@ func (i Inventory) Guest(vmid int) (_ Resource, listed bool) {
 	return Resource{}, false
 }
 
-// Named iterates over the guests that are listed with a name.
-func (i Inventory) Named(name string) iter.Seq[Resource] {
+// MayBeNamed iterates over the guests that are listed with a name, and then over those whose name is unknown.
+func (i Inventory) MayBeNamed(name string) iter.Seq[Resource] {
 	return func(yield func(Resource) bool) {
-		for _, place := range i.named[name] {
+		for _, place := range slices.Concat(i.named[name], i.named[""]) {
 			if !yield(i.Guests[place]) {
 				return
 			}
@@ -92,7 +92,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 			}
 		case string(guestconfig.KindVM), string(guestconfig.KindContainer):
 			found.indexes[r.VMID] = len(found.Guests)
-			found.named[r.Name] = append(found.named[r.Name], len(found.Guests))
+			found.named[r.name] = append(found.named[r.name], len(found.Guests))
 			found.Guests = append(found.Guests, r)
 			found.inUse.Guests = append(found.inUse.Guests, r.VMID)
 		}

@@ -72,11 +72,11 @@ func (v *View) surveyLUNs(ctx context.Context) (lunSurvey, error) {
 			unreadOn = append(unreadOn, guest.Node)
 			return
 		}
-		guest.Name = config.Name()
+		user := guest.knownAs(config.Name(), config.Template())
 		for _, values := range []map[string]string{config.Current, config.Pending} {
 			for slot, value := range values {
 				if volume := codec.VolumeIn(value); guestconfig.DiskSlots.Has(slot) && (codec.IsLUN(volume) || lunDevice.MatchString(volume)) {
-					uses = append(uses, ForeignUse{Volume: volume, Slot: slot, User: guest})
+					uses = append(uses, ForeignUse{Volume: volume, Slot: slot, User: user})
 				}
 			}
 		}

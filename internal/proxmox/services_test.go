@@ -23,8 +23,8 @@ func TestCluster(t *testing.T) {
 		on("GET /cluster/status", data(`[{"online":1,"name":"pve1","level":"","local":1,"type":"node","ip":"10.99.0.1","nodeid":0,"id":"node/pve1"}]`))
 	c := pve.client(t)
 	resources, err := c.Cluster.Resources(t.Context(), "vm")
-	if err != nil || len(resources) != 2 || !bool(resources[0].Template) || resources[0].MaxMem != 134217728 ||
-		resources[1].Pool != "tfpool" || resources[1].HAState != "started" || resources[1].Name != "" {
+	if err != nil || len(resources) != 2 || !resources[0].IsKnownTemplate() || resources[0].MaxMem != 134217728 ||
+		resources[1].Pool != "tfpool" || resources[1].HAState != "started" || !resources[1].MayBeNamed("any") || resources[1].IsKnownAs("") {
 		t.Errorf("resources %+v (%v)", resources, err)
 	}
 	if got := pve.last(t, "GET /cluster/resources").params.Encode(); got != "type=vm" {

@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +99,7 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 		if len(snapshots[volid]) > 0 {
 			snapshots, err = read(ctx)
 		}
-		name := NameGuest(guestconfig.KindVM, guest.VMID, guest.Name, guest.Node)
+		name := guest.Describe()
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err) {
@@ -139,7 +140,7 @@ func (v *volumeSearch) checkVM(ctx context.Context, guest Resource) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err != nil {
-		err = fmt.Errorf("%s may use %s: %w", NameGuest(guestconfig.KindVM, guest.VMID, guest.Name, guest.Node), v.volid, err)
+		err = fmt.Errorf("%s may use %s: %w", guest.Describe(), v.volid, err)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), HasOwnership(err, Unreachable):
@@ -151,7 +152,7 @@ func (v *volumeSearch) checkVM(ctx context.Context, guest Resource) {
 	case config.SlotOf(v.volid) != "":
 		marker, _ := config.Marker()
 		v.users = append(v.users, VolumeUser{
-			VMID: guest.VMID, Name: guest.Name, Node: config.Node, Slot: config.SlotOf(v.volid), UID: marker.UID,
+			VMID: guest.VMID, Name: cmp.Or(config.Name(), guest.name), Node: config.Node, Slot: config.SlotOf(v.volid), UID: marker.UID,
 		})
 	}
 }

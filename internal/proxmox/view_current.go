@@ -22,32 +22,36 @@ func (e *SilentGuestError) Error() string {
 
 func (e *SilentGuestError) Unwrap() error { return e.Err }
 
-// IsReported reports whether the cluster's list has a guest's name and template flag. It lacks them for a new
-// guest, and five minutes after the last broadcast of the guest's node.
-func (r Resource) IsReported() bool { return r.Name != "" }
-
 // Current corrects a guest's name and template flag from its node's list. The cluster's list has
 // what pvestatd last reported for the VMID: for ten seconds, or longer on a busy node, a new guest
 // has no values, or those of the VMID's previous guest. A guest that its node does not list gets an
 // empty name. If the node does not respond, its last report holds, and without one the error is a [*SilentGuestError].
-func (v *View) Current(ctx context.Context, guest Resource) (Resource, error) {
+func (v *View) Current(ctx context.Context, guest Resource) (KnownGuest, error) {
+	reported, isReported := guest.Reported()
 	live, err := v.LiveGuests(ctx, guest.Node, guestconfig.Kind(guest.Type))
 	switch {
 	case err == nil:
-		guest.Name, guest.Template = live[guest.VMID].Name, live[guest.VMID].Template
-		return guest, nil
+		return guest.knownAs(live[guest.VMID].Name, bool(live[guest.VMID].Template)), nil
 	case !apierrors.IsUnavailable(err) || ctx.Err() != nil:
-		return Resource{}, fmt.Errorf("cannot list the guests of node %s: %w", guest.Node, err)
-	case guest.IsReported():
-		return guest, nil
+		return KnownGuest{}, fmt.Errorf("cannot list the guests of node %s: %w", guest.Node, err)
+	case isReported:
+		return reported, nil
 	default:
-		return Resource{}, &SilentGuestError{Guest: guest, Err: err}
+		return KnownGuest{}, &SilentGuestError{Guest: guest, Err: err}
 	}
+}
+
+// Known is like [View.Current], but asks the node only if the cluster's list has no report.
+func (v *View) Known(ctx context.Context, guest Resource) (KnownGuest, error) {
+	if reported, isKnown := guest.Reported(); isKnown {
+		return reported, nil
+	}
+	return v.Current(ctx, guest)
 }
 
 // Search is [View.Current] for a lookup by name or template flag. mayMatch selects by the fields that need no node.
 // A guest in unknown may be the one that the caller is looking for.
-func (v *View) Search(ctx context.Context, mayMatch func(Resource) bool) (known []Resource, unknown []*SilentGuestError, _ error) {
+func (v *View) Search(ctx context.Context, mayMatch func(Resource) bool) (known []KnownGuest, unknown []*SilentGuestError, _ error) {
 	guests, err := v.Guests(ctx)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot list the guests: %w", err)

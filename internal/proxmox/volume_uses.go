@@ -87,13 +87,13 @@ func (v *View) SnapshotsByVolume(ctx context.Context, kind guestconfig.Kind, nod
 type ForeignUse struct {
 	Volume, Slot string
 	// User has the volume in Slot.
-	User Resource
+	User KnownGuest
 	// ownedOn is the node of the guest that owns the volume, or "" if that does not refer to it.
 	ownedOn string
 }
 
 func (u ForeignUse) String() string {
-	return fmt.Sprintf("%s is in use by %s (%s)", u.Volume, NameGuest(guestconfig.Kind(u.User.Type), u.User.VMID, u.User.Name, u.User.Node), u.Slot)
+	return fmt.Sprintf("%s is in use by %s (%s)", u.Volume, u.User.Describe(), u.Slot)
 }
 
 // foreignUsesTTL is long, because the list costs a call for each guest that was not just refreshed.
@@ -138,7 +138,7 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 	var mu sync.Mutex
 	configs := map[int]*guestconfig.Config{}
 	readEach(guests, func(guest Resource) {
-		if bool(guest.Template) || v.c.isUnresponsive(guest.Node) {
+		if guest.IsKnownTemplate() || v.c.isUnresponsive(guest.Node) {
 			return
 		}
 		if config, err := v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
@@ -165,7 +165,7 @@ func (v *View) usesByOwner(ctx context.Context, guests []Resource, configs map[i
 		if config == nil {
 			continue
 		}
-		guest.Name = config.Name()
+		user := guest.knownAs(config.Name(), config.Template())
 		volumes := config.Volumes()
 		for _, slot := range slices.DeleteFunc(slices.Sorted(maps.Keys(volumes)), guestconfig.UnusedSlots.Has) {
 			owners := referring[volumes[slot]]
@@ -173,7 +173,7 @@ func (v *View) usesByOwner(ctx context.Context, guests []Resource, configs map[i
 				owners = []int{owner.VMID}
 			}
 			for _, vmid := range owners {
-				use := ForeignUse{Volume: volumes[slot], Slot: slot, User: guest}
+				use := ForeignUse{Volume: volumes[slot], Slot: slot, User: user}
 				if slices.Contains(referring[use.Volume], vmid) {
 					use.ownedOn = configs[vmid].Node
 				}

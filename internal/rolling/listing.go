@@ -13,9 +13,10 @@ import (
 // listing is a member as PVE lists it.
 type listing struct {
 	guest proxmox.Guest
-	// name describes the guest in messages, and bareName is its name in PVE.
-	name, bareName string
-	tags           records.GroupTags
+	// name describes the guest in messages.
+	name     string
+	resource proxmox.Resource
+	tags     records.GroupTags
 	// stopped is set if it is known not to run, and unreadable if its node does not tell.
 	stopped, unreadable bool
 }
@@ -26,8 +27,7 @@ func GuestOf(resource proxmox.Resource) proxmox.Guest {
 }
 
 func listingOf(resource proxmox.Resource, tags records.GroupTags) listing {
-	guest := GuestOf(resource)
-	return listing{guest: guest, name: proxmox.NameGuest(guest.Kind, guest.VMID, resource.Name, guest.Node), bareName: resource.Name, tags: tags}
+	return listing{guest: GuestOf(resource), name: resource.Describe(), resource: resource, tags: tags}
 }
 
 // listTagged returns the guests in the client's range that have one of the groups' tags, by VMID. The
@@ -96,12 +96,13 @@ func (m *Member) WasLeftNotReady(ctx context.Context) (bool, error) {
 }
 
 // HasNamesake reports whether the group had a member of the same name before this run. It uses the cached list.
+// The caller has read a namesake on its node, so that is no member on a silent node.
 func (m *Member) HasNamesake(ctx context.Context) (bool, error) {
 	resources, err := m.client.View.Guests(ctx)
 	return slices.ContainsFunc(resources, func(resource proxmox.Resource) bool {
 		_, tags := records.SplitTags(resource.Tags)
 		isMember := tags.Group == m.Group && m.client.VMIDRange().Contains(resource.VMID)
-		return isMember && resource.Name == m.Name && !m.group.recordOf(resource.VMID).hasJoined
+		return isMember && resource.IsKnownAs(m.Name) && !m.group.recordOf(resource.VMID).hasJoined
 	}), err
 }
 

@@ -56,7 +56,9 @@ func (m *Member) gatheringLeft(listed map[int]listing) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for vmid, other := range listed {
-		if _, hasJoined := g.joined[vmid]; !g.proceeding && !hasJoined && m.comesAfter(other.bareName, vmid) {
+		reported, isKnown := other.resource.Reported()
+		mayBeEarlier := !isKnown || m.comesAfter(reported.Name, vmid)
+		if _, hasJoined := g.joined[vmid]; !g.proceeding && !hasJoined && mayBeEarlier {
 			return g.lastJoin.Add(gathering).Sub(m.client.Clock.Now())
 		}
 	}

@@ -41,7 +41,7 @@ func OutagesOf(ctx context.Context, client *proxmox.Client, migrated []int) ([]O
 		outage := Outage{Group: group, Unavailable: unavailable}
 		for _, member := range containers[group] {
 			if running[member.VMID] {
-				outage.Restarted = append(outage.Restarted, proxmox.NameGuest(guestconfig.KindContainer, member.VMID, member.Name, member.Node))
+				outage.Restarted = append(outage.Restarted, member.Describe())
 			}
 		}
 		if len(outage.Restarted) > 0 {

@@ -26,8 +26,8 @@ type Deposed struct {
 	guest  proxmox.Guest
 	// isOutsider is set if the group is not its own, but one that its successor may have joined.
 	isOutsider bool
-	// onlyNamesakes is set if that group was found by a guest with its name.
-	onlyNamesakes bool
+	// namesakes are the VMIDs of the members that have or may have its name, if that group was found by them.
+	namesakes []int
 }
 
 // Depose registers a guest that is to be destroyed, so that no other mistakes it for a successor. Its group
@@ -43,16 +43,17 @@ func (r *Run) Depose(client *proxmox.Client, policy Policy, guest proxmox.Guest)
 // isPaired is set if a ready guest of this run may be the successor: only related members that are tagged as
 // not ready count then. It waits while this run may still update or destroy them.
 func (d *Deposed) UnreadySuccessors(ctx context.Context, isPaired bool) ([]Obstacle, error) {
-	groups, byName, err := d.otherGroups(ctx)
+	groups, err := d.otherGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if isPaired && !byName {
-		groups = nil
-	}
-	for _, name := range groups {
+	for _, other := range groups {
+		byName := len(other.namesakes) > 0
+		if isPaired && !byName {
+			continue
+		}
 		outsider := *d
-		outsider.policy.Group, outsider.group, outsider.isOutsider, outsider.onlyNamesakes = name, d.run.groupNamed(name), true, byName
+		outsider.policy.Group, outsider.group, outsider.isOutsider, outsider.namesakes = other.name, d.run.groupNamed(other.name), true, other.namesakes
 		if unready, err := outsider.unreadyInGroup(ctx, isPaired || !byName); err != nil || len(unready) > 0 {
 			return unready, err
 		}
@@ -63,33 +64,68 @@ func (d *Deposed) UnreadySuccessors(ctx context.Context, isPaired bool) ([]Obsta
 	return d.unreadyInGroup(ctx, isPaired)
 }
 
-// otherGroups returns the other groups that the successor may have joined: those of the guests with the same
-// name, or else those with a member that is tagged as not ready. There are none if the guest is gone, or has a
-// namesake in its own group. It uses the cached list.
-func (d *Deposed) otherGroups(ctx context.Context) (groups []string, byName bool, _ error) {
-	inventory, err := d.client.View.Inventory(ctx)
-	self, isListed := inventory.Guest(d.guest.VMID)
-	if err != nil || !isListed {
-		return nil, false, err
+// otherGroup is a group that the successor may have joined.
+type otherGroup struct {
+	name string
+	// namesakes is as in [Deposed].
+	namesakes []int
+}
+
+// otherGroups returns the groups of the guests with the same name. Without such a guest, it returns those with a
+// member that is tagged as not ready, or whose name is unknown. There are none if the guest is gone, or has a
+// namesake in its own group. It uses cached lists.
+func (d *Deposed) otherGroups(ctx context.Context) ([]otherGroup, error) {
+	alike, err := d.guestsAlike(ctx)
+	if err != nil || !slices.ContainsFunc(alike, d.isInOtherGroup) {
+		return nil, err
 	}
-	ofNamesakes, halted := map[string]bool{}, map[string]bool{}
-	for _, other := range inventory.Guests {
-		isAlike := other.Type == self.Type && other.Template == self.Template
-		switch _, tags := records.SplitTags(other.Tags); {
-		case other.VMID == self.VMID || !isAlike || !d.client.VMIDRange().Contains(other.VMID):
-		case other.Name == d.policy.Name:
-			ofNamesakes[tags.Group] = true
-		case tags.NotReady && tags.Group != d.policy.Group:
-			halted[tags.Group] = true
+	namesakes, unknown, halted := map[string][]int{}, map[string][]int{}, map[string][]int{}
+	for _, other := range alike {
+		_, tags := records.SplitTags(other.Tags)
+		known, unread := d.client.View.Known(ctx, other)
+		if unread == nil && known.IsKnownAs(d.policy.Name) {
+			namesakes[tags.Group] = append(namesakes[tags.Group], other.VMID)
+		}
+		if unread != nil && d.isInOtherGroup(other) {
+			unknown[tags.Group] = append(unknown[tags.Group], other.VMID)
+		}
+		if tags.NotReady && d.isInOtherGroup(other) {
+			halted[tags.Group] = nil
 		}
 	}
 	switch {
-	case ofNamesakes[d.policy.Group]:
-		return nil, true, nil
-	case len(ofNamesakes) > 0:
-		return slices.Sorted(maps.Keys(ofNamesakes)), true, nil
+	case len(namesakes[d.policy.Group]) > 0:
+		return nil, nil
+	case len(namesakes) > 0:
+		return sortedGroups(namesakes), nil
 	}
-	return slices.Sorted(maps.Keys(halted)), false, nil
+	return append(sortedGroups(unknown), sortedGroups(halted)...), nil
+}
+
+func sortedGroups(namesakes map[string][]int) (groups []otherGroup) {
+	for _, name := range slices.Sorted(maps.Keys(namesakes)) {
+		groups = append(groups, otherGroup{name, namesakes[name]})
+	}
+	return groups
+}
+
+// guestsAlike returns the other guests of the same kind in the VMID range, or none if this one is gone. An unknown
+// guest matters only as a member of a group, which a template never is.
+func (d *Deposed) guestsAlike(ctx context.Context) ([]proxmox.Resource, error) {
+	inventory, err := d.client.View.Inventory(ctx)
+	self, isListed := inventory.Guest(d.guest.VMID)
+	if err != nil || !isListed {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(inventory.Guests), func(other proxmox.Resource) bool {
+		isAlike := other.Type == self.Type && other.IsKnownTemplate() == self.IsKnownTemplate()
+		return other.VMID == self.VMID || !isAlike || !d.client.VMIDRange().Contains(other.VMID)
+	}), nil
+}
+
+func (d *Deposed) isInOtherGroup(other proxmox.Resource) bool {
+	_, tags := records.SplitTags(other.Tags)
+	return tags.Group != "" && tags.Group != d.policy.Group
 }
 
 func (d *Deposed) unreadyInGroup(ctx context.Context, onlyTagged bool) (unready []Obstacle, _ error) {
@@ -125,13 +161,13 @@ func (d *Deposed) candidates(listed map[int]listing) []listing {
 	for _, vmid := range slices.Sorted(maps.Keys(listed)) {
 		switch other := listed[vmid]; {
 		case d.group.departing[vmid] || other.guest.GuestKind() != d.guest.GuestKind():
-		case other.bareName == d.policy.Name:
+		case other.resource.IsKnownAs(d.policy.Name), slices.Contains(d.namesakes, vmid):
 			namesakes = append(namesakes, other)
 		default:
 			others = append(others, other)
 		}
 	}
-	if len(namesakes) > 0 || d.onlyNamesakes || d.group.dropped[d.policy.Name] {
+	if len(namesakes) > 0 || len(d.namesakes) > 0 || d.group.dropped[d.policy.Name] {
 		return namesakes
 	}
 	return others
@@ -171,7 +207,7 @@ func (d *Deposed) whyNotReady(ctx context.Context, other listing) string {
 		return err.Error()
 	case complete:
 		g.update(func() { g.ready[vmid] = true })
-	case other.bareName != d.policy.Name || d.isOutsider: // A successor of the same name and group is checked when it is created.
+	case !other.resource.IsKnownAs(d.policy.Name) || d.isOutsider: // A successor of the same name and group is checked when it is created.
 		return reasonOwnChecks
 	}
 	return ""

@@ -325,3 +325,26 @@ func TestWaysPastAMemberThatIsNoSuccessor(t *testing.T) {
 		f.wantFinished(t, append(f.old[0].Apply(t, nil).Errors(), f.destroyOld(t)...))
 	})
 }
+
+func TestOldGuestStaysWhileItsSuccessorsNodeIsSilent(t *testing.T) {
+	t.Parallel()
+	firstJoinsOnPVE3 := func(generation string, i int, config object) {
+		keepName(generation, i, config)
+		if generation == "new" && i == 0 {
+			config["node"] = "pve3"
+		} else {
+			delete(config, "rolling_update")
+		}
+	}
+	withEditedFleet(t, "in another group", 2, firstJoinsOnPVE3, func(t *testing.T, f *renamedFleet) {
+		f.createSuccessors(t)
+		protocol.Must(t, f.lab.Faults().NodeOffline("pve3"))
+		time.Sleep(10 * time.Minute)
+		f.lab.Elsewhere(t)
+		f.destroyOld(t).Single(t, keptForSuccessor, "pve3")
+		wantNoStop(t, f.lab.Lab, firstVMID)
+		if f.old[1].State != nil {
+			t.Error("the guest whose successor is known was kept too")
+		}
+	})
+}

@@ -13,7 +13,6 @@ import (
 
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -63,10 +62,10 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 		one, who := newGuest(forecast), fmt.Sprint("guest ", forecast.Guest.VMID)
 		if listed := forecast.Guest; listed.Node != "" {
 			if current, err := client.View.Current(ctx, listed); err == nil {
-				listed, one.Name = current, &current.Name
+				listed, one.Name = current.Resource, &current.Name
 			}
 			one.Node = &listed.Node
-			who = proxmox.NameGuest(guestconfig.Kind(listed.Type), listed.VMID, listed.Name, listed.Node)
+			who = listed.Describe()
 		}
 		m.Guests[strconv.Itoa(one.VMID)] = one
 		for _, problem := range one.Problems {

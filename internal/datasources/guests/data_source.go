@@ -135,21 +135,20 @@ const concurrency = 16
 
 // readGuest completes an entry of the cluster's list. It returns nil for a guest that the templates filter excludes,
 // or that is gone.
-func (m *model) readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (_ *guest, err error) {
-	if !r.IsReported() {
-		r, err = client.View.Current(ctx, r)
-	}
+func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed proxmox.Resource) (*guest, error) {
+	r, err := client.View.Known(ctx, listed)
 	var silent *proxmox.SilentGuestError
 	if errors.As(err, &silent) {
 		g := newGuest(silent.Guest)
-		g.Name, g.Template, g.silence = nil, nil, silent.Err
+		g.silence = silent.Err
 		return g, nil
 	}
-	if isWanted := bool(r.Template) == m.Templates.ValueBool() || m.IncludeTemplates.ValueBool(); err != nil || !isWanted {
+	if isWanted := r.Template == m.Templates.ValueBool() || m.IncludeTemplates.ValueBool(); err != nil || !isWanted {
 		return nil, err
 	}
-	r.Status = ownStatus(ctx, client, r)
-	g := newGuest(r)
+	r.Status = ownStatus(ctx, client, r.Resource)
+	g := newGuest(r.Resource)
+	g.Name, g.Template = new(r.Name), new(r.Template)
 	if !m.Details.ValueBool() && m.Marked.IsNull() {
 		return g, nil
 	}

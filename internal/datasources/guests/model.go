@@ -62,8 +62,8 @@ func kindWord(r proxmox.Resource) string { return strings.ToLower(guestconfig.Ki
 
 func newGuest(r proxmox.Resource) *guest {
 	return &guest{
-		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Name: &r.Name, Status: r.Status, Pool: r.Pool,
-		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState, Template: new(bool(r.Template)),
+		VMID: int64(r.VMID), Kind: kindWord(r), Node: r.Node, Status: r.Status, Pool: r.Pool,
+		Tags: append([]string{}, codec.SplitList(r.Tags)...), HAState: r.HAState,
 	}
 }
 

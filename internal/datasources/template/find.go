@@ -39,12 +39,9 @@ func (w criteria) String() string {
 	return text
 }
 
-// matches reports whether an entry of the cluster's list may be the requested template.
-func (w criteria) matches(guest proxmox.Resource) bool {
-	if w.vmid != 0 {
-		return guest.VMID == w.vmid
-	}
-	return w.mayMatch(guest) && (guest.Name == w.name || w.name == "" && bool(guest.Template))
+// matches reports whether a guest has the requested name, or else is a template.
+func (w criteria) matches(guest proxmox.KnownGuest) bool {
+	return guest.Name == w.name || w.name == "" && guest.Template
 }
 
 // mayMatch checks only the fields that are never stale in the cluster's list.
@@ -79,12 +76,20 @@ func (e *silentError) Error() string {
 
 // candidates returns the guests that match according to the lists, and those of which that is unknown.
 func (w criteria) candidates(ctx context.Context, client *proxmox.Client) (guests []proxmox.Resource, unknown []*proxmox.SilentGuestError, err error) {
-	if w.vmid == 0 {
-		guests, unknown, err = client.View.Search(ctx, w.mayMatch)
-	} else {
-		guests, err = client.View.Guests(ctx)
+	if w.vmid != 0 {
+		guest, isListed, err := client.View.Guest(ctx, w.vmid)
+		if !isListed {
+			return nil, nil, err
+		}
+		return []proxmox.Resource{guest}, nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(guests), func(guest proxmox.Resource) bool { return !w.matches(guest) }), unknown, err
+	known, unknown, err := client.View.Search(ctx, w.mayMatch)
+	for _, guest := range known {
+		if w.matches(guest) {
+			guests = append(guests, guest.Resource)
+		}
+	}
+	return guests, unknown, err
 }
 
 // find returns the one template that matches. The cluster's list is up to ten seconds old, so it
@@ -101,7 +106,7 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 		}
 		config, err := client.View.VMConfig(ctx, guest.Node, guest.VMID)
 		if apierrors.IsUnavailable(err) && ctx.Err() == nil {
-			if w.vmid != 0 || guest.Template {
+			if w.vmid != 0 || guest.IsKnownTemplate() {
 				return nil, &silentError{guest, err}
 			}
 			continue

@@ -67,11 +67,11 @@ type plans struct {
 	// jobs has nil for a job that is disabled or destroyed.
 	jobs map[string]*Job
 	// started are the guests that HA will keep started.
-	started []proxmox.Resource
+	started []proxmox.KnownGuest
 }
 
 // recordJob records the plan of a job, and returns the planned guests that HA will keep started.
-func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.Resource {
+func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.KnownGuest {
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()

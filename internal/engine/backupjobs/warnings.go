@@ -30,9 +30,14 @@ func Plan(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diag
 		return
 	}
 	var failing []string
-	for i, guest := range slices.Concat(started, guests) {
-		if job.covers(guest) && (i < len(started) || IsStartedByHA(ctx, client, guest)) {
+	for _, guest := range started {
+		if job.covers(guest.Resource) {
 			failing = append(failing, describe(guest))
+		}
+	}
+	for _, guest := range guests {
+		if job.covers(guest) && IsStartedByHA(ctx, client, guest) {
+			failing = append(failing, describeListed(guest))
 		}
 	}
 	if slices.Sort(failing); len(failing) > 0 {
@@ -52,13 +57,13 @@ func warnOfPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags 
 }
 
 // PlanHAGuest records a planned guest that HA will keep started, and warns of the jobs that then fail for it.
-func PlanHAGuest(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, diags *diag.Diagnostics) {
+func PlanHAGuest(ctx context.Context, client *proxmox.Client, guest proxmox.KnownGuest, diags *diag.Diagnostics) {
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
 	run.started = append(run.started, guest)
 	run.mu.Unlock()
 	for _, job := range enabled(ctx, client) {
-		if job.Mode == StopMode && job.covers(guest) {
+		if job.Mode == StopMode && job.covers(guest.Resource) {
 			WarnOfStopMode(diags, "Backup job "+job.ID, describe(guest))
 		}
 	}
@@ -80,10 +85,10 @@ func WarnOfStopMode(diags *diag.Diagnostics, subject, guests string) {
 }
 
 // WarnOfPoolChange warns of the jobs that no longer back up a guest once it has left its pool.
-func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old, planned proxmox.Resource, diags *diag.Diagnostics) {
+func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old proxmox.Resource, planned proxmox.KnownGuest, diags *diag.Diagnostics) {
 	var left, remaining []string
 	for _, job := range enabled(ctx, client) {
-		if job.covers(planned) {
+		if job.covers(planned.Resource) {
 			remaining = append(remaining, job.ID)
 		} else if job.Pool == old.Pool && job.covers(old) {
 			left = append(left, job.ID)
@@ -96,7 +101,14 @@ func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old, planned 
 	}
 }
 
-func describe(guest proxmox.Resource) string {
+func describeListed(guest proxmox.Resource) string {
+	if reported, isKnown := guest.Reported(); isKnown {
+		return describe(reported)
+	}
+	return fmt.Sprint("guest ", guest.VMID)
+}
+
+func describe(guest proxmox.KnownGuest) string {
 	if guest.VMID == 0 {
 		return fmt.Sprintf("guest %q", guest.Name)
 	}

@@ -29,7 +29,10 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if vmid != 0 {
 		old, _, _ = c.Client.View.Guest(ctx, vmid) // Other checks report the error.
 	}
-	planned := proxmox.Resource{VMID: vmid, Name: c.Config.Text(c.Kind.NameAttribute), Node: c.Plan.Node(), Pool: cmp.Or(c.Plan.Pool(), old.Pool)}
+	planned := proxmox.KnownGuest{
+		Resource: proxmox.Resource{VMID: vmid, Node: c.Plan.Node(), Pool: cmp.Or(c.Plan.Pool(), old.Pool)},
+		Name:     c.Config.Text(c.Kind.NameAttribute),
+	}
 	if isNew {
 		planned.VMID, planned.Pool = c.Config.VMID(), guests.PoolOf(c.Config, c.Defaults)
 	}

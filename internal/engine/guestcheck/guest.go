@@ -134,11 +134,13 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 		if holdsLeftovers(ctx, c.Client, guest) {
 			return // The apply deletes that VM first.
 		}
-		var marked bool
-		guest.Name, marked = guestplan.Identify(ctx, c.Client, guest)
-		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, guest.Name, guest.Node)
+		name, marked := guestplan.Identify(ctx, c.Client, guest)
+		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, name, guest.Node)
+		if name == "" {
+			who = "It is " + guest.Describe() + "."
+		}
 		if guest.Type == string(c.Kind.Kind) && marked {
-			warnTaken(c, f, guest, who)
+			warnTaken(c, f, vmid, name, who)
 			return
 		}
 	}
@@ -154,13 +156,13 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 
 // warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the
 // one being replaced.
-func warnTaken(c *guestplan.Change, f *guestplan.Findings, guest proxmox.Resource, who string) {
+func warnTaken(c *guestplan.Change, f *guestplan.Findings, vmid int, takenBy, who string) {
 	name := c.Plan.Values[c.Kind.NameAttribute]
-	if !settings.IsKnown(name) || settings.TextOf(name) == guest.Name {
+	if !settings.IsKnown(name) || settings.TextOf(name) == takenBy {
 		return
 	}
 	f.AddAttributeWarning(settings.At("vmid"), "The configured vmid is still in use",
-		fmt.Sprintf("Another guest has VMID %d. %s Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.", guest.VMID, who))
+		fmt.Sprintf("Another guest has VMID %d. %s Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.", vmid, who))
 }
 
 // RootOnlySettings rejects settings that PVE accepts only from root@pam logged in with a password.

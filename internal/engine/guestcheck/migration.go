@@ -116,7 +116,7 @@ func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal strin
 	}
 	var names []string
 	for _, clone := range clones {
-		names = append(names, proxmox.NameGuest(c.Kind.Kind, clone.VMID, clone.Name, ""))
+		names = append(names, clone.DescribeWithoutNode())
 	}
 	return "linked clones depend on its local volumes (" + strings.Join(names, ", ") + "), so move their volumes to another storage first", nil
 }

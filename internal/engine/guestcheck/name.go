@@ -1,13 +1,17 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // Namesake warns that a new guest gets the name of one that this provider has created, as happens after
@@ -19,12 +23,22 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	listed, _ := c.Client.View.Inventory(ctx) // The apply looks for the name again.
-	for other := range listed.Named(name) {
+	var silent []string
+	for other := range listed.MayBeNamed(name) {
 		isNamesake := other.Type == string(c.Kind.Kind) && other.VMID != c.Config.VMID() && c.Data.VMIDRange.Contains(other.VMID)
 		if !isNamesake || c.Data.IsReplaced(other.VMID) || c.Data.IsDestroyed("guest", strconv.Itoa(other.VMID)) {
 			continue
 		}
+		if !other.IsKnownAs(name) {
+			if slices.Contains(listed.OfflineNodes, other.Node) && mayHaveCreated(c, other) {
+				silent = append(silent, other.Node)
+			}
+			continue
+		}
 		config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, other.Node, other.VMID)
+		if apierrors.IsUnavailable(err) {
+			silent = append(silent, other.Node)
+		}
 		if err != nil || config.Name() != name {
 			continue // The cluster's list may be outdated.
 		}
@@ -38,4 +52,22 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 			return
 		}
 	}
+	if slices.Sort(silent); len(silent) > 0 {
+		f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), fmt.Sprintf("Another %s may have the same name", c.Kind),
+			fmt.Sprintf("There is no response from %s, so the plan cannot tell whether this provider has already created a %s named %q there. "+
+				"That matters only if a state was lost: in that case, do not apply, and plan again once all nodes respond.",
+				strings.Join(slices.Compact(silent), " and "), c.Kind, name))
+	}
+}
+
+// mayHaveCreated reports whether the same configuration could have led to a guest with another VMID on that guest's node.
+func mayHaveCreated(c *guestplan.Change, other proxmox.Resource) bool {
+	if c.Config.VMID() != 0 {
+		return false
+	}
+	if allowed := c.Config.AllowedNodes(); len(allowed) > 0 && c.Config.Node() == "" {
+		return slices.Contains(allowed, other.Node)
+	}
+	node := cmp.Or(c.Config.Node(), c.Defaults.Node)
+	return node == "" || node == other.Node
 }

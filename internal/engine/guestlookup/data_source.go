@@ -157,10 +157,10 @@ func (d *DataSource) findByName(ctx context.Context, client *proxmox.Client, nam
 	if err != nil {
 		return proxmox.Resource{}, err
 	}
-	found := slices.DeleteFunc(all, func(each proxmox.Resource) bool { return each.Name != name })
+	found := slices.DeleteFunc(all, func(each proxmox.KnownGuest) bool { return each.Name != name })
 	switch {
 	case len(found) == 1:
-		return found[0], nil
+		return found[0].Resource, nil
 	case len(found) > 1:
 		var ids []string
 		for _, each := range found {

@@ -95,11 +95,12 @@ func LinkedClonesOf(ctx context.Context, k *guests.Kind, client *proxmox.Client,
 }
 
 // Identify reads a guest's name, which the cluster's list lacks for a new guest, and whether it has
-// this provider's marker.
+// this provider's marker. The name is for messages, and "" if it is unknown.
 func Identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {
-		return guest.Name, false
+		reported, _ := guest.Reported()
+		return reported.Name, false
 	}
 	_, marked = config.Marker()
 	return config.Name(), marked

@@ -33,8 +33,8 @@ func (f *Refresh) WarnOfRemovedNode(ctx context.Context) {
 		if guest.Node != node || guest.VMID == f.Guest.VMID {
 			continue
 		}
-		name := proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, "")
-		if guest.Template {
+		name := guest.DescribeWithoutNode()
+		if guest.IsKnownTemplate() {
 			name += ", a template"
 		}
 		others = append(others, name)

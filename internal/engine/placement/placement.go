@@ -130,9 +130,13 @@ func (p *Run) configuredMemory(ctx context.Context, client *proxmox.Client) (map
 		counted[guest.Name] = guest.Memory != 0
 	}
 	for _, guest := range listed {
-		mayBeNew := counted[guest.Name] || guest.Lock != ""
+		reported, isKnown := guest.Reported()
+		if !isKnown {
+			continue // The list lacks its memory too.
+		}
+		mayBeNew := counted[reported.Name] || guest.Lock != ""
 		isCounted := (client.IDs.IsOurs(guest.VMID) || p.vmids[guest.VMID]) && mayBeNew
-		if !isCounted && !bool(guest.Template) {
+		if !isCounted && !reported.Template {
 			memory[guest.Node] += int64(guest.MaxMem)
 		}
 	}

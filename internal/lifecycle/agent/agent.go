@@ -58,7 +58,7 @@ func agentPause(ctx context.Context, c *proxmox.Client, attempt int) error {
 
 // FindVM is [Find] for a guest whose agent is to be used, and rejects containers and templates.
 func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
-	if listed, there, _ := c.View.Guest(ctx, vmid); there && bool(listed.Template) { // Find reports any error.
+	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // Find reports any error.
 		return proxmox.Guest{}, ErrTemplateAgent
 	}
 	guest, err := lifecycle.Find(ctx, c, vmid, uid)

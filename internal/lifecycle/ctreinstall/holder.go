@@ -90,7 +90,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		if err != nil {
-			doubt = fmt.Errorf("cannot check whether %s holds volumes of %s: %w", proxmox.NameGuest(guestconfig.KindContainer, r.VMID, r.Name, r.Node), guest, err)
+			doubt = fmt.Errorf("cannot check whether %s holds volumes of %s: %w", r.Describe(), guest, err)
 			continue
 		}
 		running, keeps := keepsVolumesOf(guest, config.Description())
@@ -142,7 +142,7 @@ func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) 
 			}
 			return err != nil || current.Name == name
 		}
-		return r.Name == name || beside[r.VMID].Name == name
+		return r.IsKnownAs(name) || beside[r.VMID].Name == name
 	}), err
 }
 

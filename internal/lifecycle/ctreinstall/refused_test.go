@@ -200,7 +200,7 @@ func awaitListedName(t *testing.T, c *proxmox.Client, name string, n int) {
 	for range 6000 {
 		resources, err := c.Cluster.Resources(t.Context(), "vm")
 		pvetest.NoError(t, err)
-		if of := slices.DeleteFunc(resources, func(r proxmox.Resource) bool { return r.Name != name }); len(of) == n {
+		if of := slices.DeleteFunc(resources, func(r proxmox.Resource) bool { return !r.IsKnownAs(name) }); len(of) == n {
 			return
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -418,7 +418,7 @@ func TestHolderIsFoundUnderStaleName(t *testing.T) {
 	destroyed(t, c, former)
 	holder := createTestHolder(t, clienttest.OnLab(t, lab), guest, map[string]string{"mp0": "local-lvm:1,mp=/a"})
 	c = clienttest.OnLab(t, lab)
-	if listed, _, err := c.View.Guest(t.Context(), holder.VMID); err != nil || listed.Name != "keeps-100" {
+	if listed, _, err := c.View.Guest(t.Context(), holder.VMID); err != nil || !listed.IsKnownAs("keeps-100") {
 		t.Fatalf("it is listed as %+v, %v", listed, err)
 	}
 	if held, err := MayHaveHolder(t.Context(), c, guest); err != nil || !held {

@@ -66,11 +66,12 @@ func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) er
 	return nil
 }
 
-// DestroyLeftCopies destroys the temporary clones that earlier runs left for a VM.
-func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+// DestroyLeftCopies destroys the temporary clones that earlier runs left for a VM. It returns the VMs on silent
+// nodes that may be one. They are no error, because nothing tells them from the other VMs there.
+func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (unknown []proxmox.Resource, _ error) {
 	resources, err := c.Cluster.Resources(c.RequireQuorum(ctx), "vm")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, r := range resources {
 		if r.Type != string(guestconfig.KindVM) || r.VMID == guest.VMID || !c.VMIDRange().Contains(r.VMID) {
@@ -78,7 +79,7 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 		}
 		clone := proxmox.Guest{Kind: guestconfig.KindVM, VMID: r.VMID, Node: r.Node, UID: records.TemplateCopyUID(guest.UID)}
 		if err := lifecycle.FinishDestroy(ctx, c, clone, r); err != nil {
-			return fmt.Errorf("destroy the temporary clone, VM %d: %w", clone.VMID, err)
+			return nil, fmt.Errorf("destroy the temporary clone, VM %d: %w", clone.VMID, err)
 		}
 		if named, err := lifecycle.MayBeNamed(ctx, c, r, records.TemplateCopyName(guest.VMID)); err == nil && !named {
 			continue
@@ -86,17 +87,26 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 		seen, err := lifecycle.AwaitSettled(ctx, c, clone, r.Node)
 		switch {
 		case err != nil:
-			return err
+			return nil, err
 		case seen.Ownership().Owned():
 			clone.Node = seen.Node()
 			if err := DestroyCopy(ctx, c, clone); err != nil {
-				return err
+				return nil, err
 			}
-		case seen.Ownership() == proxmox.Unreachable && r.Name == records.TemplateCopyName(guest.VMID):
-			return fmt.Errorf("destroy the temporary clone: %w", c.Gate.Refusal(clone, seen))
+		case seen.Ownership() == proxmox.Unreachable && r.IsKnownAs(records.TemplateCopyName(guest.VMID)):
+			return nil, fmt.Errorf("destroy the temporary clone: %w", c.Gate.Refusal(clone, seen))
+		case seen.Ownership() == proxmox.Unreachable && mayBeCopy(r, guest):
+			unknown = append(unknown, r)
 		}
 	}
-	return nil
+	return unknown, nil
+}
+
+// mayBeCopy reports whether a listed VM may be a guest's temporary clone, which joins neither HA nor a group.
+func mayBeCopy(listed proxmox.Resource, guest proxmox.Guest) bool {
+	_, tags := records.SplitTags(listed.Tags)
+	hasJoined := listed.HAState != "" || tags.Group != "" || tags.AntiAffinity != ""
+	return !hasJoined && listed.MayBeNamed(records.TemplateCopyName(guest.VMID))
 }
 
 // RecordCopy writes the swap record before the temporary clone is created, and reports whether any

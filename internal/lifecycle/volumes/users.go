@@ -133,7 +133,7 @@ func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, rea
 				users[i] = user
 				return nil
 			}
-			err = fmt.Errorf("cannot check whether %s uses %s: %w", proxmox.NameGuest(guestconfig.Kind(guest.Type), guest.VMID, guest.Name, guest.Node), volid, err)
+			err = fmt.Errorf("cannot check whether %s uses %s: %w", guest.Describe(), volid, err)
 			if apierrors.IsUnavailable(err) {
 				unchecked[i] = &proxmox.UncheckedVMsError{Err: err}
 				return nil

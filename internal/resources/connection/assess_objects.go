@@ -153,16 +153,17 @@ func (a *assessment) checkTemplate(ctx context.Context, vmid int, guests []proxm
 			return unknown, fmt.Sprintf("the token cannot see it: checking requires VM.Audit on /vms/%d", vmid)
 		}
 	}
-	guest, err := guests[i], error(nil)
-	if !guest.Template {
-		guest, err = a.client.View.Current(ctx, guest)
+	var err error
+	guest, isKnown := guests[i].Reported()
+	if !isKnown || !guest.Template {
+		guest, err = a.client.View.Current(ctx, guests[i])
 	}
 	switch {
 	case err != nil:
 		return unknown, guests[i].Node + ": " + whyUnlisted("guests", err)
 	case guest.Type != string(guestconfig.KindVM):
 		return unmet, fmt.Sprintf("%q is a container", guest.Name)
-	case !bool(guest.Template):
+	case !guest.Template:
 		return unmet, fmt.Sprintf("%q is a VM, not a template: convert it with `qm template %d`", guest.Name, vmid)
 	}
 	return met, ""

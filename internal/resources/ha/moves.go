@@ -165,7 +165,7 @@ func (c *cluster) describe(moves map[int][]string) string {
 	for _, vmid := range slices.Sorted(maps.Keys(moves)) {
 		name, how := fmt.Sprint("guest ", vmid), ""
 		if guest, visible := c.listed[vmid]; visible {
-			name, how = proxmox.NameGuest(guestconfig.Kind(guest.Type), vmid, guest.Name, guest.Node), "; it keeps running"
+			name, how = guest.Describe(), "; it keeps running"
 			if guestconfig.Kind(guest.Type) == guestconfig.KindContainer {
 				how = "; it restarts"
 			}

@@ -22,10 +22,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if d == nil || !checkHeldSurvive(ctx, d, resp.Private) {
 		return
 	}
-	knowsOfCopies := vmmodel.LoadReinstalls(ctx, req.Private, d.Diags).Saved.Copies
-	d.BeforeDelete = &cleanup{Deletion: d, copiesAreGone: knowsOfCopies}
-	if knowsOfCopies {
-		if err := vmreinstall.DestroyLeftCopies(ctx, d.Client, vmmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags)); err != nil {
+	saved := vmmodel.LoadReinstalls(ctx, req.Private, d.Diags).Saved
+	d.BeforeDelete = &cleanup{Deletion: d, copiesAreGone: saved.Copies}
+	if saved.Copies {
+		if err := destroyLeftCopies(ctx, d.Client, vmmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags), saved.Swapped, d.Diags); err != nil {
 			explain.AddError(d.Diags, "destroy "+vmmodel.Kind.Describe(d.State), err)
 			return
 		}
@@ -44,6 +44,8 @@ type cleanup struct {
 	snapshots *volumes.HeldSnapshots
 	// hasCopies is set if a killed reinstall has recorded a temporary clone, which no refresh has seen.
 	hasCopies, copiesAreGone bool
+	// isSwapped is set if that reinstall has swapped its disks in.
+	isSwapped bool
 }
 
 // IsDue implements [lifecycle.Preparation].
@@ -55,6 +57,7 @@ func (c *cleanup) IsDue(ctx context.Context, config *guestconfig.Config) bool {
 	}
 	swap, _ := vmreinstall.SwapOf(config)
 	c.hasCopies = swap.Copies && !c.copiesAreGone
+	c.isSwapped = c.hasCopies && swap.Swapped(config)
 	return c.hasCopies || !c.snapshots.IsEmpty()
 }
 
@@ -65,7 +68,7 @@ func (c *cleanup) Run(ctx context.Context, guest proxmox.Guest) {
 	}
 	if c.hasCopies {
 		explain.AddWarningAs(c.Diags, "Cannot destroy the temporary clone of a reinstall",
-			"destroy "+records.TemplateCopyName(guest.VMID)+", which you can delete in Proxmox VE", vmreinstall.DestroyLeftCopies(ctx, c.Client, guest))
+			"destroy "+records.TemplateCopyName(guest.VMID)+", which you can delete in Proxmox VE", destroyLeftCopies(ctx, c.Client, guest, c.isSwapped, c.Diags))
 	}
 }
 

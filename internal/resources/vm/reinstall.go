@@ -35,7 +35,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	}
 	begun, resumed := vmreinstall.SwapOf(config)
 	if begun.Copies {
-		if err := vmreinstall.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
+		if err := destroyLeftCopies(ctx, a.Client, a.Guest, begun.Swapped(config), a.Diags); err != nil {
 			return err
 		}
 	}

@@ -46,7 +46,7 @@ func (a *vmApply) unstageEarlier(ctx context.Context) error {
 		return nil
 	}
 	if begun.Copies {
-		if err := vmreinstall.DestroyLeftCopies(ctx, a.Client, a.Guest); err != nil {
+		if err := destroyLeftCopies(ctx, a.Client, a.Guest, false, a.Diags); err != nil {
 			return err
 		}
 	}

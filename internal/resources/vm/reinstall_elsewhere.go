@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
 
@@ -42,4 +46,22 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 		return err
 	}
 	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks, a.configuredSlots())
+}
+
+// destroyLeftCopies destroys the temporary clones of earlier runs, and warns if a silent node may have one. A reinstall
+// that has swapped its disks in has destroyed its clone before.
+func destroyLeftCopies(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, isSwapped bool, diags *diag.Diagnostics) error {
+	unknown, err := vmreinstall.DestroyLeftCopies(ctx, client, guest)
+	if len(unknown) == 0 || isSwapped {
+		return err
+	}
+	var names []string
+	for _, each := range unknown {
+		names = append(names, each.Describe())
+	}
+	diags.AddWarning("The temporary clone of a reinstall may be left",
+		fmt.Sprintf("An unfinished reinstall of VM %d may have left a temporary clone on a node that does not respond. "+
+			"When the node is back, delete the VM named %s in Proxmox VE, if it is one of these:\n%s",
+			guest.VMID, records.TemplateCopyName(guest.VMID), losses.Bullets(names)))
+	return err
 }

@@ -155,7 +155,10 @@ func Candidates(readers []GuestReader, item func(context.Context, Guest) (*Item,
 }
 
 func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) (Guest, bool, error) {
-	guest := Guest{VMID: r.VMID, Kind: guestconfig.Kind(r.Type), Node: r.Node, Name: r.Name}
+	guest := Guest{VMID: r.VMID, Kind: guestconfig.Kind(r.Type), Node: r.Node}
+	if reported, isKnown := r.Reported(); isKnown {
+		guest.Name = reported.Name
+	}
 	config, err := client.Pending(ctx, guest.Kind, r.Node, r.VMID)
 	if apierrors.IsNotFound(err) {
 		return guest, false, nil
