@@ -62,6 +62,13 @@ var causes = []cause{
 			return names(c.text, v) && c.anyGuest(func(g *guest) bool { return g.vmid != v.VMID && g.refersTo(v) })
 		})
 	}),
+	because(`^The seed (\S+) is in use`, func(c complaint) bool {
+		isSeed := func(drive string) bool { return volumeIn(drive) == c.match[1] }
+		return c.anyGuest(func(g *guest) bool {
+			_, isUnmanaged := c.unmanaged[g.vmid]
+			return isUnmanaged && slices.ContainsFunc(slices.Collect(maps.Values(g.config)), isSeed)
+		})
+	}),
 	because(`HA resource is in the error state`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["ha"] != "" }),
 	because(`until you delete the snapshots`, func(c complaint) bool { return c.guest != nil && len(c.guest.snapshots) > 0 }),
 	because(`qm cloudinit update`, func(c complaint) bool {
