@@ -1,6 +1,8 @@
 package pvelab
 
 import (
+	"cmp"
+
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 )
 
@@ -11,6 +13,8 @@ import (
 type ctLink struct {
 	families [2]ctAddressing
 	trunks   string
+	// mtu is 0 for the bridge's, which a hotplugged interface gets whatever is configured.
+	mtu int64
 }
 
 // ctAddressing is what looks after the address of one family.
@@ -24,7 +28,7 @@ var addressProperties = [2]string{"ip", "ip6"}
 
 // linkAtStart returns how an interface works after a start.
 func linkAtStart(p guestconf.Props) ctLink {
-	link := ctLink{trunks: p["trunks"]}
+	link := ctLink{trunks: p["trunks"], mtu: parseCount(p["mtu"])}
 	for i, name := range addressProperties {
 		if p["host-managed"] == "1" {
 			link.families[i].byNode = p[name] != "" && p[name] != "manual"
@@ -87,7 +91,10 @@ func (l *Lab) AwaitingStart(vmid int) (keys []string) {
 			keys = append(keys, "hostname")
 		}
 		for _, slot := range sortedKeys(g.run.links) {
-			if g.conf[slot] != "" && g.link(slot) != linkAtStart(guestconf.ParseProps(g.conf[slot], "")) {
+			nic := guestconf.ParseProps(g.conf[slot], "")
+			now, started, ofBridge := g.link(slot), linkAtStart(nic), l.nodes[g.node].network.mtuOf(nic["bridge"], 0)
+			now.mtu, started.mtu = cmp.Or(now.mtu, ofBridge), cmp.Or(started.mtu, ofBridge)
+			if g.conf[slot] != "" && now != started {
 				keys = append(keys, slot)
 			}
 		}

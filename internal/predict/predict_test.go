@@ -63,7 +63,6 @@ func TestWriteToARunningGuest(t *testing.T) {
 		"a VLAN without hotplug":        {start: vm(yes, texts{"hotplug": "0"}), key: "net0", value: vmNIC + ",tag=5", disconnects: yes},
 		"an MTU":                        {start: vm(yes, nil), key: "net0", value: vmNIC + ",mtu=1400", disconnects: yes},
 		"an MTU without hotplug":        {start: vm(yes, texts{"hotplug": "disk"}), key: "net0", value: vmNIC + ",mtu=1400", pending: yes},
-		"a container's MTU":             {start: container(yes, nil), key: "net0", value: containerNIC + ",mtu=1400"},
 		"a container's first address":   {start: container(yes, nil), key: "net0", value: containerNIC + ",ip=192.0.2.5/24"},
 		"a container's address":         {start: container(yes, texts{"net0": containerNIC + ",ip=192.0.2.5/24"}), key: "net0", value: containerNIC + ",ip=192.0.2.6/24", disconnects: yes},
 		"a removed mount point":         {start: container(yes, nil), key: "mp0", pending: yes},
@@ -242,5 +241,21 @@ func TestDHCPIsStoredButWaitsForAStart(t *testing.T) {
 	got := predict.Apply(container(yes, nil), predict.Steps{Write: func(wanted *predict.Values) { wanted.Set("net0", dhcp) }})
 	if got.Pending["net0"] != yes || !got.Current.Get("net0").IsSame(dhcp) {
 		t.Errorf("net0 is %v with %v pending, want it stored and pending", got.Current.Get("net0"), got.Pending)
+	}
+}
+
+func TestAnMTUWaitsUnlessItIsTheDefault(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		mtu, standardBridge string
+		pending             predict.Fact
+	}{{"1400", "vmbr0", yes}, {"1500", "vmbr1", yes}, {"1500", "vmbr0", predict.No}} {
+		write := func(wanted *predict.Values) {
+			wanted.Set("net0", predict.Value{Text: containerNIC + ",mtu=" + test.mtu})
+		}
+		got := predict.Apply(container(yes, nil), predict.Steps{Write: write, StandardBridges: []string{test.standardBridge}})
+		if got.Pending["net0"] != test.pending || got.Disconnects() != predict.No {
+			t.Errorf("%+v: %v is pending, and %v disconnected", test, got.Pending, got.Disconnected)
+		}
 	}
 }

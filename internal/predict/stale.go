@@ -9,8 +9,8 @@ import (
 )
 
 // Proxmox VE stores some changes of a running container without putting them into effect, and does not list them as
-// pending. It sets the host name only at a start. It starts and stops no DHCP client inside the container, only its
-// own for a host-managed interface whose address changes. And it applies trunks only when it connects an interface.
+// pending. It sets the host name and an MTU only at a start. It starts and stops no DHCP client inside the container, only
+// its own for a host-managed interface whose address changes. And it applies trunks only when it connects an interface.
 
 // Stale has what a running container still works with in place of its configuration. Its entries are "hostname",
 // or a slot and a property, such as "net0.ip". Private state stores it, so their form never changes.
@@ -31,17 +31,17 @@ func (s Stale) Keys() (keys []string) {
 	return slices.Compact(keys)
 }
 
-// After returns what is stale once the configuration of the running container has changed.
-func (s Stale) After(before, after map[string]string) Stale {
+// After returns what is stale once the configuration of the running container has changed. See [Steps.StandardBridges].
+func (s Stale) After(before, after map[string]string, standardBridges []string) Stale {
 	next, was, is := Stale(maps.Collect(maps.All(s))), ValuesOf(before), ValuesOf(after)
 	for _, key := range is.Changed(was) {
-		next.write(key, was.Get(key), is.Get(key))
+		next.write(key, was.Get(key), is.Get(key), standardBridges)
 	}
 	return next
 }
 
 // write follows the change of one key, and reports whether the values were known well enough for that.
-func (s Stale) write(key string, before, after Value) (isCertain bool) {
+func (s Stale) write(key string, before, after Value, standardBridges []string) (isCertain bool) {
 	switch {
 	case key == hostnameKey:
 		was, knowsOld := before.Plain()
@@ -65,6 +65,8 @@ func (s Stale) write(key string, before, after Value) (isCertain bool) {
 		trunks = wanted
 	}
 	s.set(entry, trunks, wanted)
+	entry, wanted = key+".mtu", change.read(after, "mtu")
+	s.set(entry, change.mtuInEffect(s.inEffect(entry, change.read(before, "mtu")), wanted, standardBridges), wanted)
 	return !change.isOpen
 }
 
@@ -127,6 +129,25 @@ func (c *interfaceChange) addressingInEffect(family, former, wanted string) stri
 	return ""
 }
 
+// mtuInEffect returns the MTU that the interface has after the change, or "" for its bridge's. If that is the wanted
+// one, it has the same spelling.
+func (c *interfaceChange) mtuInEffect(former, wanted string, standardBridges []string) string {
+	if former != "" && c.changes("name", "hwaddr") {
+		former = ""
+	}
+	isStandard := func(mtu string, device Value) bool {
+		return mtu == "1500" || mtu == "" && slices.Contains(standardBridges, c.read(device, "bridge"))
+	}
+	first := c.before
+	if first.Exists() == No {
+		first = c.after
+	}
+	if former != wanted && isStandard(wanted, c.after) && isStandard(former, first) {
+		return wanted
+	}
+	return former
+}
+
 // staysStale tells whether a key of a running container still waits for a start after a write.
 func (r *run) staysStale(key string, before, after Value) Fact {
 	if !r.isUp || r.Kind != guestconfig.KindContainer {
@@ -136,6 +157,6 @@ func (r *run) staysStale(key string, before, after Value) Fact {
 	if r.GoesDown == No {
 		maps.Copy(stale, r.steps.Stale)
 	}
-	isCertain := stale.write(key, before, after)
+	isCertain := stale.write(key, before, after, r.steps.StandardBridges)
 	return Known(slices.Contains(stale.Keys(), key)).Unless(!isCertain)
 }

@@ -24,6 +24,8 @@ type Steps struct {
 	Write func(wanted *Values)
 	// Stale is what a running container has not taken of earlier writes.
 	Stale Stale
+	// StandardBridges are known to have the MTU 1500, so a container's interface on them has it by default.
+	StandardBridges []string
 	// Destroys are the slots whose volumes are deleted, and not detached, if Write removes them.
 	Destroys []string
 	// KeepsBootOrder is set if the apply takes back what Proxmox VE does to the boot order by itself. Otherwise a

@@ -17,8 +17,8 @@ func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitCha
 
 // RecordStale records what a running container does not take of a change from one configuration to another.
 func RecordStale(ctx context.Context, a *Apply, before, after map[string]string) {
-	if observeProcess(ctx, a, len(predict.Stale{}.After(before, after)) > 0) {
-		a.cloudInit.Stale = a.cloudInit.Stale.After(before, after)
+	if observeProcess(ctx, a, len(predict.Stale{}.After(before, after, a.Decided.StandardBridges)) > 0) {
+		a.cloudInit.Stale = a.cloudInit.Stale.After(before, after, a.Decided.StandardBridges)
 	}
 }
 

@@ -17,7 +17,8 @@ func (c *Change) steps(start predict.Guest) predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
 		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
-		Write: func(values *predict.Values) { c.WriteSettings(values, start.Running()) }, Stale: c.PendingCloudInit.Stale,
+		Write: func(values *predict.Values) { c.WriteSettings(values, start.Running()) },
+		Stale: c.PendingCloudInit.Stale, StandardBridges: c.Decided.StandardBridges,
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)

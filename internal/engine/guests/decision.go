@@ -44,6 +44,8 @@ type Decision struct {
 	// that a change which somebody makes after the plan causes no reboot.
 	Restarts    bool
 	RestartsFor []string
+	// StandardBridges are those of a container's bridges that are known to have the MTU 1500.
+	StandardBridges []string `json:",omitempty"`
 	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not.
 	WarnsOfPending bool
 	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
@@ -89,7 +91,7 @@ const (
 
 // Clone returns a decision that shares no list or map with this one.
 func (d Decision) Clone() Decision {
-	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags} {
+	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges} {
 		*list = slices.Clone(*list)
 	}
 	d.StorageMap = maps.Clone(d.StorageMap)

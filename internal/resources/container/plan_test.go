@@ -81,6 +81,7 @@ func TestInvalidConfigIsRejectedAtPlan(t *testing.T) {
 		"a volume without size":    {mounted(object{"size_gib": nil}), "mount_points.mp0.size_gib", "needs a size"},
 		"a volume without storage": {mounted(object{"storage": nil}), "mount_points.mp0.storage", "needs a storage"},
 		"rootfs without storage":   {object{"root_volume": nil}, "root_volume", "No storage is configured for the root volume"},
+		"rootfs with only a size":  {object{"root_volume": object{"size_gib": 2}}, "root_volume", "No storage is configured for the root volume"},
 		"no node":                  {object{"node": nil}, "node", "No node is configured"},
 		"no such node":             {object{"node": "pve9"}, "node", "There is no node pve9"},
 		"vmid out of range":        {object{"vmid": 100}, "vmid", "vmid 100 is outside the provider's VMID range"},

@@ -95,15 +95,13 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	isNewToGuest := hasOtherInstance && after.instance != before.booted // A change may be taken back before a boot.
 	keepsRunning := before.running && after.running && wentDown.IsZero()
 	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
-	// Proxmox VE does not list these as pending: a container's MTU is only stored, and cloud-init reads its drive at boot.
-	mtu := setting{"net1", "mtu"}
-	hasOtherMTU := before.kind == "lxc" && mtu.in(before) != mtu.in(after) && before.config[mtu.key] != "" && after.config[mtu.key] != ""
+	// Proxmox VE does not list these as pending: some changes of a container are only stored, and cloud-init reads its drive at boot.
 	awaiting := r.lab.AwaitingStart(after.vmid)
 	if s.block["boot_order"] != nil && after.config["boot"] != after.current["boot"] {
 		awaiting = append(awaiting, "boot")
 	}
 	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
-	hasUnlisted := hasOtherMTU || len(awaiting) > 0 || after.instance != before.instance
+	hasUnlisted := len(awaiting) > 0 || after.instance != before.instance
 
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
@@ -114,7 +112,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
-			keepsRunning && isFinished && (hasNewPending || isNewToGuest || hasOtherMTU),
+			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
 		},
 		reinstallation.name: exactly(isReinstalled),
 		deletion.name:       r.deletionOf(s, before),

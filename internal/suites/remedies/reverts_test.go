@@ -174,6 +174,21 @@ func TestThePlanNamesWhatAGuestLosesOfItsSource(t *testing.T) {
 	story(t, vm, omit("template"), stopped, applied("disks", template.config["disks"]), omit("disks"), announces("stays although its entry is deleted"), ends, stores("scsi0", ".+"), destroy)
 }
 
+func TestACreationNamesTheTagsThatItDeletes(t *testing.T) {
+	t.Parallel()
+	const says = "does not inherit the tags backup"
+	edited, ways := do(later, set("tags", list{"web"}), planSays(says)), either(do(set("tags", list{"web", "backup"}), isNotTold(says)))
+	follow(t, vm, []remedy{{says, do(templateHas(params{"tags": "backup"}), edited), ways}})
+	follow(t, container, []remedy{{says, do(clonedContainer, inPVE(http.MethodPut, "/nodes/pve1/lxc/8000/config", params{"tags": "backup"}), edited), ways}})
+}
+
+func TestACloneKeepsTheVersionOfItsTPM(t *testing.T) {
+	t.Parallel()
+	const says = "Cannot change the version of an inherited TPM"
+	source := func(u *user) { u.another(template, set("tpm", object{"version": "v1.2", "storage": "local-lvm"})) }
+	follow(t, vm, []remedy{{says, do(source, later, set("template", 9100, "tpm.version", "v2.0"), planSays(says)), either(omit("tpm.version"))}})
+}
+
 func TestADefaultIsWrittenWhereItDoesNotApply(t *testing.T) {
 	t.Parallel()
 	story(t, vm, templateHas(params{"delete": "cpu"}), applied("reboot", "auto"), later,
@@ -204,6 +219,9 @@ func TestAContainerWaitsForARestart(t *testing.T) {
 		"renamed":       {dhcp, set("network.net0.name", "lan"), "net0"},
 		"new interface": {static, set("network.net1", object{"bridge": "vmbr0", "ipv4": object{"method": "dhcp"}}), "net1"},
 		"trunks":        {static, set("network.net0.trunks", list{"10"}), "net0"},
+		"MTU":           {static, set("network.net0.mtu", 1400), "net0"},
+		"MTU removed":   {set("network.net0.mtu", 1400), omit("network.net0.mtu"), "net0"},
+		"new with MTU":  {static, set("network.net1", object{"bridge": "vmbr0", "mtu": 1400}), "net1"},
 		"host-managed":  {dhcp, set("network.net0.host_managed", true), "net0"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -212,6 +230,8 @@ func TestAContainerWaitsForARestart(t *testing.T) {
 			story(t, container, edited, planSays(pending), appliesQuietly, awaits(test.key), announces(), restarts)
 		})
 	}
+	story(t, container, static, set("reboot", "auto"), reverts(do(set("network.net0.mtu", 1500), announces()), announces()), awaits())
+	story(t, container, static, reverts(set("network.net0.mtu", 1400), announces()), awaits())
 	toDHCP := do(static, apply, later, dhcp, planSays("no address from DHCP until"), apply, has("ipv4_address", "<nil>"))
 	story(t, container, toDHCP, static, isNotTold(pending), ends, awaits())
 	story(t, container, toDHCP, post("status/reboot", nil), later, awaits(), has("ipv4_address", "."))

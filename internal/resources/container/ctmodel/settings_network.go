@@ -62,7 +62,7 @@ var NetworkGroup = &settings.Group{
 			Doc: "The rate limit in MB per second. Defaults to unlimited.",
 		},
 		{
-			Name: "mtu", Live: settings.AtRestartUnlisted, Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},
+			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},
 			Doc: "The MTU in bytes. Defaults to the bridge's MTU.",
 		},
 		{

@@ -28,7 +28,9 @@ func checkSystemSource(_ context.Context, c *guestplan.Change, f *guestplan.Find
 	if template := c.Plan.Values["template"]; c.RunsReinstall && !template.IsUnknown() && settings.TextOf(template) == "" {
 		f.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container is a clone, or the state does not record its OS template. Set template.")
 	}
-	if c.Creates() && !inherits(c.Config) && settings.IsNull(c.Config.Values["root_volume"]) && c.Defaults.Storage == "" {
+	root := c.Config.Values["root_volume"]
+	lacksStorage := !settings.IsUnknown(root) && settings.IsNull(settings.Field(root, "storage")) && c.Defaults.Storage == ""
+	if c.Creates() && !inherits(c.Config) && lacksStorage {
 		f.AddAttributeError(settings.At("root_volume"), "No storage is configured for the root volume",
 			"Set root_volume.storage, or the provider's defaults.storage.")
 	}

@@ -65,6 +65,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	}
 	d.planTemplateVolumes()
 	d.PlanReverts(ctx)
+	d.planStandardBridges(ctx)
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planUndo(ctx)

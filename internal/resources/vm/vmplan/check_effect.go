@@ -102,14 +102,19 @@ func (v *vmFacts) warnOfKeptMachineVersion(_ context.Context, c *guestplan.Chang
 		fmt.Sprintf("%s has the machine type %s, and %s matches any version. Configure that version or a newer one. %s", c.Kind.Describe(c.State), planned, wanted, alternative))
 }
 
-// warnOfInheritedVolumes warns of settings that count only when a volume is created, if a new VM copies that
-// volume from its template or backup.
-func warnOfInheritedVolumes(c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config) {
+// checkInheritedVolumes warns of settings that count only when a volume is created, if a new VM copies that
+// volume from its template or backup. PVE stores those of an EFI disk, but rejects another TPM version.
+func checkInheritedVolumes(c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config) {
 	c.EachChange(func(s *settings.Setting, at path.Path, _, inherited attr.Value) {
-		if s.Fixed && settings.IsKnown(inherited) {
-			f.AddAttributeWarning(at, fmt.Sprintf("%s does not change an inherited volume", at.String()),
-				fmt.Sprintf("The VM gets a copy of the volume of %s, which was created with %s = %s. Remove the attribute, or use a source that has this value or no such volume.",
-					origin(source), s.Name, inherited))
+		if !s.Fixed || !settings.IsKnown(inherited) {
+			return
 		}
+		detail := fmt.Sprintf("The VM gets a copy of the volume of %s, which was created with %s = %s. Remove the attribute, or use a source that has this value or no such volume.",
+			origin(source), s.Name, inherited)
+		if at.ParentPath().Equal(settings.At("tpm")) {
+			f.AddAttributeError(at, "Cannot change the version of an inherited TPM", detail)
+			return
+		}
+		f.AddAttributeWarning(at, fmt.Sprintf("%s does not change an inherited volume", at.String()), detail)
 	})
 }

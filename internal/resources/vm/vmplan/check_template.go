@@ -114,7 +114,7 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 func checkInherited(c *guestplan.Change, f *guestplan.Findings) {
 	template := c.Inherited
 	if !c.AwaitsTemplate("template") {
-		warnOfInheritedVolumes(c, f, template)
+		checkInheritedVolumes(c, f, template)
 	}
 	checkBootDisk(c, f, template)
 	checkTemplateDrives(c, f, template)
