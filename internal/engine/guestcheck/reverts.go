@@ -15,11 +15,8 @@ import (
 )
 
 // Reverts warns where an update leaves a guest that differs from a new one with the same configuration, and of the
-// tags that an update or a creation deletes without showing them.
+// tags that it deletes without showing them.
 func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if c.Creates() && !c.AwaitsTemplate(c.Kind.SourceAttribute) {
-		warnOfDeletedTags(c, f)
-	}
 	if !c.UpdatesInPlace() {
 		return
 	}
@@ -82,13 +79,9 @@ func warnOfDeletedTags(c *guestplan.Change, f *guestplan.Findings) {
 	}
 	listed := guests.InLowerCase(planned)
 	deleted := slices.DeleteFunc(settings.ItemsOf(settings.Field(c.Actual, guests.TagsName)), func(tag string) bool { return slices.Contains(listed, strings.ToLower(tag)) })
-	loss := c.Kind.Describe(c.State) + " loses the tags"
-	if c.Creates() {
-		loss = fmt.Sprintf("The new %s does not inherit the tags", c.Kind)
-	}
 	if f.DeletedTags = guests.InLowerCase(settings.TextSetOf(deleted...)); len(deleted) > 0 {
 		f.AddAttributeWarning(settings.At(guests.TagsName), "Tags that were not configured are removed",
-			fmt.Sprintf("%s %s. To keep them, add them to tags.", loss, strings.Join(deleted, ", ")))
+			fmt.Sprintf("%s loses the tags %s. To keep them, add them to tags.", c.Kind.Describe(c.State), strings.Join(deleted, ", ")))
 	}
 }
 

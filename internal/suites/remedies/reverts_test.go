@@ -174,14 +174,6 @@ func TestThePlanNamesWhatAGuestLosesOfItsSource(t *testing.T) {
 	story(t, vm, omit("template"), stopped, applied("disks", template.config["disks"]), omit("disks"), announces("stays although its entry is deleted"), ends, stores("scsi0", ".+"), destroy)
 }
 
-func TestACreationNamesTheTagsThatItDeletes(t *testing.T) {
-	t.Parallel()
-	const says = "does not inherit the tags backup"
-	edited, ways := do(later, set("tags", list{"web"}), planSays(says)), either(do(set("tags", list{"web", "backup"}), isNotTold(says)))
-	follow(t, vm, []remedy{{says, do(templateHas(params{"tags": "backup"}), edited), ways}})
-	follow(t, container, []remedy{{says, do(clonedContainer, inPVE(http.MethodPut, "/nodes/pve1/lxc/8000/config", params{"tags": "backup"}), edited), ways}})
-}
-
 func TestACloneKeepsTheVersionOfItsTPM(t *testing.T) {
 	t.Parallel()
 	const says = "Cannot change the version of an inherited TPM"
