@@ -118,6 +118,11 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	if a.Configured || a.isNew() {
 		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasReturning(a.Managed), a.Diags)
 	}
+	if a.Configured && len(a.Decided.DiskStorages) > 0 {
+		guests.PrivateDiskStorages.Set(ctx, a.Private, a.Decided.DiskStorages, a.Diags)
+	} else if a.Configured {
+		guests.PrivateDiskStorages.Drop(ctx, a.Private, a.Diags)
+	}
 	if a.task.IsZero() {
 		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)
 	} else {

@@ -46,6 +46,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 		return create(g, slot, settings.Fields(planned))
 	}}
 	w.IsNew, w.Baseline, w.Running = a.IsAsCopied(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
+	w.Storages = a.Decided.DiskStorages
 	if a.changesOnly() {
 		w.Unchanged = maps.Clone(a.unchanged)
 		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })

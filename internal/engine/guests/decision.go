@@ -46,6 +46,8 @@ type Decision struct {
 	RestartsFor []string
 	// StandardBridges are those of a container's bridges that are known to have the MTU 1500.
 	StandardBridges []string `json:",omitempty"`
+	// DiskStorages is [settings.Writer.Storages].
+	DiskStorages map[string]settings.DiskStorage `json:",omitempty"`
 	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not.
 	WarnsOfPending bool
 	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
@@ -94,7 +96,7 @@ func (d Decision) Clone() Decision {
 	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges} {
 		*list = slices.Clone(*list)
 	}
-	d.StorageMap = maps.Clone(d.StorageMap)
+	d.StorageMap, d.DiskStorages = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages)
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
 	d.Baseline = d.Baseline.Clone()
 	return d

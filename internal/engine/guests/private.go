@@ -49,6 +49,9 @@ const (
 	// configuration. Early releases planned nothing for the removal of one, so their states may list a bridge as
 	// applied that has not been configured for a long time.
 	PrivateReturns tfbase.PrivateKey[bool] = "returns"
+	// PrivateDiskStorages contains [Decision.DiskStorages] of the last apply, so that the refresh and the plan know
+	// without a call which configured defaults it has left out.
+	PrivateDiskStorages tfbase.PrivateKey[map[string]settings.DiskStorage] = "disk_storages"
 	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
 	// Nothing writes them, and [AppliedIn] reads them.
 	privateApplied tfbase.PrivateKey[[]string] = "applied"

@@ -148,7 +148,7 @@ func (f *Refresh) isBeingCreated() bool {
 // Read returns the refreshed state for the attributes that VMs and containers share.
 func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state, config := f.State.Clone(), f.Inspection.Config
-	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing}
+	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing, Storages: PrivateDiskStorages.Get(ctx, f.Private, f.Diags)}
 	if f.Importing {
 		r.Purpose = settings.Importing
 		OmitStaleIPConfigs(r.Values)

@@ -17,6 +17,28 @@ type Surroundings struct {
 	Get func(key string) string
 }
 
+// StorageType is the key for which [Surroundings.Get] returns the type of the storage that the setting's disk is on,
+// or "" if that is not known. It is not known for a removed setting, which would otherwise stay in the guest, and
+// follow the disk to a storage with another default.
+const StorageType = "(storage type)"
+
+// DiskStorage is the storage that a disk is on after an apply.
+type DiskStorage struct {
+	Name string `json:"name"`
+	// Type is [predict.Unnamed] if the plan cannot tell which defaults the disk will have.
+	Type string `json:"type"`
+	// PriorType is the type before that apply.
+	PriorType string `json:"prior_type"`
+}
+
+// storageTypeOf returns the [StorageType] of a slot.
+func (w *Writer) storageTypeOf(slot string) string {
+	if w.predicted == nil && w.Storages[slot].Type == predict.Unnamed {
+		return ""
+	}
+	return w.Storages[slot].Type
+}
+
 // isImplied tells whether a text means the same as omitting the setting, and returns the other keys which decide that.
 func (t target) isImplied(text string, values predict.Values) (holds predict.Fact, inputs []string) {
 	s := t.row
@@ -27,6 +49,9 @@ func (t target) isImplied(text string, values predict.Values) (holds predict.Fac
 	isOpen := false
 	get := func(key string) string {
 		other, isKnown := values.Get(key).Plain()
+		if key == StorageType {
+			other, isKnown = t.storageType, t.storageType != predict.Unnamed
+		}
 		inputs, isOpen = append(inputs, key), isOpen || !isKnown
 		return other
 	}
@@ -108,12 +133,13 @@ func (w *Writer) keepMeaning(to target) {
 		return
 	}
 	w.dependents = append(w.dependents, func(start predict.Values) {
-		now := w.values()
-		was, inputs := to.isImplied(to.text, start)
+		now, prior := w.values(), to
+		prior.storageType = w.Storages[to.key].PriorType
+		was, inputs := prior.isImplied(to.text, start)
 		is, _ := to.isImplied(to.text, now)
 		hasChanged := func(key string) bool { return !now.Get(key).IsSame(start.Get(key)) }
 		switch {
-		case was == predict.No, is == predict.Yes, !slices.ContainsFunc(inputs, hasChanged):
+		case was == predict.No, is == predict.Yes, was == predict.Maybe && !slices.ContainsFunc(inputs, hasChanged):
 			return
 		case now.Get(to.key).Open: // The state does not tell whether it was left out.
 			w.predictSetting(to.row, to.key, false)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
@@ -15,6 +16,8 @@ type Reader struct {
 	Purpose purpose
 	// Filled also reads the values that PVE assigns itself, even if they are not configured.
 	Filled bool
+	// Storages is [Writer.Storages] of the last apply.
+	Storages map[string]DiskStorage
 	// problems are the errors for values that could not be parsed.
 	problems []error
 }
@@ -160,7 +163,12 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 
 // implies reports whether a setting that the configuration omits has a value because of other settings.
 func (r *Reader) implies(s *Setting, slotKey string, value attr.Value) bool {
-	get := func(key string) string { return r.Values[key] }
+	get := func(key string) string {
+		if storage := r.Storages[slotKey]; key == StorageType && strings.HasPrefix(r.Values[slotKey], storage.Name+":") {
+			return storage.Type
+		}
+		return r.Values[key]
+	}
 	return s.Implied != nil && s.Implied(s.Form.Print(value), Surroundings{Own: get(s.keyIn(slotKey)), Get: get})
 }
 

@@ -27,6 +27,8 @@ type Writer struct {
 	Actual, Desired map[string]string
 	// Running has the values in effect of the keys with a pending change. It is "" for one that is not set.
 	Running map[string]string
+	// Storages has, by slot, the storages on which the defaults of disks depend.
+	Storages map[string]DiskStorage
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
@@ -167,7 +169,7 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	}
 	to := target{row: s, at: at, key: s.keyIn(slotKey)}
 	if !IsNull(config) && IsKnown(planned) {
-		to.text = s.Form.Print(planned)
+		to.text, to.storageType = s.Form.Print(planned), w.storageTypeOf(to.key)
 	}
 	switch {
 	case w.Unchanged.Has(at):
@@ -194,6 +196,8 @@ type target struct {
 	row       *Setting
 	at        path.Path
 	key, text string
+	// storageType is the value of [StorageType].
+	storageType string
 	// isExact is set if a more specific value does not do in place of the text.
 	isExact bool
 }

@@ -367,7 +367,8 @@ func Differences(t *testing.T, config, before o, real, template map[string]strin
 	}
 	var differences []string
 	vmsettings.Table.EachIn(path.Empty(), given, given, found, func(s *settings.Setting, at path.Path, want, got attr.Value) {
-		if s.Source == settings.Local || same(s, want, got) || settings.IsNull(got) && isImplied(s, want) {
+		spellsOutAIO := before != nil && s.Name == "aio" && settings.TextOf(want) == "io_uring" // The default of all storages here.
+		if s.Source == settings.Local || same(s, want, got) || settings.IsNull(got) && (isImplied(s, want) || spellsOutAIO) {
 			return
 		}
 		differences = append(differences, fmt.Sprintf("%s is %v, want the configured %s", at, got, want))

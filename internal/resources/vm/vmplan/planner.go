@@ -77,6 +77,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 	p.trackNamedMachine(ctx, p.req, p.resp)
 	p.keepsPassword = keepsImportedPassword(ctx, p.Config, p.Applied, p.req.Private, p.Diags)
 	p.fill(ctx)
+	p.planDiskStorages(ctx, guests.PrivateDiskStorages.Get(ctx, p.req.Private, p.Diags))
 	p.recordAttaches(ctx, p.resp)
 	if len(p.Replaces) == 0 {
 		p.planMovedHeld()

@@ -59,7 +59,7 @@ var DisksGroup = &settings.Group{
 			Doc:  "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`.",
 		},
 		{
-			Name: "aio", Place: settings.Prop{Name: "aio"}, Form: settings.Choice("native", "threads", "io_uring"),
+			Name: "aio", Implied: impliedAIO, Place: settings.Prop{Name: "aio"}, Form: settings.Choice("native", "threads", "io_uring"),
 			Doc: "The asynchronous I/O mode: `io_uring`, `native` or `threads`. If omitted, PVE decides by the storage.",
 		},
 		{

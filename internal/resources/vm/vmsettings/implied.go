@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -59,9 +61,31 @@ func impliedCloudInitType(text string, vm settings.Surroundings) bool {
 	return text == "nocloud" && !isWindows(vm) || text == "configdrive2" && isWindows(vm)
 }
 
-// impliedCache does not hold on Btrfs, where a disk uses the page cache. A raw file may be there, and so may a new volume.
+// impliedCache does not hold on Btrfs, where a disk uses the page cache. If the storage is not known, a raw file may
+// be there, and so may a new volume.
 func impliedCache(text string, disk settings.Surroundings) bool {
-	return text == "none" && !strings.HasSuffix(codec.VolumeIn(disk.Own), ".raw") && !codec.RequestsVolume(disk.Own)
+	if text != "none" {
+		return false
+	}
+	if storageType := disk.Get(settings.StorageType); storageType != "" {
+		return storageType != "btrfs"
+	}
+	return !strings.HasSuffix(codec.VolumeIn(disk.Own), ".raw") && !codec.RequestsVolume(disk.Own)
+}
+
+// impliedAIO does not hold for a cached disk on Ceph, whose default changes with the storage's option krbd.
+func impliedAIO(text string, disk settings.Surroundings) bool {
+	cache, _ := settings.Prop{Name: "cache"}.Get(disk.Own)
+	isDirect := slices.Contains([]string{"", "none", "directsync"}, cache)
+	switch storageType := disk.Get(settings.StorageType); {
+	case storageType == "", storageType == predict.Unnamed, storageType == "rbd" && !isDirect:
+		return false
+	case !proxmox.FeaturesOf(storageType).NoIOUring:
+		return text == "io_uring"
+	case isDirect:
+		return text == "native"
+	}
+	return text == "threads"
 }
 
 func impliedZeroDetection(text string, _ settings.Surroundings) bool { return text == "1" }
