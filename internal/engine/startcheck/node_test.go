@@ -102,8 +102,8 @@ func TestJumboFramesOnOtherBridges(t *testing.T) {
 	for _, version := range []string{"8.4", "9.2"} {
 		lab := newLab(t, version)
 		for _, bridge := range []byhand.Params{
-			{"iface": "vmbr7", "type": "bridge", "bridge_vlan_aware": 1, "mtu": 9000},
-			{"iface": "vmbr8", "type": "OVSBridge", "mtu": 9000},
+			{"iface": "vmbr7", "type": "bridge", "bridge_vlan_aware": 1, "mtu": 9000, "autostart": 1},
+			{"iface": "vmbr8", "type": "OVSBridge", "mtu": 9000, "autostart": 1},
 		} {
 			protocol.Must(t, lab.Hand.Call(t.Context(), "POST", "/nodes/pve1/network", bridge, nil))
 			protocol.Must(t, lab.Hand.Task(t.Context(), "PUT", "/nodes/pve1/network", nil))
