@@ -70,7 +70,7 @@ func TestPoolOfTheSameRun(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	pooled := config(block{"pool": "web"})
-	d.wantPlanError(t, pooled, `There is no pool "web"`, "pool = proxmox_pool.web.name")
+	d.wantPlanError(t, pooled, `There is no pool "web"`, "refer to its resource")
 	if plan, diagnostics := d.Plan(t, config(block{"pool": protocol.Unknown})); plan == nil {
 		t.Errorf("the plan rejects an unknown pool value: %s", diagnostics)
 	}

@@ -178,7 +178,9 @@ func TestVMWhoseStorageWasDestroyedFirstKeepsTrackOfItsDisk(t *testing.T) {
 		lab.Restart(t)
 		first, second := storage.Save(t, protocol.Step{}), d.Save(t, protocol.Step{})
 		lab.Restart(t)
-		first.Apply(t)
+		first.Apply(t).Errors().WantContains(t, "apply enabled = false")
+		protocol.Must(t, lab.Hand.Call(t.Context(), "DELETE", "/storage/extra", nil, nil))
+		lab.Restart(t)
 		second.Apply(t).Errors().WantContains(t, "storage extra was deleted")
 		d.Run(t, protocol.Step{}).Planning.Errors().WantContains(t, "its storage does not exist", "extra")
 
