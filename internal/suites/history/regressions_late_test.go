@@ -8,7 +8,7 @@ func TestDiskThatTakesARemovedSlotDuringTheApplyIsKept(t *testing.T) {
 	const vm = "proxmox_vm.a"
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{{Of: vm, Value: vmWithDataDisk}, {Of: vm, Path: "on_destroy"}}, Want: succeeded},
-		{Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, During: act{Do: "add a disk", On: vm, Slot: "scsi1", After: 4}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, During: act{Do: "add a disk", On: vm, Slot: "scsi1", After: 5}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
 

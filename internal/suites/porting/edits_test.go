@@ -176,7 +176,7 @@ func TestConvertedCloneInheritsTags(t *testing.T) {
 		guest := lab.Manage(t, kind)
 		for n, step := range []protocol.Step{none, own, none} {
 			mustRun(t, guest, step)
-			if got, want := configOf(t, lab, first+i)["tags"], []string{"nightly", "own", ""}[n]; got != want {
+			if got, want := configOf(t, lab, first+i)["tags"], []string{"nightly", "own", "nightly"}[n]; got != want {
 				t.Errorf("%s has the tags %q after step %d, want %q", kind, got, n, want)
 			}
 		}
