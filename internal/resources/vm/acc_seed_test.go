@@ -445,7 +445,7 @@ func TestAccVM_seedFaults(t *testing.T) {
 		lines := []string{seedLine("seeds", seedUser), `power = "stopped"`}
 		acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-seed-fault", strings.Join(lines, "\n"))))
 		fail()
-		if output, err := workspace.Apply(context.Background()); err == nil || !strings.Contains(output, "out of luck") {
+		if output, err := workspace.Apply(context.Background()); err == nil || !strings.Contains(acctest.Unwrap(output), "out of luck") {
 			t.Errorf("want the apply to fail with the task's error, got %v:\n%s", err, output)
 		}
 		vm := applyVMLines(t, target, workspace, "acc-seed-fault", lines...)
