@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -111,6 +112,19 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 		return nil
 	}
 	return awaitHAPower(ctx, c, guest, want, o)
+}
+
+// AwaitHARestart waits until a container runs that HA has stopped in order to move it. It returns at once if HA does
+// not intend to start the container.
+func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Guest) error {
+	status, _, err := statusAnywhere(ctx, c, container)
+	if err != nil || status.IsUp() {
+		return err
+	}
+	if !slices.Contains([]string{proxmox.HAMigrate, proxmox.HARelocate, proxmox.HAStarted}, status.HA.State) {
+		return nil
+	}
+	return awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
 }
 
 // awaitHAPower waits until HA has started or stopped a guest on any node, and no longer works against that. It fails

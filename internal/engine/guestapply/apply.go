@@ -388,6 +388,9 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 			return nil, err
 		}
 	}
+	if err := awaitMoveByHA(ctx, a); err != nil {
+		return nil, err
+	}
 	if err := a.endReplication(ctx); err != nil {
 		return nil, err
 	}

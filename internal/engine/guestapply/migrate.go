@@ -7,10 +7,28 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
+
+// awaitMoveByHA waits for a container's start on its new node. HA begins the planned move by itself if the same apply
+// has changed the container's group or rule.
+func awaitMoveByHA(ctx context.Context, a *Apply) error {
+	if a.Kind.Kind != guestconfig.KindContainer || !a.State.Exists() || a.Plan.Node() == a.State.Node() {
+		return nil
+	}
+	isUnderHA := !settings.IsNull(a.State.Values[guestschema.HA.Name])
+	staysUp := guests.WasSeenUp(a.State) && guests.ShouldRun(a.Plan) && !a.writes().Has(proxmox.OpStop)
+	if !isUnderHA || !staysUp {
+		return nil
+	}
+	a.TakePermission() // It would be outdated after the wait.
+	return lifecycle.AwaitHARestart(ctx, a.Client, a.Guest)
+}
 
 // migrate moves the guest to its planned node. PVE gives a copied volume the lowest free name on the
 // target, which may be what the plan called another one. So the plan's names follow their slots.

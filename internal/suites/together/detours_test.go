@@ -105,3 +105,34 @@ func TestSnapshotsOfInheritedDisksDoNotLeaveBtrfs(t *testing.T) {
 		settle(t, lab, guest, clone.with(o{"power": "running"}).at("pve2 nvme -")).Single(t, "moves scsi0 from tree to nvme.")
 	})
 }
+
+func TestApplyWaitsForAContainerThatHAHasStoppedToMoveIt(t *testing.T) {
+	t.Parallel()
+	for _, node := range []string{"pve1", "pve2"} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := protocol.NewLabOf(t, pvelab.Options{Version: "8.4", Speed: 1}, provider.New("test")(), "full", o{"vmid_range": o{"first": 20000, "last": 20099}})
+			guest, group := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_ha_group")
+			only := func(node string) protocol.Step {
+				return protocol.Step{Config: o{"name": "db", "nodes": o{node: 1}, "restricted": true}}
+			}
+			underHA := twoMounts.with(o{"ha": o{"group": "db"}})
+			mustApply(t, lab, group, only("pve1"))
+			settle(t, lab, guest, underHA.at("pve1 shared-nfs shared-nfs"))
+			lab.NextRun(t)
+			first, second := group.Save(t, only("pve2")), guest.Save(t, underHA.at("pve2 shared-nfs shared-nfs"))
+			lab.NextRun(t)
+			first.Apply(t)
+			var current struct{ Status string }
+			for begun := time.Now(); current.Status != "stopped"; time.Sleep(50 * time.Millisecond) {
+				err := lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+node+"/lxc/20000/status/current", nil, &current)
+				if time.Since(begun) > 2*time.Minute {
+					t.Fatalf("the container was never stopped on %s: %v", node, err)
+				}
+			}
+			failed := second.Apply(t).Errors()
+			if status := statusOf(t, lab.Hand, byhand.Guest{Node: "pve2", VMID: 20000, Type: "lxc"}); len(failed) > 0 || status != "running" {
+				t.Errorf("after a stop on %s, the container is %s: %s", node, status, failed)
+			}
+		})
+	}
+}
