@@ -24,7 +24,10 @@ var UncheckedGuests = Shared{noun: "unchecked guest"}
 
 // ConfinedByGuest and ConfinedByRule have the VMIDs of the guests that HA has no other node for, if their own plan or
 // that of their rule has warned of it. The other one is then silent.
-var ConfinedByGuest, ConfinedByRule = Shared{noun: "confined, says guest"}, Shared{noun: "confined, says rule"}
+var (
+	ConfinedByGuest = Shared{noun: "confined, says guest"}
+	ConfinedByRule  = Shared{noun: "confined, says rule"}
+)
 
 // Add records a name.
 func (f *Shared) Add(s *Store, name string) {

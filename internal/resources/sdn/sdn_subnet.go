@@ -90,7 +90,7 @@ func rangesOf(reported string) string {
 }
 
 func writeSubnet(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
-	method, path, names := http.MethodPut, proxmox.ObjectPath(subnetPath), map[string]string{"vnet": plan.Text("vnet"), "subnet": found["subnet"]}
+	method, path, names := http.MethodPut, subnetPath, map[string]string{"vnet": plan.Text("vnet"), "subnet": found["subnet"]}
 	if found == nil {
 		method, path = http.MethodPost, subnetsPath
 		params.Set("subnet", plan.Text("cidr"))

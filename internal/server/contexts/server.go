@@ -41,6 +41,8 @@ var ended = func() context.Context {
 }()
 
 // lend makes a call with a [loan] of its context.
+//
+//nolint:contextcheck // The loan forwards to the context.
 func lend[Request, Response any](ctx context.Context, call func(context.Context, Request) (Response, error), req Request) (Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &loan{}

@@ -22,7 +22,9 @@ type empty func(context.Context)
 func (empty) Metadata(context.Context, provider.MetadataRequest, *provider.MetadataResponse) {}
 func (empty) Schema(context.Context, provider.SchemaRequest, *provider.SchemaResponse)       {}
 func (empty) DataSources(context.Context) []func() datasource.DataSource                     { return nil }
-func (empty) Resources(context.Context) []func() resource.Resource                           { return nil }
+
+func (empty) Resources(context.Context) []func() resource.Resource { return nil }
+
 func (e empty) Configure(ctx context.Context, _ provider.ConfigureRequest, _ *provider.ConfigureResponse) {
 	e(ctx)
 }

@@ -199,8 +199,11 @@ func lookups(node string) map[string][]o {
 	return map[string][]o{
 		"vm": {{"vmid": 20000}, {"name": "shop"}, {"name": "stays"}}, "container": {{"vmid": 20001}, {"hostname": "shop"}},
 		"template": {
-			{"vmid": 300}, {"name": "base", "most_recent": true}, {"name": "base", "most_recent": true, "allow_missing": true},
-			{"with_tags": []any{"golden"}, "most_recent": true}, {"name": "debian-13"},
+			{"vmid": 300},
+			{"name": "base", "most_recent": true},
+			{"name": "base", "most_recent": true, "allow_missing": true},
+			{"with_tags": []any{"golden"}, "most_recent": true},
+			{"name": "debian-13"},
 		},
 		"guests":  {{}, {"marked": true}, {"marked": false}, {"templates": true}, {"details": true}},
 		"storage": {{"name": "shared-nfs"}, {"name": "local", "node": node}},
