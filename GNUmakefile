@@ -1,4 +1,4 @@
-# Everything here needs Go, git, make and a POSIX shell, and nothing else.
+# Everything here needs Go, git, make and a POSIX shell; make mutants also needs Bash.
 # TF_CLI=tofu (or terraform, or a path) chooses the CLI; see scripts/terraform-cli.sh.
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -8,7 +8,7 @@ TOOL    := go tool -modfile=tools/go.mod
 # What the test targets run: PKG narrows the packages, ACC_RUN the acceptance
 # tests, TESTFLAGS is passed to go test.
 PKG       ?= ./...
-ACC_RUN   ?= ^TestAcc
+ACC_RUN   ?= ^TestAcc[A-Z]
 TESTFLAGS ?=
 
 # The timeout for one package's tests, and so the bound of every wait in them. It is meant to catch
@@ -52,7 +52,7 @@ REAL_PARALLEL ?= 2
 ACC_AT_ONCE    = $(if $(PROXMOX_ENDPOINT),-p 1 -parallel $(REAL_PARALLEL),$(AT_ONCE))
 
 # Only packages with acceptance tests are linked.
-ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.go' -exec grep -l '^func TestAcc' {} +))),$(PKG))
+ACC_PKG = $(if $(filter ./...,$(PKG)),$(sort $(dir $(shell find . -name '*_test.go' -exec grep -l '^func TestAcc[A-Z]' {} +))),$(PKG))
 
 .PHONY: acc
 acc: ## Run the acceptance tests with a real CLI, on the lab or on PROXMOX_ENDPOINT

@@ -31,7 +31,7 @@ pin_clis() {
 }
 
 # report NAME COMMAND... runs a command that prints the events of go test -json, and keeps them in
-# bin/tests/NAME.json. It fails if no test has run, or if a test was skipped for lack of a program.
+# bin/tests/NAME.json. It fails if a package has run no test, or if a test was skipped for lack of a program.
 report() {
 	local name=$1 events=bin/tests/$1.json
 	shift
@@ -39,6 +39,9 @@ report() {
 	go tool -modfile=tools/go.mod gotestsum --format pkgname --format-icons text --format-hide-empty-pkg \
 		--hide-summary skipped --jsonfile "$events" --raw-command -- "$@"
 	grep -q '"Action":"pass".*"Test":' "$events" || fail "$name ran no test."
+	if grep -F '[no tests to run]' "$events"; then
+		fail "$name ran no test in these packages."
+	fi
 	if grep -E '\.go:[0-9]+: [^ ]+ is not installed' "$events"; then
 		fail "$name skipped tests for lack of a program. Install it, and run this again."
 	fi

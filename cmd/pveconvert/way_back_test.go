@@ -10,9 +10,11 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/child"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestWayBackRestoresModulesOutsideTheRoot(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	guide, err := os.ReadFile("../../templates/guides/switching.md")
 	acctest.Must(t, err)

@@ -76,7 +76,7 @@ func TestContract(t *testing.T) {
 }
 
 // TestEveryResource creates, replaces and destroys each resource of the provider's schema, so that
-// the quick suite covers them all.
+// make test covers them all.
 func TestEveryResource(t *testing.T) {
 	t.Parallel()
 	subjects, _ := generate(t)

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/child"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // scratch is a directory with copies of some of the tree's files.
@@ -125,6 +126,7 @@ func TestReleaseFiles(t *testing.T) {
 }
 
 func TestSetOwner(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	owner, _, _ := strings.Cut(acctest.Source, "/")
