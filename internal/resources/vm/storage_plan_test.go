@@ -176,11 +176,11 @@ func TestVMWhoseStorageWasDestroyedFirstKeepsTrackOfItsDisk(t *testing.T) {
 		mustRun(t, storage, extra)
 		mustRun(t, d.Resource, config(block{"disks": block{"scsi1": block{"storage": "extra", "size_gib": 8}}}))
 		lab.Restart(t)
-		first, second := storage.Save(t, protocol.Step{}), d.Save(t, protocol.Step{})
+		second := d.Save(t, protocol.Step{})
+		mustRun(t, storage, extra.With(t, "enabled", false)) // An enabled storage would stay for the VM.
+		first := storage.Save(t, protocol.Step{})
 		lab.Restart(t)
-		first.Apply(t).Errors().WantContains(t, "apply enabled = false")
-		protocol.Must(t, lab.Hand.Call(t.Context(), "DELETE", "/storage/extra", nil, nil))
-		lab.Restart(t)
+		first.Apply(t)
 		second.Apply(t).Errors().WantContains(t, "storage extra was deleted")
 		d.Run(t, protocol.Step{}).Planning.Errors().WantContains(t, "its storage does not exist", "extra")
 

@@ -47,7 +47,9 @@ func wantRefused(t *testing.T, r *protocol.Resource) (previous string) {
 		pool, commented, {}, {NoRefresh: true}, {Config: commented.Config, NoRefresh: true}, {Config: pool.Config, Replace: true},
 	} {
 		diagnostics := r.Run(t, step).Planning
-		diagnostics.Single(t, refusal)
+		if diagnostics.Single(t, refusal); t.Failed() {
+			t.FailNow()
+		}
 		previous = advice.FindStringSubmatch(diagnostics[0].Detail)[1]
 	}
 	return previous
