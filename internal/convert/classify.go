@@ -52,8 +52,6 @@ type resource struct {
 	// seed, and otherwise plain.
 	snippets      []*resource
 	plain, seeded *mapping.Type
-	// isUnused is set for a snippet that no VM has.
-	isUnused bool
 	// snippetsOf has them by the arguments that name them.
 	snippetsOf map[string][]*resource
 	// seedHasAddresses is set if references can read the addresses from the seed, and seedIsOptional if

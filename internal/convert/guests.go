@@ -112,9 +112,9 @@ func (t translation) inherit(res *resource, tree *node) {
 		attribute.value = expr.If(t.cloned, inheriting, ofOthers)
 		if inheriting == expr.Null {
 			attribute.comments = append(attribute.comments, "# With "+string(unset)+", "+res.provider.Name+" left a clone the value of its template.")
-		} else if name == "scsi_controller" {
-			t.report.add(t.at, Differs, "scsi_hardware: "+string(unset)+" leaves a clone its template's controller, as before. "+
-				"A later change to that value removes the setting, which means lsi: write the value without nullif then")
+		} else if !t.ignored.covers(name) {
+			t.report.add(t.at, Differs, name+": a later change to "+string(unset)+" now gives a clone its template's value, as a new clone always got: "+
+				"to set "+string(unset)+" itself, remove the expression that turns it into null")
 		}
 		if !slices.Contains(res.inherited, name) {
 			res.inherited, t.run.again = append(res.inherited, name), true

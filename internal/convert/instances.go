@@ -120,7 +120,7 @@ func (s scope) readStandIn(base hclsyntax.Expression, steps []step) (expr.Expr, 
 		steps = steps[1:]
 	}
 	if res.isMergedEntry() && len(steps) > 2 && steps[2].name != "id" && res.block.Body.Attributes[steps[2].name] == nil {
-		s.unreadable(base, res, steps[2].name+" of "+res.address()+" has no counterpart: rewrite the reference")
+		s.unreadable(base, res, steps[2].name+" of "+res.address()+" has no counterpart"+rewriteByHand)
 	}
 	return expr.Expr("local."+res.standIn) + s.stepsText(steps[1:]), true
 }

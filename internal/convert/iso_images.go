@@ -163,47 +163,8 @@ func (r *resource) storedFormat() string {
 // IsRawImage implements [mapping.Source].
 func (t translation) IsRawImage() bool { return t.owner != nil && t.owner.storedFormat() == ".raw" }
 
-// reportDownload reports that a disk image is downloaded again. The plan fails unless its storage
-// allows the content type import, so that is left to do unless the state shows it.
+// reportDownload reports that a disk image is downloaded again. The plan checks its storage.
 func (s scope) reportDownload(res *resource) {
-	at, storages := res.block.DefRange(), []expr.Expr{res.currentValue("datastore_id")}
-	s.report.note(at, "the image is downloaded again with the content type import; the old file stays")
-	level, provider := ToDo, ""
-	if stored := res.stored(); len(stored) > 0 {
-		storages, provider = nil, s.module.state.in[s.module][res.address()][0].Provider
-		for _, each := range stored {
-			storages = append(storages, each.get("datastore_id"))
-		}
-	} else if s.module.state != nil && res.repeats() { // The switch downloads nothing.
-		level = Differs
-	}
-	for _, storage := range storages {
-		name, isKnown := storage.Text()
-		switch {
-		case !isKnown:
-			name = "the image's storage"
-		case s.module.state.allowsImport(storage, provider):
-			continue
-		default:
-			name = "the storage " + name
-		}
-		s.report.add(at, level, "the plan fails unless "+name+" allows the content type import: check its content under Datacenter > Storage, "+
-			"and in its resource if it has one")
-	}
-}
-
-// allowsImport reports whether a state, which may be nil, shows that a storage has the content type
-// import. Only the resources of a provider configuration count, unless that is "".
-func (s *state) allowsImport(storage expr.Expr, provider string) bool {
-	allows := func(object stateObject) bool {
-		contents := string(object["content"]) + string(object["content_types"])
-		return object.get("id") == storage && strings.Contains(contents, `"import"`)
-	}
-	showsIt := func(each instance) bool {
-		object := each.Attributes
-		return object.get("datastore_id") == storage && object.get("content_type") == `"import"` || allows(object) || slices.ContainsFunc(object.blocks("datastores"), allows)
-	}
-	return s != nil && slices.ContainsFunc(s.Resources, func(each *stateResource) bool {
-		return each != nil && strings.HasPrefix(each.Type, "proxmox_") && (provider == "" || each.Provider == provider) && slices.ContainsFunc(each.Instances, showsIt)
-	})
+	s.report.note(res.block.DefRange(), "the image is downloaded again with the content type import, and the old file stays. If the plan rejects the storage, "+
+		"add import to the content of its resource and name that in the image's depends_on, or else allow it under Datacenter > Storage")
 }

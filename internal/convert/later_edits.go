@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-
 	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
@@ -47,22 +45,19 @@ func (t translation) compareEdit(row mapping.Row) {
 	}
 }
 
-// compareTemplateEdits handles a template that is looked up by its name. If the lookup may wait for the
-// apply, each such plan would warn of a replacement, and a new name would not cause one. The name then decides.
+// compareTemplateEdits handles a template that is looked up by its name. As with Telmate, only another name
+// or clone_id replaces the VM, and a template that is rebuilt under another VMID does not.
 func (t translation) compareTemplateEdits(name expr.Expr) {
-	search := sourceSearch{seen: map[hclsyntax.Expression]bool{}}
-	search.follow(t.module, t.owner.block.Body, t.own.value, nil)
-	switch mayWait := t.module.isDelayed() || search.sources != (sources{}); {
-	case t.ignored.covers("template"):
+	t.Differs("every plan fails while several templates have this name, where Telmate preferred the one on the VM's node: " +
+		"set node in the data source proxmox_template")
+	if t.ignored.covers("template") {
 		return
-	case mayWait && t.body.arguments["clone_id"] == nil:
-		t.templateTrigger = name
-		t.ignored.add("template", "The template's name replaces the VM, not its VMID.")
-		return
-	case mayWait:
-		t.Differs("while the lookup of the template waits for the apply, a plan warns, and only the next plan replaces the VM for a new name")
 	}
-	t.reportAs(Replaces, "a template that is rebuilt under another VMID now replaces the VM, unless template is in ignore_changes")
+	t.templateTrigger = name
+	if vmid := t.Get("clone_id"); !vmid.IsNull() {
+		t.templateTrigger = tupleOrOnly([]expr.Expr{name, vmid})
+	}
+	t.ignored.add("template", "The template's name replaces the VM, not its VMID.")
 }
 
 // readsImage reports whether the argument at hand refers to an image of its module.
@@ -86,6 +81,9 @@ func (t translation) noLongerReplaces(name string) {
 func (t translation) reportEdits() {
 	if t.owner.template && !t.Exists() && constantText(t.owner.block.Body, "vm_id") == "" {
 		t.report.add(t.at, Differs, "before you create this template, check that the provider's template_range contains its VMID")
+	}
+	if t.cloned != expr.False && !t.ignored.all {
+		t.report.add(t.at, Differs, "a setting that you remove from a clone, or that becomes null, may now return to its template's value: write the value that you want")
 	}
 	switch {
 	case t.ignored.all:

@@ -47,7 +47,7 @@ func TestDifferentEditsAreReported(t *testing.T) {
 		"replaces here": {text: block("proxmox_lxc", "a", `unprivileged = true; start = true`), want: []string{"replaces: unprivileged: a change now replaces", "!now started"}},
 		"start":         {text: block("proxmox_lxc", "a", ""), want: []string{"differs: a new container is now started"}},
 		"computed kind of disk": {text: block("proxmox_vm_qemu", "a", `clone = "a"; disk {; slot = "scsi0"; type = var.kind; storage = "a"; size = "8G"; }`), want: []string{
-			`var.kind == "cloudinit" ? [] : ["cloud_init"]`, "!dropped", "replaces: clone: a template that is rebuilt",
+			`var.kind == "cloudinit" ? [] : ["cloud_init"]`, "!dropped", "!replaces: clone",
 		}},
 		"protected snippet": {text: snippet("u", `source_raw { data = "a" }; lifecycle { prevent_destroy = true }`) + vmWithUserData("@file.u.id", ""), want: []string{"differs: prevent_destroy"}},
 		"members of a set":  {text: block("@firewall_ipset", "s", "for_each = var.a; name = each.key") + output("o", `@firewall_ipset.s["a"].cidr`), want: []string{"to do: cidr of"}},

@@ -48,8 +48,6 @@ func TestDynamicACLsAreImportedUnderTheirKeys(t *testing.T) {
 }
 
 func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
-	const spare = `source_raw {; data = "a"; file_name = "spare.yaml"; }`
-	pool := stateOf("bpg/proxmox", `@pool.p {}`)
 	cases := map[string]conversion{
 		"acl blocks without a state": {text: block("@user", "u", `user_id = "u"; `+grants), want: []string{
 			`to = proxmox_acl.u[each.key] id = "${proxmox_user.u.user_id}:${each.value.role}:${each.value.path}"`,
@@ -72,10 +70,6 @@ func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
 			stateOf("bpg/proxmox", `@acme_certificate.c {"node_name": "a"}`),
 			[]string{"k => tolist(c.acme.domains)"},
 		},
-		"unused snippet": {text: snippet("u", spare), want: []string{"removed { from = proxmox_virtual_environment_file.u", "differs: no VM has this snippet", "!for the seed"}},
-		"snippet without an instance": {
-			snippet("u", "count = var.on ? 1 : 0; "+spare) + output("o", "@file.u[*].id") + block("@pool", "p", ""), pool, []string{"differs: no VM has this snippet"},
-		},
 	}
 	for name, c := range cases {
 		c.want = append(c.want, "!to do", "!provider = bpg")
@@ -87,9 +81,8 @@ func TestOrdinaryCodeLeavesNothingToDo(t *testing.T) {
 func TestWhatStaysIsExplainedTruly(t *testing.T) {
 	const spare = `source_raw {; data = "a"; file_name = "spare.yaml"; }`
 	checkAll(t, map[string]conversion{
-		"hook script":      {text: snippet("u", `file_mode = "0700"; `+spare), want: []string{"it is executable, as a hook script is"}},
-		"named by a text":  {text: snippet("u", spare) + vmWithUserData(`"local:snippets/spare.yaml"`, ""), want: []string{"its file is named by a text"}},
-		"passed to others": {text: snippet("u", spare) + output("o", "@file.u.id"), want: []string{"an output passes it to others"}},
+		"unused snippet":  {text: snippet("u", spare), want: []string{"no VM refers to it as cloud-init data"}},
+		"named by a text": {text: snippet("u", spare) + vmWithUserData(`"local:snippets/spare.yaml"`, ""), want: []string{"may name its file by an id"}},
 		"template": {
 			block("@vm", "t", `vm_id = 900; template = true; disk { file_id = "local:iso/a.img" }`), stateOf("bpg/proxmox", `@vm.t {"id": "900", "template": true}`),
 			[]string{"stays with bpg/proxmox: disk.file_id: a new disk", "!ignore_changes"},
@@ -184,19 +177,13 @@ func TestImageThatIsDownloadedAgainCanBePlanned(t *testing.T) {
 	image := func(url string) string {
 		return block("@download_file", "a", `datastore_id = "local"; content_type = "iso"; file_name = "a.img"; decompression_algorithm = "zst"; url = `+url)
 	}
-	state := func(others ...string) string {
-		return stateOf("bpg/proxmox", append(others, `@download_file.a {"datastore_id": "local", "url": "a.img.zst"}`)...)
-	}
-	const step = "to do: the plan fails unless the storage local allows the content type import"
+	state := stateOf("bpg/proxmox", `@download_file.a {"datastore_id": "local", "url": "a.img.zst"}`)
+	const step = "note: the image is downloaded again"
 	checkAll(t, map[string]conversion{
-		"xz":              {text: image(`"https://a.test/${var.v}.qcow2.xz"`), want: []string{`compression = "xz"`, step}},
-		"gz":              {text: image(`"a.qcow2.gz"`), want: []string{`compression = "gz"`}},
-		"computed":        {text: image("var.url"), want: []string{`compression = can(regex("\\.xz\\b", var.url)) ? "xz" : "zst"`}},
-		"zst":             {image("var.url"), state(), []string{`compression = "zst"`, step}},
-		"another image":   {image("var.url"), state(`@file.b {"datastore_id": "local", "content_type": "import"}`), []string{"!the plan fails"}},
-		"on another":      {image("var.url"), state(`@file.b {"datastore_id": "nfs", "content_type": "import"}`), []string{step}},
-		"managed storage": {image("var.url"), state(`@storage_directory.b {"id": "local", "content": ["iso", "import"]}`), []string{"!the plan fails"}},
-		"without import":  {image("var.url"), state(`@storage_directory.b {"id": "local", "content": ["iso"]}`), []string{step}},
+		"xz":       {text: image(`"https://a.test/${var.v}.qcow2.xz"`), want: []string{`compression = "xz"`, step}},
+		"gz":       {text: image(`"a.qcow2.gz"`), want: []string{`compression = "gz"`}},
+		"computed": {text: image("var.url"), want: []string{`compression = can(regex("\\.xz\\b", var.url)) ? "xz" : "zst"`}},
+		"zst":      {image("var.url"), state, []string{`compression = "zst"`, step, "!to do"}},
 	})
 }
 
@@ -220,7 +207,7 @@ func TestFirewallWithAVMIDIsAGuests(t *testing.T) {
 	options := func(scope string) string {
 		return block("@firewall_options", "a", "node_name = var.node; enabled = true; "+scope)
 	}
-	guests := []string{"!foreign", "!cluster", "!whole firewall", "!8006", "!to do"}
+	guests := []string{"!foreign", "!cluster", "!whole firewall", "!ports 8006", "!to do"}
 	checkAll(t, map[string]conversion{
 		"container": {text: options("for_each = var.x; container_id = each.value"), want: append([]string{"scope = { container = each.value }"}, guests...)},
 		"either":    {text: options("vm_id = var.a; container_id = var.b"), want: append([]string{"scope = var.a != null ? { vm = var.a } : { container = var.b }"}, guests...)},

@@ -60,7 +60,7 @@ func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.
 	case path[0].name == "id" && res.role() == mapping.FirewallPart && len(path) == 1 && res.block.Body.Attributes["name"] != nil:
 		return s.attribute(node, res, base, []step{{name: "name", text: ".name"}})
 	}
-	s.unreadable(node, res, path[0].name+" of "+res.address()+" has no counterpart, or is null unless it is configured: rewrite the reference")
+	s.unreadable(node, res, path[0].name+" of "+res.address()+" has no counterpart, or is null unless it is configured"+rewriteByHand)
 	return base + s.stepsText(path)
 }
 
@@ -114,7 +114,7 @@ func (s scope) read(node hclsyntax.Expression, res *resource, base expr.Expr, re
 		case argument == nil && read.Optional:
 			return expr.Null
 		}
-		s.unreadable(node, res, name+" of "+res.address()+" depends on its "+placeholder+": rewrite the reference")
+		s.unreadable(node, res, name+" of "+res.address()+" depends on its "+placeholder+rewriteByHand)
 		return expr.Null
 	})
 	return text.Operand() + s.stepsText(rest)
@@ -185,7 +185,7 @@ func (s scope) listOf(node hclsyntax.Expression, res *resource, read mapping.Rea
 		i := slices.IndexFunc(read.Fields, func(field mapping.Field) bool { return field.Name == name })
 		switch {
 		case i < 0:
-			s.unreadable(node, res, read.From+"."+name+" of "+res.address()+" has no counterpart: rewrite the reference")
+			s.unreadable(node, res, read.From+"."+name+" of "+res.address()+" has no counterpart"+rewriteByHand)
 		case selects && len(rest) == 2 && rest[0].splat:
 			return "[" + read.To + " : " + read.Fields[i].Form + res.filterOf(read) + "]", nil
 		default:
@@ -340,3 +340,5 @@ func (s scope) inline(res *resource, argument *hclsyntax.Attribute) expr.Expr {
 	}
 	return text
 }
+
+const rewriteByHand = ": rewrite the reference"

@@ -1,9 +1,7 @@
 package convert
 
 import (
-	"cmp"
 	"fmt"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
-// findSnippets decides which of bpg's snippets become seeds: those that at most VMs use, as cloud-init
+// findSnippets decides which of bpg's snippets become seeds: those that only VMs use, as cloud-init
 // data. A VM has either a seed or snippets, so all of its snippets must qualify.
 func (c *config) findSnippets() {
 	unused := map[*resource]bool{}
@@ -48,47 +46,8 @@ func (c *config) findSnippets() {
 		}
 	}
 	for file := range unused {
-		file.settleUnused()
+		file.staySnippet("no VM refers to it as cloud-init data")
 	}
-}
-
-var executable = regexp.MustCompile(`^0?[1357][0-7]{2}$`)
-
-// settleUnused decides on a snippet that no VM has as cloud-init data. It is forgotten like the others,
-// unless something shows that its file is needed.
-func (r *resource) settleUnused() {
-	r.isUnused = true
-	switch {
-	case executable.MatchString(constantText(r.block.Body, "file_mode")):
-		r.stays = noUpload + "it is executable, as a hook script is"
-	case !r.converts() || r.module.state != nil && r.repeats() && len(r.stored()) == 0:
-	case r.isNamedByText():
-		r.staySnippet("its file is named by a text, and not by a reference")
-	case slices.ContainsFunc(r.module.modules, func(m *module) bool { return (m.isRoot() || m.isOutside()) && m.shows(r) }):
-		r.staySnippet("no VM has it as cloud-init data, and an output passes it to others")
-	}
-}
-
-// isNamedByText reports whether a text such as "local:snippets/a.yaml" may name a snippet's file.
-func (r *resource) isNamedByText() bool {
-	name := ""
-	if argument := cmp.Or(r.sourceArgument("file_name"), r.sourceArgument("path")); textOf(argument) != "" {
-		name = path.Base(textOf(argument))
-	}
-	pattern := regexp.MustCompile(`:snippets/(\$|%|` + regexp.QuoteMeta(name) + `)`)
-	return slices.ContainsFunc(r.module.modules, func(m *module) bool {
-		return slices.ContainsFunc(m.files, func(f *file) bool { return pattern.MatchString(f.text) })
-	})
-}
-
-// shows reports whether one of a module's outputs has a snippet.
-func (m *module) shows(file *resource) bool {
-	for name := range m.outputs {
-		if slices.ContainsFunc(m.cargoOfOutput(name), func(each carried) bool { return each.snippet == file }) {
-			return true
-		}
-	}
-	return false
 }
 
 // followSnippets leaves those snippets with bpg that a top-level block needs as files.
@@ -222,6 +181,7 @@ func (r *resource) whyNoText() string {
 // findSeedData records a VM's snippets, and adds the arguments that may refer to them to allowed.
 func (r *resource) findSeedData(top flow, allowed map[*hclsyntax.Attribute]bool) {
 	why, hasNetwork, seen := "", false, map[*resource]bool{}
+	var untraced []*hclsyntax.Attribute
 	r.snippetsOf = map[string][]*resource{}
 	top.visit(r.block.Body, "", func(in flow, block string, attribute *hclsyntax.Attribute) {
 		if block != "initialization" || mapping.SeedData[attribute.Name] == "" {
@@ -230,7 +190,7 @@ func (r *resource) findSeedData(top flow, allowed map[*hclsyntax.Attribute]bool)
 		allowed[attribute], hasNetwork = true, hasNetwork || attribute.Name == "network_data_file_id"
 		for _, each := range in.of(attribute.Expr) {
 			if each.snippet == nil || len(each.path) > 0 {
-				why = r.address() + " has other snippets too"
+				why, untraced = r.address()+" has other snippets too", append(untraced, attribute)
 			}
 			if each.snippet != nil {
 				r.snippetsOf[attribute.Name] = append(r.snippetsOf[attribute.Name], each.snippet)
@@ -240,6 +200,9 @@ func (r *resource) findSeedData(top flow, allowed map[*hclsyntax.Attribute]bool)
 			}
 		}
 	})
+	for _, attribute := range slices.Compact(untraced) {
+		r.keepUntraced(attribute)
+	}
 	r.allowTrigger(allowed)
 	if r.template {
 		why = r.address() + " is a template"
@@ -351,13 +314,8 @@ func (s scope) convertSnippet(res *resource) string {
 	if isPath {
 		text = expr.Call("file", text)
 	}
-	if res.isUnused {
-		s.report.add(res.block.DefRange(), Differs, "no VM has this snippet, so it has become a local, and its file is no longer uploaded, updated or deleted. "+
-			"If anything needs that, convert with -keep-snippets")
-	} else {
-		s.report.note(res.block.DefRange(), "local."+res.name+" has the snippet's text, for the seed of new VMs. VMs that exist go on using the file, so leave it on its storage")
-	}
-	if dependencies := res.block.Body.Attributes["depends_on"]; dependencies != nil && !res.isUnused {
+	s.report.note(res.block.DefRange(), "local."+res.name+" has the snippet's text, for the seed of new VMs. VMs that exist go on using the file, so leave it on its storage")
+	if dependencies := res.block.Body.Attributes["depends_on"]; dependencies != nil {
 		s.report.note(dependencies.SrcRange, "depends_on has moved to the snippet's VMs: add it to anything else that depends on the snippet")
 	}
 	if protected := res.lifecycleArgument("prevent_destroy"); protected != nil && textOf(protected.Expr) != "false" {

@@ -10,8 +10,8 @@ import (
 var bpg = Provider{
 	Source: "bpg/proxmox", Name: "bpg",
 	Variables: "no PROXMOX_VE_* variable is read: set PROXMOX_ENDPOINT, PROXMOX_TOKEN (for PROXMOX_VE_API_TOKEN), PROXMOX_USERNAME, " +
-		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead",
-	Config: rows(same("endpoint insecure"), optional(empty, "api_token:token username password"), each(
+		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead; " + otherPort + otherPath,
+	Config: rows(each(endpoint("endpoint", true)), same("insecure"), optional(empty, "api_token:token username password"), each(
 		dropped("ssh", "this provider uses only the API"), dropped("tmp_dir", "images are unpacked in `TMPDIR`"),
 		dropped("min_tls", "TLS 1.2 and newer are accepted"),
 		dropped("random_vm_ids|random_vm_id_start|random_vm_id_end", "new guests get the next free VMID of `vmid_range`"),

@@ -254,7 +254,7 @@ var bpgContainer = Type{
 		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
 		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), asTemplate, bpgStartup,
 		Row{IfOmitted: noReboot},
-		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`),
+		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`).doc("it adds to the variables of an OCI image"),
 		block("operating_system", "", each(to("template_file_id", "template"), to("type", "os_type").or(`"unmanaged"`))),
 		block("clone", "", each(
 			to("vm_id", "clone_from"), to("full", "linked_clone").as(negated),

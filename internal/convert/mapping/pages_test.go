@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,27 +39,39 @@ description: |-
 
 # Coming from %[1]s
 
-[Switching](switching.md) converts a configuration with one command. This page is the converter's table; it reports an argument that is not listed.%[2]s
+[Switching](switching.md) converts a configuration with one command, and its report explains each dropped argument. This page is the table that the converter follows.%[2]s
 
 | Notation | Meaning |
 |---|---|
 | ~name~, ~old → new~ | an argument that keeps its name, and one that is renamed. N is a number |
 | **~block → object~** | a block; the new names after it are inside that object |
+| ~a, b → object.*~ | arguments that keep their names inside an object |
 | (default …) | the old provider's default. Write it out, as the converter does, or a new guest differs from the moved ones |
 | † | ~0~, ~-1~ or ~""~ meant "not set": write null |
 | ‡ | the value changes its form, as from a text to a list: see the attribute's reference, or let ~pveconvert~ print the expression |
-| **A change replaces the guest** | the arguments whose change does so, and the blocks whose addition or removal does. Any other change keeps the guest in both providers; see [Later edits](switching.md#later-edits) |
 `
+
+const bpgRemarks = " Short type names, such as `proxmox_download_file`, are converted too. If both providers have a type, the resource's name " +
+	"may get the suffix `_pve`, because a move needs two addresses."
+
+const telmateRemarks = "\n\nA template that is rebuilt under its name replaces no clone. If the template is gone, every plan warns, and one that creates a VM fails.\n\n" +
+	"~> **If `depends_on` delays the lookup of a missing template, a replacement fails after the old VM is destroyed.** Set `create_before_destroy` there.\n\n" +
+	"If you upgraded Telmate after a VM's last update, the plan of the switch may change `balloon_mib` to 0: remove that attribute before you apply. " +
+	"Leave `defaults.pool` unset while Telmate manages a `proxmox_lxc` in the cluster, or its refresh fails with \"PoolName may only contain\"."
 
 func page(provider *Provider) string {
 	out := &writer{shown: map[string]string{}}
-	fmt.Fprintf(out, strings.ReplaceAll(introduction, "~", "`"), provider.Source, map[*Provider]string{BPG: " Short type names, such as `proxmox_download_file`, are converted too."}[provider])
+	fmt.Fprintf(out, strings.ReplaceAll(introduction, "~", "`"), provider.Source, map[*Provider]string{BPG: bpgRemarks, Telmate: telmateRemarks}[provider])
 	fmt.Fprintf(out, "\n## The provider block\n\nIn the environment, %s.\n\n", provider.Variables)
 	out.block(provider.Config, "", "", "")
-	var staying []string
+	var staying, lookups []string
 	for _, typ := range provider.Types {
 		if typ.Stays != "" {
 			staying = append(staying, "| "+title(provider, typ)+" | "+typ.Stays+" |\n")
+			continue
+		}
+		if typ.Role == Data {
+			lookups = append(lookups, lookup(typ))
 			continue
 		}
 		out.typ = title(provider, typ)
@@ -67,7 +80,47 @@ func page(provider *Provider) string {
 		out.reads(typ)
 		out.edits(typ)
 	}
+	if len(lookups) > 0 {
+		out.WriteString("\n## Data sources\n\nThe old types are shown without their prefix. Most data sources here list all objects, and a reference selects one. " +
+			"`pveconvert` prints the longer references.\n\n| there | here | renamed arguments and references |\n|---|---|---|\n" + strings.Join(lookups, ""))
+	}
 	return out.String() + "\n## What is not converted\n\n| there | here |\n|---|---|\n" + strings.Join(staying, "")
+}
+
+// lookup returns the table row of a data source.
+func lookup(typ Type) string {
+	var items []string
+	for _, row := range typ.Rows {
+		if row.Copies() && row.From != "" && row.From != row.To {
+			items = append(items, renamed([]string{row.From}, row.To))
+		}
+	}
+	plain, _ := references(typ)
+	plain = slices.DeleteFunc(plain, func(text string) bool { return strings.HasSuffix(text, "‡") || strings.Contains(text, "[for ") })
+	return "| " + code(strings.Split(typ.From, "|")...) + " | " + code(typ.To) + " | " + grouped(append(items, plain...)) + " |\n"
+}
+
+var intoObject = regexp.MustCompile("^`(\\w+) → ([^!`]+)\\.(\\w+)`(†?)$")
+
+// grouped joins items, with one for all that keep their names inside the same object.
+func grouped(items []string) string {
+	var all []string
+	first := map[string]int{}
+	for _, item := range items {
+		match := intoObject.FindStringSubmatch(item)
+		if match == nil || match[1] != match[3] {
+			all = append(all, item)
+			continue
+		}
+		target := match[2] + ".*`" + match[4]
+		if i, found := first[target]; found {
+			names, _, _ := strings.Cut(all[i], " → ")
+			all[i] = names + ", " + match[1] + " → " + target
+			continue
+		}
+		first[target], all = len(all), append(all, item)
+	}
+	return strings.Join(all, ", ")
 }
 
 func title(provider *Provider, typ Type) string {
@@ -96,8 +149,6 @@ func summary(typ Type) string {
 		return "Becomes part of its scope's `proxmox_firewall`, with a `removed` block."
 	case typ.Role == Recreated:
 		return "Becomes `" + typ.To + "`, with a `removed` block."
-	case typ.Role == Data:
-		return "Becomes `" + typ.To + "`."
 	case typ.Principal != "":
 		return "Moves to `" + typ.To + "`. Each `acl` block becomes a `proxmox_acl`, which is imported."
 	}
@@ -128,7 +179,7 @@ type writer struct {
 // block writes the arguments of a block, whose path is there in the old provider and here in this
 // one, and then its inner blocks. An argument with a remark gets a line of its own.
 func (w *writer) block(rows []Row, there, here, remark string) {
-	var plain, remarked []string
+	var plain, remarked, unneeded []string
 	var inner []Row
 	for _, row := range rows {
 		if row.From == "" && row.To == "" {
@@ -136,17 +187,22 @@ func (w *writer) block(rows []Row, there, here, remark string) {
 		}
 		if row.Shape != Argument {
 			inner = append(inner, row)
+		} else if row.Dropped != "" && !strings.Contains(row.Dropped, "`") { // The reason names no successor.
+			unneeded = append(unneeded, strings.Split(row.From, "|")...)
 		} else if text, remark := argument(row, there != "" && here == ""); remark == "" {
 			plain = append(plain, text)
 		} else {
 			remarked = append(remarked, text+": "+remark)
 		}
 	}
+	if len(unneeded) > 0 {
+		remarked = append(remarked, code(unneeded...)+": dropped")
+	}
 	head, indent := "", ""
 	if there != "" {
 		head, indent = "**"+renamed([]string{there}, here)+"**"+remark, "  "
 	}
-	body := strings.Join(plain, ", ")
+	body := grouped(plain)
 	for _, each := range remarked {
 		body += "\n" + indent + "- " + each
 	}
@@ -220,7 +276,7 @@ func argument(row Row, hoisted bool) (text, remark string) {
 	}
 	var values []string
 	if row.Form != "" {
-		if form := row.Form.Show(strings.Split(row.From, "|")[0]); len(form) <= longestExpression {
+		if form := row.Form.Show(strings.Split(row.From, "|")[0]); len(form) <= longestExpression && !strings.Contains(form, "null") {
 			values = append(values, code(form))
 		} else {
 			text += "‡"
@@ -241,15 +297,16 @@ func argument(row Row, hoisted bool) (text, remark string) {
 	if row.Dropped != "" {
 		remarks = append(remarks, "dropped: "+row.Dropped)
 	}
-	if row.Manual != "" {
+	if row.Manual == unmanaged("").Manual {
+		remarks = append(remarks, "not managed here")
+	} else if row.Manual != "" {
 		remarks = append(remarks, "by hand: "+row.Manual)
 	}
 	return text + inParentheses(values), joined(remarks)
 }
 
-// reads writes the references that follow neither from an unchanged nor from a renamed argument.
-func (w *writer) reads(typ Type) {
-	var plain, remarked []string
+// references returns those that follow neither from an unchanged nor from a renamed argument.
+func references(typ Type) (plain, remarked []string) {
 	for _, read := range typ.Reads {
 		to := strings.ReplaceAll(read.To.Show("§"), "§.", "")
 		if to == read.From || slices.ContainsFunc(typ.Rows, func(row Row) bool { return row.From == read.From && row.To == to }) {
@@ -260,14 +317,18 @@ func (w *writer) reads(typ Type) {
 		if len(to) <= longestExpression && read.Fields == nil && read.Loopback == "" {
 			text = renamed([]string{from}, to)
 		}
-		if read.Note == "" {
+		if read.Note == "" || read.Loopback != "" {
 			plain = append(plain, text)
 		} else {
 			remarked = append(remarked, "\n  - "+text+": "+read.Note)
 		}
 	}
-	if len(plain)+len(remarked) > 0 {
-		fmt.Fprintf(w, "- **References**: %s%s\n", strings.Join(plain, ", "), strings.Join(remarked, ""))
+	return plain, remarked
+}
+
+func (w *writer) reads(typ Type) {
+	if plain, remarked := references(typ); len(plain)+len(remarked) > 0 {
+		fmt.Fprintf(w, "- **References**: %s%s\n", grouped(plain), strings.Join(remarked, ""))
 	}
 }
 

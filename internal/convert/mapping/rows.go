@@ -196,7 +196,7 @@ func properties(from, path, names string) []Row {
 		all[i] = to(from, path+"."+row.To).by(func(s Source) expr.Expr {
 			reportOtherKeys(s, keys...)
 			return s.Get("").Property(row.From)
-		}).doc("its `" + row.From + "=`")
+		})
 	}
 	return all
 }

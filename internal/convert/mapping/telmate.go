@@ -12,8 +12,8 @@ import (
 var telmate = Provider{
 	Source: "Telmate/proxmox", Name: "telmate",
 	Variables: "no PM_* variable is read: set PROXMOX_ENDPOINT, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET, PROXMOX_USERNAME, " +
-		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead",
-	Config: rows(same("pm_api_url:endpoint pm_tls_insecure:insecure"),
+		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead; " + otherPort,
+	Config: rows(each(endpoint("pm_api_url", false)), same("pm_tls_insecure:insecure"),
 		optional(empty, "pm_api_token_id:token_id pm_api_token_secret:token_secret pm_user:username pm_password:password"), each(
 			dropped("pm_parallel", "the provider adapts the number of parallel tasks; `limits` sets it"),
 			dropped("pm_timeout", oneTimeout),
@@ -28,7 +28,8 @@ var telmate = Provider{
 		{From: "pool", To: "proxmox_pool", ImportID: `$poolid`, Rows: rows(same("poolid:name comment"), each(timeouts)), Reads: []Read{read("id", `"pools/${$.name}"`)}},
 		{From: "storage_iso", To: "proxmox_image", Reads: reads("id:volume_id"), Rows: rows(same("url filename:file_name storage pve_node:node"),
 			each(fixed("content", `"iso"`), checksum, timeouts))},
-		{From: "cloud_init_disk", Stays: "a VM's `seed` or a proxmox_seed_iso replaces it; an existing VM then runs its user data again"},
+		{From: "cloud_init_disk", Stays: "to keep an existing VM as it is, write the file's id into its `cdrom`, and a removed block for this resource. " +
+			"A `seed` replaces the file, but runs the user data again"},
 		{From: "lxc_disk", Stays: "write the volume into `mount_points` of its container, and a removed block for this resource"},
 	},
 }
@@ -56,7 +57,7 @@ var telmateVM = Type{
 	Rows: telmateVMEdits.rows(same("name bios tablet protection kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		telmateReboot, to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
-		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate 3 removes"),
+		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID, and only another name replaces the VM; `drop_inherited` is added for the devices that Telmate 3 removes"),
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(negated),
 		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
@@ -77,7 +78,7 @@ var telmateVM = Type{
 		dropped("agent_timeout|guest_agent_ready_timeout|skip_ipv4|skip_ipv6|ci_wait|clone_wait|additional_wait",
 			"`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"),
 		dropped("force_create", "a guest with the same name is never taken over"), dropped("pxe", "a VM without a template boots as `boot_order` says"),
-		manual("os_network_config", "use `cloud_init` or `seed`"),
+		manual("os_network_config", "use `cloud_init` for new VMs, and add it to ignore_changes to keep the existing ones as they are"),
 		manual("force_recreate_on_change_of", "put the value into a terraform_data, and name that in replace_triggered_by"),
 	)),
 	Reads: reads("name vmid vm_state:status power_state:status target_node:node current_node:node default_ipv4_address:ipv4_address default_ipv6_address:ipv6_address ssh_host:ipv4_address "+

@@ -1,14 +1,19 @@
 package mapping
 
-import "terraform-provider-proxmox/internal/convert/expr"
+import (
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/convert/expr"
+)
 
 var containerID = read("id", `"${$.node}/lxc/${$.vmid}"`)
 
 var telmateLXC = Type{
 	From: "lxc", To: "proxmox_container", Role: Guest,
 	Rows: telmateLXCEdits.rows(same("hostname description protection onboot:on_boot console:console.enabled cmode:console.mode tty:console.tty_count memory:memory.mib"),
-		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script searchdomain:dns.domain "+
-			"clone:clone_from clone_storage:root_volume.storage"),
+		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script searchdomain:dns.domain clone_storage:root_volume.storage"),
+		each(to("clone", "clone_from").unset(empty).by(cloneByVMID).doc("it must be a VMID")),
 		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
 			containerPassword, to("tags", "tags").as(words), to("unprivileged", "unprivileged").or("false").only(Fresh),
 			to("cpuunits", "cpu.units").or("1024"), to("swap", "memory.swap_mib").or("0"),
@@ -45,6 +50,24 @@ var telmateLXC = Type{
 		read("network.0.ip", `coalesce($.network.net0.ipv4.address, $.network.net0.ipv4.method)`)),
 }
 
+const needsVMID = "set `clone_from` to the VMID"
+
+// cloneByVMID converts the source of a container, unless the configuration or the state shows a name.
+func cloneByVMID(s Source) expr.Expr {
+	isName := func(value expr.Expr) bool {
+		text, _ := value.Text()
+		return strings.Trim(text, "0123456789") != ""
+	}
+	if isName(s.Stored("clone")) || slices.ContainsFunc(s.Examples(), isName) {
+		s.Manual(needsVMID)
+		return ""
+	}
+	if _, isConstant := s.Get("").Const(); !isConstant {
+		s.Differs("the plan fails unless the value is a VMID")
+	}
+	return s.Fill(`$ == "" ? null : $`)
+}
+
 var guestInterface = rows(same("name bridge"), optional(zero, "mtu vlan_native:vlan"), each(
 	to("firewall", "firewall").or("true"), to("host_managed", "host_managed").doc("Telmate's default, `true`, is not written out, because it needs Proxmox VE 9.1"), to("connected", "link_down").as(negated),
 	to("mac", "mac_address").unset(empty), to("rate_limit", "rate_mbps").unset(zero).as(`$ / 1000`),
@@ -65,7 +88,7 @@ var telmateLXCGuest = Type{
 			to("description", "description").or(`"Managed by Terraform."`), to("privileged", "unprivileged").as(negated),
 			telmateReboot, containerPassword, to("ssh_public_key|ssh_public_keys", "ssh_keys").unset(empty).as(listed),
 			block("template", "", each(to("file", "template").as(`"${$storage}:vztmpl/${$}"`))),
-			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", "set `clone_from` to the VMID"))),
+			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", needsVMID))),
 			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),
 			block("features", "features", each(block("unprivileged", "", guestFeatures), block("privileged", "", guestFeatures,
 				each(to("nfs", "mount").as(`compact([$ == true ? "nfs" : "", $smb == true ? "cifs" : ""])`))))),
