@@ -1,15 +1,20 @@
 package main
 
 import (
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 const (
@@ -204,4 +209,51 @@ func TestAccTemplateChangesWhileItsLookupWaits(t *testing.T) {
 		t.Errorf("the VM has the disk %s, want that of the second template", disk)
 	}
 	acctest.EmptyPlan(t, workspace)
+}
+
+func TestAccRebuiltTemplateReplacesNoClone(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	root := strings.Replace(rootWithClone, "depends_on = [terraform_data.unrelated]", "", 1)
+	target, workspace := switched(t, root, moduleWithClone, clusterWithClone, stateWithClone)
+	// The first round has a VM that was moved, and the second one that this provider cloned.
+	for old, size := range []string{"3", "4"} {
+		acctest.Must(t, target.Hand.Task(t.Context(), http.MethodDelete, fmt.Sprintf("/nodes/pve1/qemu/%d", 801+10*old), nil))
+		acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 811+10*old, byhand.Params{"name": "first", "scsi0": "local-lvm:" + size, "template": 1}))
+		acctest.EmptyPlan(t, workspace)
+		acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=module.m.proxmox_vm.v")
+		if disk := guestsOf(t, target.Hand, true)[325]["scsi0"]; !strings.Contains(disk, "size="+size+"G") {
+			t.Errorf("the new VM has the disk %s, want that of the rebuilt template", disk)
+		}
+	}
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-var", "template=second"), "proxmox_vm.v will be replaced")
+}
+
+const moduleWithTags = requiresBPG + `
+variable "secret" {}
+variable "storage" {}
+variable "tags" { default = ["own"] }
+
+resource "proxmox_virtual_environment_vm" "v" {
+  name  = "v"
+  vm_id = 325
+  tags  = var.tags
+  clone { vm_id = 801 }
+}
+`
+
+func TestAccEmptyTagsOfACloneAreItsTemplates(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	const cluster = "POST /nodes/pve1/qemu vmid=801&name=first&tags=base&template=1\nPOST /nodes/pve1/qemu vmid=325&name=v&tags=own&onboot=1\n"
+	state := stateWith(t, "bpg/proxmox", `module.m.proxmox_virtual_environment_vm.v {"id": "325", "name": "v"}`)
+	target, workspace := switched(t, rootWithSecret, moduleWithTags, cluster, state)
+	file := filepath.Join(workspace.Dir(), "m", "main.tf")
+	for _, edit := range []struct{ pattern, with, want string }{{`\["own"\]`, "[]", "base"}, {`tags += .*`, "tags = var.tags", ""}} {
+		writeText(t, file, regexp.MustCompile(edit.pattern).ReplaceAllString(readText(t, file), edit.with))
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		if tags := guestsOf(t, target.Hand, true)[325]["tags"]; tags != edit.want {
+			t.Errorf("with %s the VM has the tags %q, want %q", edit.with, tags, edit.want)
+		}
+	}
 }

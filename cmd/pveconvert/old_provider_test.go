@@ -25,8 +25,9 @@ func (oldProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *pro
 	text, flag := providerschema.StringAttribute{Optional: true}, providerschema.BoolAttribute{Optional: true}
 	resp.Schema = providerschema.Schema{
 		Attributes: map[string]providerschema.Attribute{
-			"endpoint": text, "api_token": text, "insecure": flag,
+			"endpoint": text, "api_token": text, "otp": text, "insecure": flag,
 			"pm_api_url": text, "pm_api_token_id": text, "pm_api_token_secret": text, "pm_parallel": text, "pm_tls_insecure": flag,
+			"pm_otp": text, "pm_http_headers": text, "pm_proxy_server": text,
 		},
 		Blocks: map[string]providerschema.Block{"ssh": providerschema.SingleNestedBlock{Attributes: map[string]providerschema.Attribute{"agent": flag}}},
 	}
