@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -29,6 +30,10 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 		}
 	}
 	d.found = &found
+	for _, storage := range found.removed {
+		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("Storage %s was deleted during the apply, so the guest's volumes may still be on it. "+
+			"If you add the storage again, delete its volumes with VMID %d.", storage, config.VMID))
+	}
 	d.result.Warnings = append(d.result.Warnings, slices.DeleteFunc(warningsOf(result), proxmox.IsAboutLeftover)...)
 }
 

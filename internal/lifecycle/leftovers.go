@@ -205,6 +205,8 @@ type findings struct {
 	left, unproven []string
 	// unseen are the storages whose lists cannot show what a task may have left.
 	unseen []string
+	// removed are the storages that the cluster no longer has.
+	removed []string
 	// partial is set if a storage's list was missing or cannot show the volumes.
 	partial bool
 	// err is why a storage could not be listed. Its unwanted volumes count as left.
@@ -224,7 +226,8 @@ func (t *Traces) find(ctx context.Context, config *guestconfig.Config) findings 
 		switch {
 		case complete:
 			t.judge(storage, listed, refs, &f)
-		case apierrors.IsNotFound(err): // The storage was removed from the cluster.
+		case apierrors.IsNotFound(err):
+			f.removed = append(f.removed, storage)
 		default:
 			t.infer(storage, refs, err, &f)
 		}

@@ -140,6 +140,9 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 	// PVE checks the destroy request itself, which is too late if other changes come first.
 	checked := false
 	o.Check = func(config *guestconfig.Config) error {
+		if err := lifecycle.CheckStorages(ctx, d.Client, config, d.kind.Content); err != nil {
+			return err
+		}
 		if err := d.kind.CheckVolumes(guests.WithBackupCopies(ctx, d.Client, guest, config), config); err != nil || checked {
 			return err
 		}

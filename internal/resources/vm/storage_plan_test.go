@@ -1,6 +1,7 @@
 package vm_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -165,6 +166,38 @@ func TestCopyOfTheEFIDiskIsResumed(t *testing.T) {
 			t.Errorf("%s: the VM is %v with %v, want it running with two full copies and its EFI variables", name, d.State["status"], volumes)
 		}
 	}
+}
+
+func TestVMWhoseStorageIsDeletedAfterThePlanKeepsTrackOfItsDisk(t *testing.T) {
+	t.Parallel()
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		lab := labWithTemplates(t, version)
+		storage, d := lab.Manage(t, "proxmox_storage"), &device{lab.Manage(t, "proxmox_vm"), lab}
+		extra := block{"name": "extra", "content": []any{"images"}, "lvmthin": block{"volume_group": "pve", "thin_pool": "extra"}}
+		mustRun(t, storage, extra)
+		mustRun(t, d.Resource, config(block{"disks": block{"scsi1": block{"storage": "extra", "size_gib": 8}}}))
+		lab.Restart(t)
+		destroy := d.Save(t, protocol.Step{})
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/storage/extra", nil, nil))
+		lab.Restart(t)
+		destroy.Apply(t).Errors().WantContains(t, "storage extra was deleted")
+
+		mustRun(t, storage, extra)
+		mustRun(t, d.Resource, nil)
+		if left := d.volumesOfVM(t, "extra"); len(left) > 0 {
+			t.Errorf("the storage still has %v", left)
+		}
+	})
+}
+
+func TestDestroyWarnsOfAStorageThatIsDeletedAfterItsCheck(t *testing.T) {
+	t.Parallel()
+	lab := labWithTemplates(t, "9.2")
+	vm := lab.Manage(t, "proxmox_vm")
+	mustRun(t, vm, config(block{"disks": block{"scsi1": block{"storage": "shared-nfs", "size_gib": 8}}}))
+	destroy := vm.Save(t, protocol.Step{}) // Without a restart, the apply has the plan's list of storages.
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/storage/shared-nfs", nil, nil))
+	destroy.Apply(t).Single(t, "destroyed with warnings", "Storage shared-nfs was deleted")
 }
 
 func TestVMWhoseStorageWasDestroyedFirstKeepsTrackOfItsDisk(t *testing.T) {
