@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -21,9 +19,8 @@ func awaitMoveByHA(ctx context.Context, a *Apply) error {
 	if a.Kind.Kind != guestconfig.KindContainer || !a.State.Exists() || a.Plan.Node() == a.State.Node() {
 		return nil
 	}
-	isUnderHA := !settings.IsNull(a.State.Values[guestschema.HA.Name])
 	staysUp := guests.WasSeenUp(a.State) && guests.ShouldRun(a.Plan) && !a.writes().Has(proxmox.OpStop)
-	if !isUnderHA || !staysUp {
+	if !staysUp {
 		return nil
 	}
 	a.TakePermission() // It would be outdated after the wait.

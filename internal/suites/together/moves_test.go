@@ -212,8 +212,10 @@ func TestGuestThatHAHasMovedSinceThePlan(t *testing.T) {
 				lab.NextRun(t)
 				said := first.Apply(t)
 				time.Sleep(time.Duration(seconds) * time.Second)
-				if failed := slices.Concat(said, second.Apply(t)).Errors(); len(failed) > 0 || guest.State["node"] != "pve2" || guest.State["status"] != "running" {
-					t.Errorf("%d s after its rule, the %s is %v on %v: %s", seconds, each.kind, guest.State["status"], guest.State["node"], failed)
+				failed, moved := slices.Concat(said, second.Apply(t)).Errors(), each.onFirstNode()
+				moved.Node = "pve2"
+				if status := statusOf(t, lab.Hand, moved); len(failed) > 0 || guest.State["node"] != moved.Node || status != "running" {
+					t.Errorf("%d s after its rule, the %s is %v on %v: %s", seconds, each.kind, status, guest.State["node"], failed)
 				}
 			})
 		}
