@@ -26,7 +26,11 @@ const (
 // The CLI itself orders a deposed guest after that replacement.
 func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successor, isDeposed bool) string {
 	if guest.VMID == 0 {
-		return s.whyNamesakesAreNotReady(ctx, guest)
+		reason, isAbsent := s.whyNamesakesAreNotReady(ctx, guest)
+		if isAbsent {
+			return reasonNotCreated
+		}
+		return reason
 	}
 	found, err := s.Client.Inspect(ctx, proxmox.Guest{Kind: s.kind.Kind, VMID: guest.VMID, UID: guest.UID})
 	switch {
@@ -35,7 +39,7 @@ func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successo
 	case found.Ownership.Lost() && (isDeposed || guest.Name == ""):
 		return ""
 	case found.Ownership.Lost():
-		if reason := s.whyNamesakesAreNotReady(ctx, guest); reason != reasonNotCreated && reason != "" {
+		if reason, _ := s.whyNamesakesAreNotReady(ctx, guest); reason != "" {
 			return "Another guest has taken its name. " + reason
 		}
 		return ""
@@ -46,25 +50,22 @@ func (s *succession) whyStillNotReady(ctx context.Context, guest guests.Successo
 }
 
 // whyNamesakesAreNotReady tests a successor whose present VMID is neither recorded nor known from the plan.
-// Any managed guest with its name may be the one, so all have to be ready.
-func (s *succession) whyNamesakesAreNotReady(ctx context.Context, guest guests.Successor) string {
+// Any managed guest with its name may be the one, so all have to be ready. isAbsent reports that there is none.
+func (s *succession) whyNamesakesAreNotReady(ctx context.Context, guest guests.Successor) (reason string, isAbsent bool) {
 	if guest.Name == "" {
-		return "Its name was not known in the plan, so check it yourself"
+		return "Its name was not known in the plan, so check it yourself", false
 	}
 	namesakes, err := s.managedGuestsNamed(ctx, guest.Name)
 	if err != nil {
-		return reasonUnreadable + err.Error()
-	}
-	if len(namesakes) == 0 {
-		return reasonNotCreated
+		return reasonUnreadable + err.Error(), false
 	}
 	guest.WaitFor, guest.IsUnchecked = cmp.Or(guest.WaitFor, s.State.WaitFor()), true
 	for _, config := range namesakes {
 		if reason := s.whyNotServing(ctx, config, guest); reason != "" {
-			return reason
+			return reason, false
 		}
 	}
-	return ""
+	return "", len(namesakes) == 0
 }
 
 // managedGuestsNamed returns the other guests of the VMID range that have a marker and the name.
