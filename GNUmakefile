@@ -43,9 +43,10 @@ demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
 GO_TEST := GOGC=400 go test -vet=off -timeout $(TIMEOUT)
 AT_ONCE := -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
+# Several packages are linked and tested at once, so further threads in each would only spin.
 .PHONY: test
 test: ## Run the short tests, which cover every resource; .ci/run and .ci/full have the others
-	TF_ACC= $(GO_TEST) -short $(AT_ONCE) $(TESTFLAGS) $(PKG)
+	TF_ACC= GOMAXPROCS=1 $(GO_TEST) -short $(AT_ONCE) $(TESTFLAGS) $(PKG)
 
 # A real node gets one package at a time, and REAL_PARALLEL of its tests at once.
 REAL_PARALLEL ?= 2

@@ -274,15 +274,6 @@ func required(t *testing.T, name string) string {
 	return value
 }
 
-// Long skips a test under -short, and otherwise runs it in parallel with others.
-func Long(t *testing.T, reason string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip(reason)
-	}
-	t.Parallel()
-}
-
 // VMWithSnapshot configures a small stopped VM, proxmox_vm.db, with proxmox_snapshot.before.
 func (target *Target) VMWithSnapshot(name string) string {
 	return fmt.Sprintf(`

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
@@ -17,6 +18,7 @@ import (
 
 // TestFenceRejectsBeforeStopping checks that every rejection happens before anything is stopped.
 func TestFenceRejectsBeforeStopping(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	stop := Request{Action: Stop, Node: "pve2", VMID: 101, Foreign: true}

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
@@ -142,6 +143,7 @@ func containerByHand(vmid int) setupStep {
 
 // TestFenceStates verifies each kind of fence in each of its possible states.
 func TestFenceStates(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

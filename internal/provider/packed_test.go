@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // unpacked is the provider without packed variants, so the framework serves every resource.
@@ -27,6 +28,7 @@ func (u unpacked) Resources(ctx context.Context) []func() resource.Resource {
 
 // TestPackedMatchesUnpacked checks that packed variants plan and apply the same as the plain framework.
 func TestPackedMatchesUnpacked(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	type object = protocol.Object
 	https := object{"direction": "in", "action": "ACCEPT", "macro": "HTTPS", "comment": "public"}

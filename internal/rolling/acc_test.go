@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -80,7 +81,8 @@ func TestAccRolling(t *testing.T) {
 
 // TestAccFleet rolls 25 members out, or ten on a real node, beside a second group under HA.
 func TestAccFleet(t *testing.T) {
-	acctest.Long(t, "takes 29 VMs down four times for each parallelism")
+	tier.Long(t)
+	t.Parallel()
 	for _, parallelism := range []int{1, 10} {
 		t.Run(fmt.Sprint("parallelism=", parallelism), func(t *testing.T) {
 			t.Parallel()
@@ -113,7 +115,8 @@ func TestAccFleet(t *testing.T) {
 // TestAccFleet_killed kills the provider after each changing call of a rollout. The next apply
 // finishes it, and at no time are two members down.
 func TestAccFleet_killed(t *testing.T) {
-	acctest.Long(t, "starts a rollout for every change that it makes")
+	tier.Long(t)
+	t.Parallel()
 	for name, next := range map[string]func(*rollout){"reboot": func(r *rollout) { r.memory++ }, "reinstall": func(r *rollout) { r.generation++ }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

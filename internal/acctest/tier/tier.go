@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Long skips a test under -short. It is for tests that need more than about two seconds of CPU time,
+// Long skips a test under -short. It is for tests that need more than about a second of CPU time,
 // or another program than Go and a shell.
 func Long(t testing.TB) {
 	t.Helper()

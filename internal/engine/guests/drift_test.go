@@ -11,11 +11,13 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/pvelab"
 )
 
 func TestOperatorChangesAMemberThatWaitsForItsTurn(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	type object = protocol.Object
 	const vm, container = "proxmox_vm", "proxmox_container"

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -36,6 +37,7 @@ func TestHostPathNeedsExclusionFromReplication(t *testing.T) {
 }
 
 func TestRefusedChangeOfAServiceIsPlannedAgain(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	eachReplicatedKind(t, func(t *testing.T, g replicatedGuest) {
 		disabled := protocol.Object{"replication": protocol.Object{"pve2": protocol.Object{"enabled": false}}}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -15,7 +16,8 @@ const fast = 1000
 // TestAccContainer_refreshBudget refreshes a hundred containers on three nodes. It allows one call
 // per container, one cluster list, one list per node, one login, and the reads of the cluster's name and CA.
 func TestAccContainer_refreshBudget(t *testing.T) {
-	acctest.Long(t, "creates a hundred containers")
+	tier.Long(t)
+	t.Parallel()
 	target := newTarget(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)

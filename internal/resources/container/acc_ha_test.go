@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -94,7 +95,8 @@ func TestAccContainer_ha(t *testing.T) {
 
 // TestAccContainer_haKilled kills the provider at each HA and replication call of a reinstall.
 func TestAccContainer_haKilled(t *testing.T) {
-	acctest.Long(t, "reinstalls a container for every call")
+	tier.Long(t)
+	t.Parallel()
 	target := newTarget(t, pvelab.Options{Speed: 1000})
 	target.NeedHAAndReplication(t)
 	needTwoOSTemplates(t, target)

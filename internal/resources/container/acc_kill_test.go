@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -104,7 +105,8 @@ func TestAccContainer_killedCreating(t *testing.T) {
 // TestAccContainer_killedCloning kills the provider after every change of a create that clones and
 // migrates a container. Exactly one container exists in the end.
 func TestAccContainer_killedCloning(t *testing.T) {
-	acctest.Long(t, "clones a container once for every mutating call of a create")
+	tier.Long(t)
+	t.Parallel()
 	target, original := newTarget(t, pvelab.Options{Speed: fast}).Narrowed()
 	target.NeedNodes(t, 2)
 	acctest.Must(t, target.Hand.Task(context.Background(), http.MethodPost, "/nodes/"+target.Node+"/lxc", byhand.Params{
@@ -138,7 +140,8 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 // TestAccContainer_killedMoving kills the provider after every change of an update that stops a
 // running container to move a volume. The next apply leaves it running.
 func TestAccContainer_killedMoving(t *testing.T) {
-	acctest.Long(t, "moves a volume once for every mutating call of a move")
+	tier.Long(t)
+	t.Parallel()
 	target := newTarget(t, pvelab.Options{Speed: fast})
 	if target.Translate("local-lvm") == target.Translate("local-zfs") {
 		t.Skip("needs two storages for containers: set PROXMOX_ZFS_STORAGE")

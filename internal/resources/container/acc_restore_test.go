@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -92,7 +93,8 @@ func checkImport(t *testing.T, target *acctest.Target, configuration string, vmi
 // TestAccContainer_restoreKilled kills the provider after every change of a restore. Exactly one
 // container exists in the end.
 func TestAccContainer_restoreKilled(t *testing.T) {
-	acctest.Long(t, "restores a container once for every mutating call of a create")
+	tier.Long(t)
+	t.Parallel()
 	target, backup := backedUp(t, newTarget(t, pvelab.Options{Speed: fast}))
 	killDuringCreate(t, target, target.Node, restored(target, "acc-restored", backup))
 }

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
 // PVE reverses the job of a container that migrates to its target, so the configured target no longer
 // says where to replicate to.
 func TestReinstallKeepsAReversedReplicationJob(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	on := func(node, template string) protocol.Step {
 		return protocol.Step{Config: placed(object{

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -24,7 +25,8 @@ const inForce = "options = { enabled = true, policy_in = \"DROP\" }\n"
 
 // TestAccFirewall_budget counts the calls for a list of 200 rules.
 func TestAccFirewall_budget(t *testing.T) {
-	acctest.Long(t, "creates 200 rules")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	number := target.UpTo(200)
 	vmid := guest(t, target, filtered)

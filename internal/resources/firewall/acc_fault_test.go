@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 var (
@@ -21,7 +22,8 @@ var (
 // TestAccFirewall_killed kills the provider at some calls of a create and an update, and checks
 // that the next apply finishes the work. The job's unit tests cover every call.
 func TestAccFirewall_killed(t *testing.T) {
-	acctest.Long(t, "kills many providers")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
 	at := firewallPath(target, vmid)

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 var seed = flag.Uint64("seed", 0, "the only seed that TestEquivalentNotationsHaveNoDiff tries; 0 is many")
@@ -13,6 +15,7 @@ var seed = flag.Uint64("seed", 0, "the only seed that TestEquivalentNotationsHav
 // TestEquivalentNotationsHaveNoDiff applies random configurations in unusual notations, and checks that any that
 // passes the plan shows no diff afterwards. Use -seed to rerun a failing seed.
 func TestEquivalentNotationsHaveNoDiff(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := newLab(t)
 	createManagedVM(t, lab, 20000, filtered)

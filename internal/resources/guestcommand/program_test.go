@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestMissingProgramIsNotStarted(t *testing.T) {
@@ -28,6 +29,7 @@ func TestMissingProgramIsNotStarted(t *testing.T) {
 
 // TestBinaryFileOfAGuest reads zeros, each of which takes six bytes in PVE's response.
 func TestBinaryFileOfAGuest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	f := newFixture(t, "8.4") // It cannot send a file in base64 or in parts.

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -144,6 +145,7 @@ func TestFailedCommandRunsAgain(t *testing.T) {
 }
 
 func TestUnknownResultIsNotRepeated(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	for name, fault := range map[string]pvelab.Fault{
@@ -329,6 +331,7 @@ func TestWaitsForTheAgent(t *testing.T) {
 }
 
 func TestRunsAgainInANewSystem(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	f := newFixture(t, "")

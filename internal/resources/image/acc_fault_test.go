@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -47,7 +48,8 @@ func TestAccImage_timeout(t *testing.T) {
 
 // TestAccImage_faults checks recovery from a lost response to each mutating call.
 func TestAccImage_faults(t *testing.T) {
-	acctest.Long(t, "runs an apply and a destroy for each fault")
+	tier.Long(t)
+	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	local := filepath.Join(t.TempDir(), "a.raw")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(two)), 0o600))

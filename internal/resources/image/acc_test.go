@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
@@ -186,7 +187,8 @@ resource "proxmox_vm" "test" {
 // TestAccImage_killed kills the provider after each change that a create makes on the storage. The
 // next apply downloads the file, or explains how to import the existing one.
 func TestAccImage_killed(t *testing.T) {
-	acctest.Long(t, "kills many providers")
+	tier.Long(t)
+	t.Parallel()
 	b := newBench(t, acctest.New(t))
 	ctx := context.Background()
 	b.write(b.image("", one))

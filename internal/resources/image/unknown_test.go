@@ -11,11 +11,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-log/tflogtest"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // TestUnknownValueThatStaysReplacesNothing makes each attribute unknown, alone and beside a change.
 func TestUnknownValueThatStaysReplacesNothing(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := newLab(t)
 	var packed bytes.Buffer

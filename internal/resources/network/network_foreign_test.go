@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 var discardPending = objecttest.Call{Method: http.MethodDelete, Path: objecttest.NetworkPath}
@@ -34,6 +35,7 @@ func wantRun(t *testing.T, object *protocol.Resource, config o) {
 }
 
 func TestPendingChangeOfALowerInterfaceIsRefused(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	card := editing("eth1", byhand.Params{"type": "eth", "comments": "theirs"})
 	for name, each := range map[string]struct {

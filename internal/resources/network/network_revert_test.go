@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -34,6 +35,7 @@ func interfacesOf(t *testing.T, lab *protocol.Lab) map[any]o {
 
 // TestFailedActivationLeavesTheNodeAsBefore also reverts the configuration after each failure.
 func TestFailedActivationLeavesTheNodeAsBefore(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	config := named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}}, "ipv4": o{"address": "10.5.0.1/24"}})
 	for verb, each := range map[string]struct{ from, to o }{

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -168,6 +169,7 @@ func TestOwnChangesAreQuiet(t *testing.T) {
 }
 
 func TestPlanNamesChangesOfOthers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for words, theirs := range theirChanges {
 		for verb, each := range map[string]struct{ from, to configuration }{
@@ -189,6 +191,7 @@ func TestPlanNamesChangesOfOthers(t *testing.T) {
 }
 
 func TestChangeAfterThePlanIsRefused(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for words, theirs := range theirChanges {
 		for verb, config := range map[string]configuration{"update": example().with(vnet, o{"tag": 30}), "destroy": {}} {
@@ -285,6 +288,7 @@ func TestFailedZoneWarnsAtEachRefresh(t *testing.T) {
 
 // TestRevertAfterAFailedActivation fails the request, which leaves the changes pending, or its task, which does not.
 func TestRevertAfterAFailedActivation(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	onlyZone := example()
 	onlyZone[vnet], onlyZone[subnet] = nil, nil

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -91,7 +92,8 @@ func list(texts []string) string { return `["` + strings.Join(texts, `", "`) + `
 // TestAccVM_refreshBudget refreshes 100 VMs on three nodes. It allows one call per VM, one cluster
 // list, one list per node, one login, and the reads of the cluster's name and CA.
 func TestAccVM_refreshBudget(t *testing.T) {
-	acctest.Long(t, "creates a hundred VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast, MaxTLSVersion: tls.VersionTLS13}).WithConnections() // Its handshakes count.
 	number := target.UpTo(100)
 	workspace := target.Workspace(t)
@@ -121,7 +123,8 @@ func TestAccVM_refreshBudget(t *testing.T) {
 // TestAccVM_twentyGetConsecutiveVMIDs creates twenty VMs in one apply. Their VMIDs do not collide, and ascend with no
 // gap except for an unmanaged VM.
 func TestAccVM_twentyGetConsecutiveVMIDs(t *testing.T) {
-	acctest.Long(t, "creates twenty VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
 	unmanaged := target.First + 7

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // twentyVMApply is an apply of twenty VMs with its own provider block.
@@ -86,7 +87,8 @@ func (a *twentyVMApply) succeeds(t *testing.T) {
 
 // TestAccVM_ticketExpires invalidates all tickets in the middle of an apply.
 func TestAccVM_ticketExpires(t *testing.T) {
-	acctest.Long(t, "creates twenty VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.OnlyLab(t, "tickets have to expire")
 	file := filepath.Join(t.TempDir(), "password")
 	acctest.Must(t, os.WriteFile(file, []byte(target.Lab.RootPassword()+"\n"), 0o600))
@@ -104,7 +106,8 @@ func TestAccVM_ticketExpires(t *testing.T) {
 
 // TestAccVM_tokenRotated rotates the token's secret during an apply, and then revokes the token.
 func TestAccVM_tokenRotated(t *testing.T) {
-	acctest.Long(t, "creates twenty VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
 	const path = "/access/users/root@pam/token/rotated"
@@ -144,7 +147,8 @@ func TestAccVM_tokenRotated(t *testing.T) {
 
 // TestAccVM_endpointFails makes the API endpoint unreachable during an apply on another node.
 func TestAccVM_endpointFails(t *testing.T) {
-	acctest.Long(t, "creates twenty VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	a := startTwenty(t, target, fmt.Sprintf("endpoint = %q\nfallback_endpoints = [%q]\ntoken_id = %q\ntoken_secret = %q",
 		target.Endpoint, target.Direct, target.TokenID, target.TokenSecret))

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // TestAccVM_fiftyClonesDoNotCollide creates fifty VMs concurrently from one template, without a VMID collision or a
 // visible lock error.
 func TestAccVM_fiftyClonesDoNotCollide(t *testing.T) {
-	acctest.Long(t, "creates fifty VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	number := target.UpTo(50)
 	workspace := target.Workspace(t)

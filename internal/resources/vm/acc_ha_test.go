@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -247,7 +248,8 @@ const haAndReplicationPaths = "/cluster/(ha|replication).*"
 // TestAccVM_haKilled kills the provider at each HA and replication call of a create, an update and
 // a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
 func TestAccVM_haKilled(t *testing.T) {
-	acctest.Long(t, "creates a VM for every call")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
 	check := func(t *testing.T, vmid, change int) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -97,7 +98,8 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 // TestAccVM_idsOfTwoProcesses has two runs concurrently create guests, destroy them and create
 // more.
 func TestAccVM_idsOfTwoProcesses(t *testing.T) {
-	acctest.Long(t, "creates twelve VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	pool := reservationPool(t, target, "acc-two")
 	var mu sync.Mutex

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -123,7 +124,8 @@ func bystander(t *testing.T, target *acctest.Target) (vmid int, check func()) {
 // TestAccVM_killedInCreate kills the provider after each change of a create. In the end there is
 // one VM, or the run has reported the others.
 func TestAccVM_killedInCreate(t *testing.T) {
-	acctest.Long(t, "creates a VM for every change that a create makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	unmanaged, check := bystander(t, target)
@@ -147,7 +149,8 @@ func TestAccVM_killedInCreate(t *testing.T) {
 // TestAccVM_killedInCrossNodeClone kills the provider after each change of a create that clones on the
 // template's node and then migrates.
 func TestAccVM_killedInCrossNodeClone(t *testing.T) {
-	acctest.Long(t, "creates a VM for every change that a create makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast})
 	target.Template = 9001
 	unmanaged, check := bystander(t, target)
@@ -233,7 +236,8 @@ func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Wor
 // TestAccVM_killedInUpdate kills the provider after each change of an update that grows a disk,
 // changes the processors and restarts the VM.
 func TestAccVM_killedInUpdate(t *testing.T) {
-	acctest.Long(t, "updates a VM for every change that an update makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	unmanaged, check := bystander(t, target)
@@ -271,7 +275,8 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 
 // TestAccVM_killedInDelete kills the provider after each change while it destroys a running VM.
 func TestAccVM_killedInDelete(t *testing.T) {
-	acctest.Long(t, "destroys a VM for every change that a destroy makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	unmanaged, check := bystander(t, target)

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
 // TestAccVM_parallelRunsLeaveNoVolume creates and destroys ten VMs at once, which compete for the
 // storage's lock.
 func TestAccVM_parallelRunsLeaveNoVolume(t *testing.T) {
-	acctest.Long(t, "creates ten VMs")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: 100})
 	if target.Lab != nil {
 		target.Lab.Faults().ContendStorage("local-lvm", 6*time.Second)

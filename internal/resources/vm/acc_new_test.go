@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -106,7 +107,8 @@ const createPath = "/nodes/[^/]+/qemu"
 // TestAccVM_newKilled kills the provider after each change of a create without a template. In the
 // end there is one VM and no orphaned volume.
 func TestAccVM_newKilled(t *testing.T) {
-	acctest.Long(t, "creates a VM for every change that a create makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	unmanaged, check := bystander(t, target)
 	calls, more := 0, true
@@ -148,7 +150,8 @@ func TestAccVM_newFaults(t *testing.T) {
 // TestAccVM_diskFromImageKilled adds a disk to a VM, and kills the provider at each change. The
 // disk exists at most once.
 func TestAccVM_diskFromImageKilled(t *testing.T) {
-	acctest.Long(t, "updates a VM for every change that an update makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
 	source := "local:import/debian-13-genericcloud-amd64.qcow2"

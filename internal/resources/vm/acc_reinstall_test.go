@@ -12,12 +12,14 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
 // TestAccVM_killedInReinstall kills the provider after each mutating call of a reinstall.
 func TestAccVM_killedInReinstall(t *testing.T) {
-	acctest.Long(t, "reinstalls a VM for every change that a reinstall makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	facts := target.Facts(t)
 	generation := func(n int) string {

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -94,7 +95,8 @@ func TestAccVM_restore(t *testing.T) {
 // TestAccVM_restoreKilled kills the provider after each call of a create from a backup. In the end
 // there is one VM, and the original is untouched.
 func TestAccVM_restoreKilled(t *testing.T) {
-	acctest.Long(t, "creates a VM for every call that a create makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
 	unmanaged, check := bystander(t, target)
 	backup := backedUp(t, target, unmanaged)

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -69,7 +70,8 @@ resource "proxmox_vm" "test" {
 // TestAccTemplate_killed kills the provider after each change of a create. In the end there is one
 // template.
 func TestAccTemplate_killed(t *testing.T) {
-	acctest.Long(t, "creates a template for every change that a create makes")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	ctx := context.Background()
 	for skip, more := 0, true; more; skip++ {

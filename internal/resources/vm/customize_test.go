@@ -279,6 +279,7 @@ func TestCustomizeResumes(t *testing.T) {
 
 // TestCustomizeAfterOthersActed changes an unfinished template between two runs.
 func TestCustomizeAfterOthersActed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	config := customized(installAgent)
 	t.Run("stopped", func(t *testing.T) {

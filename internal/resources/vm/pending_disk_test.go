@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -39,6 +40,7 @@ func (d *device) lastCall(suffix string) (last int) {
 }
 
 func TestPendingDiskGrowsOnlyWithARestart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	small, large, imported := block{"size_gib": 1}, block{"size_gib": 30}, block{"size_gib": 30, "import_from": cloudImage}
 	for name, c := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm"
@@ -27,6 +28,7 @@ const workers = 8
 // the plan must be empty, and PVE's API must show the configured values. Rerun a failing seed with
 // -seed.
 func TestProperty(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	count := *cases
 	if testing.Short() {

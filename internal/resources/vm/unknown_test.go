@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -64,6 +65,7 @@ resource "proxmox_vm" "test" {
 }
 
 func TestUnknownValuesAreAppliedInOneRun(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	disks := func(more block) block {
 		return block{"disks": merged(block{"scsi0": block{"import_from": image}}, more)}

@@ -7,11 +7,13 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // TestRefusedUnplug checks that a guest which releases nothing is restarted once if reboot allows that,
 // and otherwise keeps running as it was.
 func TestRefusedUnplug(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		d := newDevice(t, version)

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -120,7 +121,8 @@ func TestAccVolume_replacedVM(t *testing.T) {
 // TestAccVolume_killed kills the provider after each mutating call in a volume's lifecycle. The
 // next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {
-	acctest.Long(t, "applies twice for every mutating call in a volume's lifecycle")
+	tier.Long(t)
+	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
 	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts each provider, which thus finds the notes of its state.

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
 	"terraform-provider-proxmox/internal/acctest/samples"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestMain(m *testing.M) { acctest.Main(m) }
@@ -47,7 +48,8 @@ resource "proxmox_vm" "plain" {
 `
 
 func TestAccQuiet(t *testing.T) {
-	acctest.Long(t, "it applies every example and guide")
+	tier.Long(t)
+	t.Parallel()
 
 	for _, each := range samples.All(t, samples.NewLab(t, "").Workspace(t).HasActions(t.Context())) {
 		t.Run(each.Name, func(t *testing.T) {

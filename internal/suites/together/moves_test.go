@@ -97,6 +97,7 @@ func movesOfVolumes(t *testing.T, lab *protocol.Lab) int {
 }
 
 func TestNodeAndStorageChangeTogether(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const live, down = "is migrated live", "is migrated with downtime"
 	for name, each := range map[string]struct {
@@ -135,6 +136,7 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 }
 
 func TestImpossibleMigrationNamesItsSteps(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	underHA := twoDisks.with(o{"ha": o{}})
 	sharedDrive := clone.with(o{"reboot": "auto", "cloud_init": o{"drive_storage": "shared-nfs"}})
