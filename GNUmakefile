@@ -101,7 +101,7 @@ docs: ## Generate docs/ from schema, templates/ and examples/ (no CLI is needed)
 	scripts/docs.sh
 
 .PHONY: docs-check
-docs-check: ## Fail if docs/ is out of date
+docs-check: ## Fail if docs/ is out of date, or if a link of any page is broken
 	@rm -rf bin/docs
 	scripts/docs.sh bin/docs
 	diff -ru docs bin/docs
@@ -116,6 +116,10 @@ bench: ## Measure calls, bytes and times against a bare loop (VMS=100 for one si
 .PHONY: set-owner
 set-owner: ## Set the GitHub account in the provider's address and in all links (OWNER=name)
 	scripts/set-owner.sh "$$OWNER"
+
+.PHONY: release
+release: ## Tag a release, with links that work in the registries; push nothing (TAG=v1.0.0)
+	scripts/release.sh "$$TAG"
 
 .PHONY: add-release
 add-release: ## Record a release for the test of releases (REV=v1.0.0; needs Terraform 1.14 or newer)

@@ -7,6 +7,7 @@ cd "$(dirname -- "$0")/.."
 rev=${1:-}
 if ! git rev-parse --quiet --verify "$rev^{commit}" >/dev/null || [ "$rev" != "${rev##*/}" ]; then
 	echo "Name the release's tag or commit: make add-release REV=v1.0.0" >&2
+	echo "The tags are not on main, so a pull omits them. To get them, run: git fetch --tags" >&2
 	exit 1
 fi
 

@@ -39,8 +39,11 @@ fi
 build() {
 	version=0.0.1 commit=unknown
 	if [ -e .git ]; then
-		version=0.0.$(git rev-list --count HEAD)
-		commit=$(git rev-parse HEAD | cut -c 1-8)$(git diff --quiet HEAD -- '*.go' || echo .dirty)
+		# A release's commit changes only links, and would take the number of main's next commit.
+		built=HEAD
+		[ -z "$(scripts/release-tag.sh)" ] || built=$(git rev-parse --quiet --verify HEAD^ || echo HEAD)
+		version=0.0.$(git rev-list --count "$built")
+		commit=$(git rev-parse "$built" | cut -c 1-8)$(git diff --quiet HEAD -- '*.go' || echo .dirty)
 	fi
 	if [ ! -e .git ] || [ "$(git rev-parse --is-shallow-repository)" = true ]; then
 		echo "The version counts the commits, but this copy lacks their history. To share a lock file or to upgrade,"

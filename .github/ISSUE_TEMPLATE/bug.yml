@@ -5,8 +5,8 @@ body:
   - type: markdown
     attributes:
       value: |
-        [Troubleshooting](https://github.com/holdfast/terraform-provider-proxmox/blob/main/docs/guides/troubleshooting.md) lists known errors.
-        If an unmanaged guest or volume was changed, or a secret was shown, [report it privately](https://github.com/holdfast/terraform-provider-proxmox/blob/main/SECURITY.md) instead.
+        [Troubleshooting](../blob/main/docs/guides/troubleshooting.md) lists known errors.
+        If an unmanaged guest or volume was changed, or a secret was shown, [report it privately](../blob/main/SECURITY.md) instead.
   - type: textarea
     id: problem
     attributes:

@@ -23,11 +23,17 @@ jobs:
         run: |
           expected=holdfast/terraform-provider-proxmox
           if [ "${GITHUB_REPOSITORY,,}" != "$expected" ]; then
-            echo "::error::The address and the links name $expected, not $GITHUB_REPOSITORY. See Release in CONTRIBUTING.md."
+            echo "::error::The address and the links name $expected, not $GITHUB_REPOSITORY. See RELEASING.md."
             exit 1
           fi
       - name: The changelog has this version
         run: scripts/release-notes.sh "$GITHUB_REF_NAME"
+      - name: The links of docs/ name this version
+        run: |
+          if ! grep -qF "/proxmox/${GITHUB_REF_NAME#v}/docs/" docs/index.md; then
+            echo "::error::The links of docs/ would not work in the registries. Delete the tag, and create it with make release."
+            exit 1
+          fi
 
   test:
     needs: check
@@ -83,7 +89,7 @@ jobs:
             files/*.sh
 
   # The environment holds the key, and waits for approval if the repository's
-  # settings require it. CONTRIBUTING.md describes the key.
+  # settings require it. RELEASING.md describes the key.
   publish:
     needs: attest
     runs-on: ubuntu-latest

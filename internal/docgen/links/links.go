@@ -11,9 +11,9 @@ import (
 
 // Where the pages and the repository are published.
 const (
-	registry   = "https://registry.terraform.io/providers/holdfast/proxmox/latest/docs"
+	registry   = "https://registry.terraform.io/providers/holdfast/proxmox"
 	repository = "https://github.com/holdfast/terraform-provider-proxmox"
-	rawFiles   = "https://raw.githubusercontent.com/holdfast/terraform-provider-proxmox/main"
+	rawFiles   = "https://raw.githubusercontent.com/holdfast/terraform-provider-proxmox"
 )
 
 var (
@@ -22,14 +22,16 @@ var (
 	// citation matches a code span that begins with the path of an example or a script.
 	citation = regexp.MustCompile("^`((?:examples|scripts)/[\\w./-]*)[ `]")
 	// unsupported matches the links and pictures that this pass would miss.
-	unsupported = regexp.MustCompile(`^\[[^\]^]+\]: |<img |<svg|<a href=`)
+	unsupported = regexp.MustCompile(`^\[[^\]^]+\]: |<img |<svg|<a href=|\]\(`)
 	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
 // tree is the repository, with a directory that stands for its docs/.
 type tree struct {
 	root, docs fs.FS
-	// linked has the targets of the links that were rewritten so far.
+	// tag names the release for which docs/ is written. Without one, links stay relative.
+	tag string
+	// linked has the targets of the links that were published so far.
 	linked map[place]bool
 }
 
@@ -44,43 +46,49 @@ func (t tree) locate(file string) (fs.FS, string) {
 	return t.root, file
 }
 
-// rewrite returns the text of a page with links that work on every site.
+// rewrite checks the links of a page, given its path in the repository, and returns its new text.
 func (t tree) rewrite(page string) (string, error) {
-	content, err := fs.ReadFile(t.docs, page)
+	content, err := fs.ReadFile(t.locate(page))
 	if err != nil {
 		return "", err
 	}
 	var problems []error
 	text := mapProse(string(content), func(line string) string {
 		if unsupported.MatchString(spanOrLink.ReplaceAllString(line, "…")) {
-			problems = append(problems, fmt.Errorf("docs/%s: write links and pictures as [text](target): %s", page, line))
+			problems = append(problems, fmt.Errorf("%s: write links and pictures as [text](target), on one line: %s", page, line))
 		}
+		linksCitations := isInDocs(page) && !strings.HasPrefix(line, "#")
 		return spanOrLink.ReplaceAllStringFunc(line, func(found string) string {
 			link := spanOrLink.FindStringSubmatch(found)
 			label, target := link[1], link[2]
-			if cited := citation.FindStringSubmatch(found); cited != nil && !strings.HasPrefix(line, "#") {
-				label, target = "["+found+"]", strings.Repeat("../", 1+strings.Count(page, "/"))+cited[1]
+			if cited := citation.FindStringSubmatch(found); cited != nil && linksCitations {
+				label, target = "["+found+"]", strings.Repeat("../", strings.Count(page, "/"))+cited[1]
 			}
-			if label == "" || strings.Contains(target, ":") {
+			if label == "" {
 				return found
 			}
-			published, err := t.publish(page, target, strings.HasPrefix(label, "!"))
+			resolved, err := t.resolve(page, target, strings.HasPrefix(label, "!"))
 			if err != nil {
-				problems = append(problems, fmt.Errorf("docs/%s: the link to %s is broken: %w", page, target, err))
+				problems = append(problems, fmt.Errorf("%s: the link to %s is broken: %w", page, target, err))
 			}
-			return label + "(" + published + ")"
+			return label + "(" + resolved + ")"
 		})
 	})
 	return text, errors.Join(problems...)
 }
 
-// publish checks a page's relative link, and returns the target that works on every site.
-func (t tree) publish(page, target string, picture bool) (string, error) {
+func isInDocs(file string) bool { return strings.HasPrefix(file, "docs/") }
+
+// resolve checks a page's link, and returns its target: as written, or for a release in the form
+// that works on every site.
+func (t tree) resolve(page, target string, picture bool) (string, error) {
+	if strings.Contains(target, ":") {
+		return target, t.checkAbsolute(target)
+	}
 	relative, anchor, hasAnchor := strings.Cut(target, "#")
-	from := path.Join("docs", page)
-	file := path.Join(path.Dir(from), relative)
+	file := path.Join(path.Dir(page), relative)
 	if relative == "" {
-		file = from
+		file = page
 	}
 	info, err := fs.Stat(t.locate(file))
 	if err != nil {
@@ -91,27 +99,41 @@ func (t tree) publish(page, target string, picture bool) (string, error) {
 		if err := t.checkAnchor(file, anchor); err != nil {
 			return "", err
 		}
-		t.linked[place{file, anchor}] = true
+	}
+	if t.tag == "" || !isInDocs(page) {
+		return target, nil
 	}
 
+	t.linked[place{file, anchor}] = true
 	fragment := strings.TrimPrefix(target, relative)
-	name, inDocs := strings.CutPrefix(file, "docs/")
 	switch {
 	case relative == "":
 		return target, nil
 	case picture:
-		return rawFiles + "/" + file, nil
+		return rawFiles + "/" + t.tag + "/" + file, nil
 	case info.IsDir():
-		return repository + "/tree/main/" + file + fragment, nil
-	case !inDocs || !isPage:
-		return repository + "/blob/main/" + file + fragment, nil
-	case name == "index.md":
-		return registry + fragment, nil
-	case path.Dir(file) == path.Dir(from):
+		return repository + "/tree/" + t.tag + "/" + file + fragment, nil
+	case !isInDocs(file) || !isPage:
+		return repository + "/blob/" + t.tag + "/" + file + fragment, nil
+	case file == "docs/index.md":
+		return registry + "/" + t.version() + "/docs" + fragment, nil
+	case path.Dir(file) == path.Dir(page):
 		return path.Base(file) + fragment, nil
 	default:
-		return registry + "/" + strings.TrimSuffix(name, ".md") + fragment, nil
+		return registry + "/" + t.version() + "/" + strings.TrimSuffix(file, ".md") + fragment, nil
 	}
+}
+
+func (t tree) version() string { return strings.TrimPrefix(t.tag, "v") }
+
+// checkAbsolute rejects an address of this project, unless an earlier pass wrote it for the same release.
+func (t tree) checkAbsolute(target string) error {
+	isOurs := strings.HasPrefix(target, registry) || strings.HasPrefix(target, repository) || strings.HasPrefix(target, rawFiles)
+	namesRelease := t.tag != "" && (strings.Contains(target, "/"+t.tag+"/") || strings.Contains(target, "/"+t.version()+"/"))
+	if isOurs && !namesRelease {
+		return errors.New("it must be relative, so that it works in a clone")
+	}
+	return nil
 }
 
 // checkAnchor looks for a heading with the anchor, or for an element with that id.
@@ -137,7 +159,7 @@ func (t tree) addAnchors(page, text string) string {
 	added := map[string]bool{}
 	return mapProse(text, func(line string) string {
 		anchor, isHeading := anchorOf(line)
-		if !isHeading || !t.linked[place{path.Join("docs", page), anchor}] || added[anchor] || strings.Contains(text, element(anchor)) {
+		if !isHeading || !t.linked[place{page, anchor}] || added[anchor] || strings.Contains(text, element(anchor)) {
 			return line
 		}
 		added[anchor] = true

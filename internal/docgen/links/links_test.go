@@ -13,7 +13,7 @@ import (
 )
 
 // sample returns a repository in which one page has the given text.
-func sample(page, text string) tree {
+func sample(page, text, tag string) tree {
 	docs := fstest.MapFS{
 		"index.md":        {Data: []byte("## Environment variables\n")},
 		"guides/tls.md":   {Data: []byte("## A node's `ca_file`\n```sh\n# Comment\n```\n")},
@@ -21,10 +21,10 @@ func sample(page, text string) tree {
 		"images/flow.svg": {},
 	}
 	docs[page] = &fstest.MapFile{Data: []byte(text)}
-	return tree{docs: docs, linked: map[place]bool{}, root: fstest.MapFS{"examples/talos/main.tf": {}, "scripts/setup.sh": {}, "README.md": {Data: []byte("## Limits\n")}}}
+	return tree{docs: docs, tag: tag, linked: map[place]bool{}, root: fstest.MapFS{"examples/talos/main.tf": {}, "scripts/setup.sh": {}, "README.md": {Data: []byte("## Limits\n")}}}
 }
 
-func TestRewrite(t *testing.T) {
+func TestLinksOfARelease(t *testing.T) {
 	t.Parallel()
 
 	const guide, index = "guides/a.md", "index.md"
@@ -32,20 +32,52 @@ func TestRewrite(t *testing.T) {
 		{guide, "[a](tls.md#a-nodes-ca_file)", "[a](tls.md#a-nodes-ca_file)"},
 		{guide, "[a](../guides/tls.md)", "[a](tls.md)"},
 		{guide, "# Top\n[a](#top) [b](https://example.com/x.md)", "# Top\n[a](#top) [b](https://example.com/x.md)"},
-		{guide, "[`a[0]`](../resources/vm.md#nestedatt--cpu)", "[`a[0]`](" + registry + "/resources/vm#nestedatt--cpu)"},
-		{guide, "[a](../index.md#environment-variables)", "[a](" + registry + "#environment-variables)"},
-		{guide, "![a](../images/flow.svg)", "![a](" + rawFiles + "/docs/images/flow.svg)"},
-		{guide, "[a](../../README.md#limits)", "[a](" + repository + "/blob/main/README.md#limits)"},
-		{guide, "[`examples/talos`](../../examples/talos/)", "[`examples/talos`](" + repository + "/tree/main/examples/talos)"},
-		{guide, "`scripts/setup.sh all`", "[`scripts/setup.sh all`](" + repository + "/blob/main/scripts/setup.sh)"},
+		{guide, "[`a[0]`](../resources/vm.md#nestedatt--cpu)", "[`a[0]`](" + registry + "/1.2.3/docs/resources/vm#nestedatt--cpu)"},
+		{guide, "[a](../index.md#environment-variables)", "[a](" + registry + "/1.2.3/docs#environment-variables)"},
+		{guide, "![a](../images/flow.svg)", "![a](" + rawFiles + "/v1.2.3/docs/images/flow.svg)"},
+		{guide, "[a](../../README.md#limits)", "[a](" + repository + "/blob/v1.2.3/README.md#limits)"},
+		{guide, "[`examples/talos`](../../examples/talos/)", "[`examples/talos`](" + repository + "/tree/v1.2.3/examples/talos)"},
+		{guide, "`scripts/setup.sh all`", "[`scripts/setup.sh all`](" + repository + "/blob/v1.2.3/scripts/setup.sh)"},
 		{guide, "`f[a](b)` `<img x>`\n```\n[a](b) `examples/x`\n```", "`f[a](b)` `<img x>`\n```\n[a](b) `examples/x`\n```"},
-		{index, "[a](guides/tls.md), `examples/talos`", "[a](" + registry + "/guides/tls), [`examples/talos`](" + repository + "/tree/main/examples/talos)"},
+		{index, "[a](guides/tls.md), `examples/talos`", "[a](" + registry + "/1.2.3/docs/guides/tls), [`examples/talos`](" + repository + "/tree/v1.2.3/examples/talos)"},
 	} {
-		for _, text := range []string{each.text, each.want} { // A second pass changes nothing.
-			if got, err := sample(each.page, text).rewrite(each.page); err != nil || got != each.want {
+		relative, err := sample(each.page, each.text, "").rewrite("docs/" + each.page)
+		if err != nil {
+			t.Error(err)
+		}
+		for _, text := range []string{each.text, relative, each.want} { // An earlier pass makes no difference.
+			if got, err := sample(each.page, text, "v1.2.3").rewrite("docs/" + each.page); err != nil || got != each.want {
 				t.Errorf("%s: %s\ngot  %s (%v)\nwant %s", each.page, text, got, err, each.want)
 			}
 		}
+	}
+}
+
+func TestLinksStayRelativeWithoutATag(t *testing.T) {
+	t.Parallel()
+
+	const links = "[a](../index.md#environment-variables) ![b](../images/flow.svg) [c](../../README.md#limits) "
+	got, err := sample("guides/a.md", links+"`examples/talos`", "").rewrite("docs/guides/a.md")
+	if want := links + "[`examples/talos`](../../examples/talos)"; err != nil || got != want {
+		t.Errorf("got  %s (%v)\nwant %s", got, err, want)
+	}
+}
+
+func TestPagesOutsideTheDocsAreChecked(t *testing.T) {
+	t.Parallel()
+
+	root := t.TempDir()
+	err := os.CopyFS(root, fstest.MapFS{
+		"docs/index.md":      {Data: []byte("## Guides\n")},
+		"README.md":          {Data: []byte("[a](docs/index.md#guides)")},
+		"examples/README.md": {Data: []byte("[a](../docs/index.md#gone)")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "examples/README.md: the link to ../docs/index.md#gone is broken: docs/index.md has no such heading"
+	if err := run(root, filepath.Join(root, "docs"), ""); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }
 
@@ -61,7 +93,7 @@ func TestHeadingsThatAreLinkedGetAnAnchor(t *testing.T) {
 		if err := os.CopyFS(docs, fstest.MapFS{"guides/a.md": {Data: []byte(text)}, "index.md": {Data: []byte("[a](guides/a.md#a-nodes-key)")}}); err != nil {
 			t.Fatal(err)
 		}
-		if err := run(t.TempDir(), docs); err != nil {
+		if err := run(t.TempDir(), docs, "v1.2.3"); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(filepath.Join(docs, "guides", "a.md")); string(got) != anchored {
@@ -75,15 +107,17 @@ func TestBrokenLinksAreReported(t *testing.T) {
 
 	for _, text := range []string{
 		"[a](gone.md)", "[a](tls.md#comment)", "[a](#gone)", "![a](../images/gone.svg)", "[a](../../../outside)", "`examples/gone`",
-		"[a]: tls.md", `<img src="../images/flow.svg">`,
+		"[a]: tls.md", `<img src="../images/flow.svg">`, "[a\nb](tls.md)", "[a](" + registry + "/latest/docs)", "[a](" + repository + "/blob/main/README.md)",
 	} {
-		if _, err := sample("guides/a.md", text).rewrite("guides/a.md"); err == nil || !strings.Contains(err.Error(), "docs/guides/a.md") {
-			t.Errorf("%s: got %v, want an error that names the page", text, err)
+		for _, tag := range []string{"", "v1.2.3"} {
+			if _, err := sample("guides/a.md", text, tag).rewrite("docs/guides/a.md"); err == nil || !strings.Contains(err.Error(), "docs/guides/a.md") {
+				t.Errorf("%s, with the tag %q: got %v, want an error that names the page", text, tag, err)
+			}
 		}
 	}
 }
 
-// TestLinksOfTheDocsWorkOnEachSite follows each link of the project's pages as a browser does on each
+// TestLinksOfTheDocsWorkOnEachSite follows each link of a release's pages as a browser does on each
 // site, and looks for the file that is served there.
 func TestLinksOfTheDocsWorkOnEachSite(t *testing.T) {
 	t.Parallel()
@@ -93,20 +127,29 @@ func TestLinksOfTheDocsWorkOnEachSite(t *testing.T) {
 	if err := os.CopyFS(docs, os.DirFS(root+"/docs")); err != nil {
 		t.Fatal(err)
 	}
-	if err := run(root, docs); err != nil {
+	index, err := os.ReadFile(filepath.Join(docs, "index.md"))
+	if err != nil {
 		t.Fatal(err)
 	}
-	served := strings.NewReplacer(repository+"/blob/main/", "", repository+"/tree/main/", "", rawFiles+"/", "")
+	version := "1.2.3"
+	if released := regexp.MustCompile(regexp.QuoteMeta(registry) + `/(\d[^/]*)/docs`).FindSubmatch(index); released != nil {
+		version = string(released[1]) // This is the checkout of a tag.
+	}
+	tag, terraform := "v"+version, registry+"/"+version+"/docs"
+	if err := run(root, docs, tag); err != nil {
+		t.Fatal(err)
+	}
+	served := strings.NewReplacer(repository+"/blob/"+tag+"/", "", repository+"/tree/"+tag+"/", "", rawFiles+"/"+tag+"/", "")
 	exists := func(address string) bool {
 		address, _, _ = strings.Cut(address, "#")
 		file := served.Replace(address)
 		if name, found := strings.CutPrefix(address, openTofu+"/docs/"); found {
 			file = "docs/" + name + ".md"
-		} else if name, found := strings.CutPrefix(address, registry+"/"); found {
+		} else if name, found := strings.CutPrefix(address, terraform+"/"); found {
 			file = "docs/" + strings.TrimSuffix(name, ".md") + ".md"
 		}
 		_, err := os.Stat(filepath.Join(root, file))
-		return err == nil || address == registry
+		return err == nil || address == terraform
 	}
 
 	pages, _ := fs.Glob(os.DirFS(docs), "*/*.md")
@@ -125,12 +168,12 @@ func TestLinksOfTheDocsWorkOnEachSite(t *testing.T) {
 			}
 		}
 		name := strings.TrimSuffix(page, ".md")
-		sites := []string{repository + "/blob/main/docs/" + page, registry + "/" + name, openTofu + "/docs/" + name}
+		sites := []string{repository + "/blob/" + tag + "/docs/" + page, terraform + "/" + name, openTofu + "/docs/" + name}
 		if page == "index.md" {
-			sites[1], sites[2] = registry, openTofu
+			sites[1], sites[2] = terraform, openTofu
 		}
 		for _, link := range links.FindAllStringSubmatch(string(text), -1) {
-			if strings.Contains(link[1], ":") && served.Replace(link[1]) == link[1] && !strings.HasPrefix(link[1], registry) {
+			if strings.Contains(link[1], ":") && served.Replace(link[1]) == link[1] && !strings.HasPrefix(link[1], terraform) {
 				continue // Another project's site.
 			}
 			followed++

@@ -163,3 +163,43 @@ func TestSetOwner(t *testing.T) {
 		t.Errorf("setting the first owner again does not restore the tree (%v):\n%s", err, changed)
 	}
 }
+
+// TestRelease tags a release in a repository of two pages, and follows the advice of its refusals.
+func TestRelease(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+
+	s := newScratch(t, "scripts/release.sh", "scripts/release-tag.sh", "scripts/release-notes.sh", "internal/docgen/links/main.go", "internal/docgen/links/links.go")
+	s.write(t, "go.mod", "module sample\n\ngo 1.26\n")
+	s.write(t, "CHANGELOG.md", "## 1.2.3\n\nOne.\n")
+	s.write(t, "docs/index.md", "[a](guides/a.md#top)\n")
+	s.write(t, "docs/guides/a.md", "# Other\n")
+	prints := func(commands, want string) {
+		t.Helper()
+		if got, err := s.run(t, "sh", "-ec", commands); err != nil || strings.TrimSpace(got) != want {
+			t.Fatalf("%s: got %q (%v), want %q", commands, got, err, want)
+		}
+	}
+	refuses := func(tag, want string) {
+		t.Helper()
+		if got, err := s.run(t, "scripts/release.sh", tag); err == nil || !strings.Contains(got, want) {
+			t.Fatalf("%q: got %q (%v), want an error with %q", tag, got, err, want)
+		}
+	}
+	prints(`git init -q -b main; git config user.name test; git config user.email test@example.com
+		git config commit.gpgSign false; git config tag.gpgSign false; git add .; git commit -qm First`, "")
+
+	refuses("", "name the tag")
+	refuses("v1.2.4", "has no text")
+	refuses("v1.2.3", "has no such heading")
+	s.write(t, "docs/guides/a.md", "# Top\n")
+	refuses("v1.2.3", "uncommitted")
+	prints("git commit -qam Second; scripts/release.sh v1.2.3", "Tagged v1.2.3. To publish it, run: git push origin main v1.2.3")
+	refuses("v1.2.3", "exists")
+
+	prints("git status --short; scripts/release-tag.sh; git log --format=%s", "Second\nFirst")
+	prints("git worktree list | wc -l", "1")
+	prints("git switch -q --detach v1.2.3; scripts/release-tag.sh; git log --format=%s", "v1.2.3\nRelease v1.2.3\nSecond\nFirst")
+	prints("cat docs/index.md", "[a](https://registry.terraform.io/providers/"+acctest.Source+"/1.2.3/docs/guides/a#top)")
+	refuses("v1.2.3", "starts from main")
+}

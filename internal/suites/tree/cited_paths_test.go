@@ -16,7 +16,7 @@ var citedPath = regexp.MustCompile("`([a-z][a-z_]*/[A-Za-z_*./-]*)`")
 func TestContributorDocsCiteExistingPaths(t *testing.T) {
 	t.Parallel()
 
-	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "internal/suites/README.md"} {
+	for _, page := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "RELEASING.md", "internal/suites/README.md"} {
 		cited := citedPath.FindAllStringSubmatch(string(checkout.Read(t, page)), -1)
 		if len(cited) == 0 {
 			t.Errorf("%s cites no path: this test looks for the wrong pattern", page)

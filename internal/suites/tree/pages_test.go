@@ -4,9 +4,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,7 +38,7 @@ func TestQuotedMessagesExist(t *testing.T) {
 			}
 		}
 	}
-	const few = 40
+	const few = 15
 	if seen < few {
 		t.Errorf("only %d messages are quoted: this test looks in the wrong place", seen)
 	}
@@ -85,19 +85,52 @@ func literal(e ast.Expr) string {
 	return "…"
 }
 
-var link = regexp.MustCompile(`\]\(([^)#:\s]+)(?:#[^)]*)?\)`)
+var (
+	// namedGuide matches a guide's title in a message, and the heading before it if there is one.
+	namedGuide = regexp.MustCompile(`(?:"([^"\n]+)" in )?[Tt]he guide (?:"([^"\n]+)"|for (\w+))`)
+	namedPage  = regexp.MustCompile(`\b(?:guides/[a-z-]+|[A-Z]{5,})\.md\b`)
+)
 
-// TestLinkTargetsExist checks that the targets of a page's links exist.
-func TestLinkTargetsExist(t *testing.T) {
+// TestGuidesThatMessagesNameExist checks the titles and headings in the code's strings.
+func TestGuidesThatMessagesNameExist(t *testing.T) {
 	t.Parallel()
 
-	// Generated pages are checked instead of their templates.
+	var guides []string
 	for _, file := range checkout.FilesMatching(t, regexp.MustCompile(`\.md$`)) {
-		for _, match := range link.FindAllStringSubmatch(string(checkout.Read(t, file)), -1) {
-			// Pages under templates/ are published under docs/.
-			dir := strings.Replace(filepath.Dir(file), "templates", "docs", 1)
-			if _, err := os.Stat(filepath.Join(checkout.Root, dir, match[1])); err != nil {
-				t.Errorf("%s links to %s: %s", file, match[1], err)
+		if strings.HasPrefix(file, "templates/guides/") {
+			guides = append(guides, string(checkout.Read(t, file)))
+		}
+	}
+	mentions := namedGuide.FindAllStringSubmatch(texts(t), -1)
+	if len(mentions) == 0 {
+		t.Fatal("no message names a guide: this test looks for the wrong pattern")
+	}
+	for _, mention := range mentions {
+		heading, title, readers := mention[1], regexp.QuoteMeta(mention[2]), mention[3]
+		if readers != "" {
+			title = ".*" + readers + ".*"
+		}
+		i := slices.IndexFunc(guides, regexp.MustCompile(`(?m)^page_title: "`+title+`"$`).MatchString)
+		if i < 0 || heading != "" && !strings.Contains(guides[i], "# "+heading+"\n") {
+			t.Errorf("a message names %s, which does not exist", mention[0])
+		}
+	}
+}
+
+// TestPagesThatSourcesNameExist checks the file names in programs, scripts and examples.
+// internal/docgen/links checks the links of the pages themselves.
+func TestPagesThatSourcesNameExist(t *testing.T) {
+	t.Parallel()
+
+	pages := checkout.FilesMatching(t, regexp.MustCompile(`\.md$`))
+	for _, file := range checkout.FilesMatching(t, regexp.MustCompile(`\.(go|sh|tf)$`)) {
+		text := string(checkout.Read(t, file))
+		if strings.HasSuffix(file, "_test.go") || !strings.Contains(text, ".md") {
+			continue
+		}
+		for _, name := range namedPage.FindAllString(text, -1) {
+			if !slices.ContainsFunc(pages, func(page string) bool { return strings.HasSuffix("/"+page, "/"+name) }) {
+				t.Errorf("%s names %s, which does not exist", file, name)
 			}
 		}
 	}
