@@ -10,7 +10,7 @@ import (
 
 // named matches this provider's type names, and the words that set the kind of the names after
 // them. The default kind is resource.
-var named = regexp.MustCompile("(data source|action|ephemeral|resource)|`(proxmox_[a-z_]+)`")
+var named = regexp.MustCompile("(data source|action|ephemeral|resource)|`(proxmox_[a-z_]+)`(?:\\]\\([^)]*\\))?")
 
 var folderOf = map[string]string{"data source": "data-sources", "action": "actions", "ephemeral": "ephemeral-resources", "resource": "resources"}
 
@@ -25,7 +25,7 @@ func TestGuideTablesListEveryType(t *testing.T) {
 			there[dir+"/"+name] = dir != "list-resources" // List resources share the names of resources.
 		}
 	}
-	for _, page := range []string{"templates/index.md.tmpl", "templates/guides/other-providers.md"} {
+	for _, page := range []string{"templates/guides/terms.md", "templates/guides/other-providers.md"} {
 		told := map[string]bool{}
 		for line := range strings.SplitSeq(readPage(t, page), "\n") {
 			if !strings.HasPrefix(line, "| ") {

@@ -2,9 +2,9 @@ package main
 
 const thisResource = "this resource"
 
-// simulatedOnly names, by page, what has never run on real Proxmox VE. The index has the whole table.
+// simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "`replication` on real ZFS, [parts of `rolling_update`](../guides/rolling-out-a-new-image.md#limits), " +
+	"resources/proxmox_vm": "`replication` on real ZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, and `ha.auto_rebalance`",
 	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha.auto_rebalance`, OCI images, and volumes on Ceph RBD",
 	"resources/proxmox_template":             "moving a template, and `customize` with a distribution other than Debian 13",
@@ -12,7 +12,7 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
 	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, and iSCSI sessions",
 	"resources/proxmox_zfs_pool":             thisResource,
-	"resources/proxmox_realm_sync":           thisResource,
+	"resources/proxmox_realm_sync":           "Active Directory",
 	"resources/proxmox_firewall":             "traffic through the firewall of a VNet",
 	"resources/proxmox_ha_rule":              "failback, negative node rules, and the plan's check of a new rule",
 	"resources/proxmox_cluster_options":      "HA's automatic balancing",
@@ -24,7 +24,7 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_certificate":          "the handling of a failed ACME order, a renewal, and a public certificate authority",
 	"resources/proxmox_notification_target":  thisResource,
 	"resources/proxmox_notification_matcher": thisResource,
-	"resources/proxmox_network_interface":    "the current handling of pending changes and failed reloads, working bonds and VLAN devices, and Open vSwitch",
+	"resources/proxmox_network_interface":    "the current handling of failed reloads, working bonds and VLAN devices, and Open vSwitch",
 	"resources/proxmox_sdn_apply":            "the current handling of pending changes and failed reloads, and several nodes",
 	"resources/proxmox_sdn_fabric":           thisResource,
 	"resources/proxmox_sdn_fabric_node":      thisResource,
@@ -45,5 +45,5 @@ func simulatedNote(page string) string {
 	if !listed {
 		return ""
 	}
-	return "\n\nTested on the simulator, but [not on real Proxmox VE](../index.md#what-ran-on-real-proxmox-ve): " + what + "."
+	return "\n\nTested on the simulator, but [not on real Proxmox VE](../guides/real-proxmox-ve.md): " + what + "."
 }
