@@ -30,7 +30,7 @@ func TestPages(t *testing.T) {
 
 const introduction = `---
 page_title: "Coming from %[1]s"
-subcategory: "Switching providers"
+subcategory: "Reference"
 description: |-
   Where each type and argument of %[1]s goes in this provider, and which defaults differ.
 ---
