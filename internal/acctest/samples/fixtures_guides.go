@@ -2,10 +2,21 @@ package samples
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 )
+
+// backupOfLostVM leaves the backup that the guide on backups restores, and frees its VMID.
+func backupOfLostVM() []Request {
+	const vm = "/nodes/pve1/qemu/20100"
+	backup := post("/nodes/pve1/vzdump", "vmid=20100&storage=pbs")
+	backup.At = time.Date(2026, time.January, 31, 2, 30, 0, 0, time.UTC)
+	return append(runningVM("pve1", "20100", "name=db"),
+		backupServer, backup, post(vm+"/status/stop", ""), Request{Method: http.MethodDelete, Path: vm})
+}
 
 // guideFixtures returns the fixtures of the guides and the README, by name.
 func guideFixtures(t *testing.T) map[string]Fixture {
@@ -13,8 +24,7 @@ func guideFixtures(t *testing.T) map[string]Fixture {
 
 	certificate, key := selfSigned(t)
 	return map[string]Fixture{
-		"guides/backups-and-snapshots.md": {Requests: append(runningVM("pve1", "20001", "name=db"),
-			backupServer, post("/nodes/pve1/vzdump", "vmid=20001&storage=pbs"))},
+		"guides/backups-and-snapshots.md":  {Requests: backupOfLostVM()},
 		"guides/containers-and-backups.md": {provider: map[string]string{"template_range": "{ first = 9100, last = 9199 }"}},
 		"guides/fencing.md":                {Requests: erp},
 		// The provider runs in the office, or else the firewall would lock it out.

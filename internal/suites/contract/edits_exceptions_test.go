@@ -36,7 +36,7 @@ func isLasting(name, fault string) bool {
 
 func TestTheManualListsWhatLasts(t *testing.T) {
 	t.Parallel()
-	manual := string(checkout.Read(t, "templates/guides/vm-settings.md"))
+	manual := string(checkout.Read(t, "templates/resources/vm.details.md"))
 	for _, each := range irreversible {
 		if !strings.Contains(manual, "\n- "+each.reason) {
 			t.Errorf("the manual does not list: %s", each.reason)

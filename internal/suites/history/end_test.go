@@ -220,7 +220,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 	return w.isEnding && w.applyRemedies(p) || followed
 }
 
-// reroutedJob is the limit that templates/guides/high-availability.md lists.
+// reroutedJob is the limit that templates/resources/replication_job.details.md lists.
 const reroutedJob = "excuses: a replicated guest went over two other nodes and back between two refreshes"
 
 // noteRoundTrips finds such guests. Their job may have its old ID and source with another target, just like one

@@ -89,7 +89,7 @@ func hasAttached(t *truth, disk int) bool {
 	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && t.isAttached(v) })
 }
 
-// The limits that templates/guides/storages.md lists, as far as histories reach them.
+// The limits that templates/resources/storage.details.md lists, as far as histories reach them.
 const (
 	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
 	migrationSource = "excuses: a migration could not delete its source"
