@@ -77,6 +77,13 @@ var bootstrapped = []Request{
 	post("/storage", "storage=terraform-images&type=dir&path=/var/lib/terraform-images&content=import,iso,vztmpl"),
 }
 
+// spareCards gives pve1 two unused network cards, and frees the name vmbr1.
+var spareCards = []Request{
+	post("/nodes/pve1/network", "iface=eno2&type=eth"), post("/nodes/pve1/network", "iface=eno3&type=eth"),
+	{Method: http.MethodDelete, Path: "/nodes/pve1/network/vmbr1"},
+	{Method: http.MethodPut, Path: "/nodes/pve1/network"},
+}
+
 var (
 	backupServer = post("/storage", "storage=pbs&type=pbs&server=pbs.example.com&datastore=main&username=lab@pbs")
 	erp          = runningVM("pve2", "101", "name=erp&tags=team-erp")
@@ -156,15 +163,11 @@ func exampleFixtures(t *testing.T) map[string]Fixture {
 			post("/nodes/pve1/qemu", "vmid=20000"), post("/cluster/ha/resources", "sid=vm:20000&state=stopped"),
 			post("/nodes/pve2/qemu", "vmid=20001"), post("/cluster/ha/resources", "sid=vm:20001&state=stopped"),
 		}},
-		"resources/proxmox_network_interface": {Requests: []Request{
-			post("/nodes/pve1/network", "iface=eno2&type=eth"), post("/nodes/pve1/network", "iface=eno3&type=eth"),
-			{Method: http.MethodDelete, Path: "/nodes/pve1/network/vmbr1"},
-			{Method: http.MethodPut, Path: "/nodes/pve1/network"},
-		}},
-		"resources/proxmox_pci_mapping":     {prepare: addGPUs},
-		"resources/proxmox_replication_job": {Requests: runningVM("pve1", "110", "name=legacy")},
-		"resources/proxmox_zfs_pool":        {prepare: addDisks},
-		"resources/proxmox_template":        {Requests: bootstrapped},
+		"resources/proxmox_network_interface": {Requests: spareCards},
+		"resources/proxmox_pci_mapping":       {prepare: addGPUs},
+		"resources/proxmox_replication_job":   {Requests: runningVM("pve1", "110", "name=legacy")},
+		"resources/proxmox_zfs_pool":          {prepare: addDisks},
+		"resources/proxmox_template":          {Requests: bootstrapped},
 		"resources/proxmox_vm": {Requests: []Request{
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=windows-11.iso&url=https://images.example.com/windows-11.iso"),
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=virtio-win.iso&url=https://images.example.com/virtio-win.iso"),

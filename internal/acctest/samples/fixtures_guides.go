@@ -37,6 +37,7 @@ func guideFixtures(t *testing.T) map[string]Fixture {
 		"guides/high-availability.md": {Nodes: []string{"pve1", "pve2", "pve3", "pve4"}},
 		"guides/images.md":            {Requests: bootstrapped, prepare: writeAppliance, lateNames: serveCompressedImage},
 		"guides/importing.md":         {Requests: runningVM("pve1", "105", "name=erp&boot=order%3Dscsi0")},
+		"guides/networks.md":          {Requests: spareCards},
 		"guides/rolling-out-a-new-image.md": {
 			variables: fmt.Sprintf(`{"etcd_pem": {"ca": %[1]q, "client": %[1]q}, "etcd_key": %q, "kubectl_vmid": 20000}`, certificate, key),
 			names:     []string{`"2m"`, `"0s"`},

@@ -65,6 +65,13 @@ func newNode(t *testing.T, version string) *node {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lab.Close() })
+	return nodeOf(t, lab, version)
+}
+
+// nodeOf returns the first node of a running lab.
+func nodeOf(t *testing.T, lab *pvelab.Lab, version string) *node {
+	t.Helper()
+
 	n := &node{lab: lab, dir: t.TempDir()}
 	bin := filepath.Join(n.dir, "bin")
 	for _, directory := range []string{bin, n.path("work"), n.path("pve/nodes/pve1"), n.path("pve/priv")} {
