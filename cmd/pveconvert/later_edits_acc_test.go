@@ -257,3 +257,27 @@ func TestAccEmptyTagsOfACloneAreItsTemplates(t *testing.T) {
 		}
 	}
 }
+
+func TestAccTemplateIsLookedUpAfterItsBuild(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	root := strings.Replace(rootWithClone, "depends_on = [terraform_data.unrelated]", "", 1)
+	module := strings.Replace(moduleWithClone, "clone       = var.template", `for_each = { a = var.template }
+  clone      = each.value
+  depends_on = [terraform_data.build]`, 1) + `resource "terraform_data" "build" { input = var.template }`
+	state := strings.Replace(stateWithClone, `{"attributes"`, `{"index_key": "a", "attributes"`, 1)
+	target, workspace := switched(t, root, module, clusterWithClone, state)
+	writeText(t, filepath.Join(workspace.Dir(), "edit.auto.tfvars"), `template = "third"`)
+	acctest.MustRun(t, workspace, "plan", "-out=saved")
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 803, byhand.Params{"name": "third", "scsi0": "local-lvm:3", "template": 1}))
+	acctest.MustRun(t, workspace, "apply", "saved")
+	if disk := guestsOf(t, target.Hand, true)[325]["scsi0"]; !strings.Contains(disk, "size=3G") {
+		t.Errorf("the VM has the disk %s, want that of the template that was built after the plan", disk)
+	}
+
+	// The report's advice for a name that two nodes have.
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve2", 804, byhand.Params{"name": "third", "template": 1}))
+	file := filepath.Join(workspace.Dir(), "m", "main.tf")
+	writeText(t, file, strings.Replace(readText(t, file), "allow_missing", "node = \"pve1\"\nallow_missing", 1))
+	acctest.EmptyPlan(t, workspace)
+}

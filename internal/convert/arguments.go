@@ -171,9 +171,8 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	if needed == expr.False {
 		return ""
 	}
-	seenUnset := t.facts().Chance(name.Parse(), expr.Nothing) == expr.Seen || t.facts().Chance(name.Parse(), cty.StringVal("")) == expr.Seen
 	isShared := needed == expr.True && !usesInstance(t.own.value) && cannotFail(t.own.value)
-	if res.repeats() && !seenUnset {
+	if res.repeats() && !t.isSeenUnset(name) {
 		needed = expr.True
 	}
 	if res.templateName == "" {
@@ -195,8 +194,32 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	if needed != expr.True {
 		t.Manual("the data source proxmox_template fails for an instance without a template: limit it to the clones")
 	}
-	t.siblings = append(t.siblings, `data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\nallow_missing = true\n}")
+	t.siblings = append(t.siblings, `data "proxmox_template" "`+res.templateName+"\" {\n"+res.providerLine()+head+"name = "+string(name)+"\nallow_missing = true\n"+res.lookupDependsOn()+"}")
 	return vmid
+}
+
+// isSeenUnset reports whether the configuration has null or "" for a text.
+func (t translation) isSeenUnset(text expr.Expr) bool {
+	return t.facts().Chance(text.Parse(), expr.Nothing) == expr.Seen || t.facts().Chance(text.Parse(), cty.StringVal("")) == expr.Seen
+}
+
+// lookupDependsOn returns the line that makes a lookup wait for what may build a VM's template, or "".
+// Telmate looked the name up after the VM's dependencies, and has no resource that builds a template.
+func (r *resource) lookupDependsOn() string {
+	dependencies := r.block.Body.Attributes["depends_on"]
+	if dependencies == nil {
+		return ""
+	}
+	var builders []string
+	for _, each := range dependencies.Expr.Variables() {
+		if r.module.resourceOf(each) == nil {
+			builders = append(builders, r.file.source(each.SourceRange()))
+		}
+	}
+	if len(builders) == 0 {
+		return ""
+	}
+	return "depends_on = [" + strings.Join(builders, ", ") + "]\n"
 }
 
 // apply converts the block into out.

@@ -50,12 +50,17 @@ func (t translation) compareEdit(row mapping.Row) {
 func (t translation) compareTemplateEdits(name expr.Expr) {
 	t.Differs("every plan fails while several templates have this name, where Telmate preferred the one on the VM's node: " +
 		"set node in the data source proxmox_template")
+	t.Differs("a new VM now needs a template of this name, where Telmate also cloned an ordinary VM")
 	if t.ignored.covers("template") {
 		return
 	}
+	// To Telmate null, "" and 0 are the same, so a change between them must replace nothing.
+	if t.isSeenUnset(name) {
+		name = t.Fill(`$1 == "" ? null : $1`, name)
+	}
 	t.templateTrigger = name
 	if vmid := t.Get("clone_id"); !vmid.IsNull() {
-		t.templateTrigger = tupleOrOnly([]expr.Expr{name, vmid})
+		t.templateTrigger = tupleOrOnly([]expr.Expr{name, t.Fill(`$1 == 0 ? null : $1`, vmid)})
 	}
 	t.ignored.add("template", "The template's name replaces the VM, not its VMID.")
 }

@@ -20,6 +20,8 @@ import (
 // config is a root module with its local modules.
 type config struct {
 	Options
+	// rootDir is the directory of the root module.
+	rootDir string
 	// modules starts with the root.
 	modules []*module
 	byDir   map[string]*module
@@ -81,7 +83,7 @@ type call struct {
 }
 
 func load(dir string, options Options, asTerraform bool) (*config, error) {
-	c := &config{Options: options, byDir: map[string]*module{}, asTerraform: asTerraform, goneComments: map[string]bool{}}
+	c := &config{Options: options, rootDir: dir, byDir: map[string]*module{}, asTerraform: asTerraform, goneComments: map[string]bool{}}
 	root, err := c.loadModule(dir, ".", 0)
 	if err == nil {
 		err = c.checkChains()
@@ -223,7 +225,11 @@ func (m *module) skip(path, name, why string) error {
 	content, err := hclinput.Read(path)
 	m.hasUnreadFiles = true
 	relevant := bytes.Contains(content, []byte("proxmox")) || bytes.Contains(content, []byte(`"module"`))
-	m.skipped = append(m.skipped, Finding{File: name, Line: 1, Level: ToDoIf(relevant), Message: why + unread})
+	message := why + unread
+	if relevant {
+		message += ". Each run reports it until you move its content into an ordinary .tf file"
+	}
+	m.skipped = append(m.skipped, Finding{File: name, Line: 1, Level: ToDoIf(relevant), Message: message})
 	return err
 }
 

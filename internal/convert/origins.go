@@ -121,10 +121,10 @@ func (f *frame) trace(node hclsyntax.Expression, path []string) []expr.Origin {
 	case *hclsyntax.UnaryOpExpr:
 		return operated(n.Op, path)
 	case *hclsyntax.TemplateExpr:
-		return computed(cty.String, path, func(value cty.Value) bool {
+		return f.joinedFrom(n.Parts, computed(cty.String, path, func(value cty.Value) bool {
 			text, _ := expr.TextOf(value)
 			return slices.ContainsFunc(n.Parts, func(part hclsyntax.Expression) bool { return !strings.Contains(text, textOf(part)) })
-		})
+		}))
 	case *hclsyntax.FunctionCallExpr:
 		return f.result(n, path)
 	case *hclsyntax.SplatExpr:
@@ -250,7 +250,8 @@ func (f *frame) result(n *hclsyntax.FunctionCallExpr, path []string) []expr.Orig
 		})
 	case name == "format":
 		literal, _, _ := strings.Cut(textOf(n.Args[0]), "%")
-		return computed(cty.String, path, func(value cty.Value) bool { text, _ := expr.TextOf(value); return !strings.HasPrefix(text, literal) })
+		excludes := func(value cty.Value) bool { text, _ := expr.TextOf(value); return !strings.HasPrefix(text, literal) }
+		return f.joinedFrom(partsOfFormat(n), computed(cty.String, path, excludes))
 	}
 	return computed(cty.DynamicPseudoType, path, nil)
 }

@@ -120,9 +120,7 @@ func (t translation) finishSeed(seed *node) {
 	if t.lacks(seed, "user_data") != expr.False {
 		t.Differs("without user data a seed neither upgrades packages nor manages /etc/hosts, and its password expires at the first login")
 	}
-	if seed.find("meta_data") != nil {
-		t.Differs("the plan fails unless the meta data has an instance-id: add one if it has none")
-	}
+	t.reportRejectedTexts()
 	t.reportKeysBesideMetaData(seed)
 }
 

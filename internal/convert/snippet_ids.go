@@ -2,8 +2,10 @@ package convert
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
@@ -30,18 +32,37 @@ func (r *resource) keepUntraced(argument *hclsyntax.Attribute) {
 
 // filesNamedBy returns the names of the files in an argument of a VM's initialization block.
 func (r *resource) filesNamedBy(argument *hclsyntax.Attribute) []string {
-	stored := blocksAt(r.stored(), "initialization", 0)
-	names := storedFileNames(stored, argument.Name)
-	for _, origin := range r.module.facts(r.block.Body).Of(argument.Expr) {
-		if !origin.Value.IsWhollyKnown() {
-			if len(stored) == 0 {
-				names = append(names, anyFile)
+	names := storedFileNames(blocksAt(r.stored(), "initialization", 0), argument.Name)
+	for _, id := range r.outlinesOf(argument.Expr) {
+		switch name := path.Base(id); {
+		case id != "" && !strings.Contains(name, expr.Gap):
+			names = append(names, name)
+		case id != "" && len(r.stored()) == 0:
+			names = append(names, anyFile)
+		}
+	}
+	return names
+}
+
+// filesOfUnreadVMs returns the names of the snippets that the state shows in VMs whose blocks were not read.
+func (c *config) filesOfUnreadVMs() []string {
+	if c.state == nil {
+		return nil
+	}
+	var vms []stateObject
+	for m, resources := range c.state.in {
+		for _, stored := range slices.Concat(slices.Collect(maps.Values(resources))...) {
+			if m != nil && m.byAddress[stored.Type+"."+stored.Name] != nil {
+				continue
 			}
-			continue
+			for _, each := range stored.Instances {
+				vms = append(vms, each.Attributes)
+			}
 		}
-		if id, _ := expr.Literal(origin.Value).Text(); id != "" {
-			names = append(names, path.Base(id))
-		}
+	}
+	var names []string
+	for argument := range mapping.SeedData {
+		names = append(names, storedFileNames(blocksAt(vms, "initialization", 0), argument)...)
 	}
 	return names
 }

@@ -40,6 +40,12 @@ func (c *config) findSnippets() {
 			m.followSnippets(block, allowed)
 		}
 	}
+	elsewhere := c.filesOfUnreadVMs()
+	for file := range unused {
+		if slices.ContainsFunc(file.fileNames(), func(name string) bool { return slices.Contains(elsewhere, name) }) {
+			file.staySnippet("the state shows its file in a VM that is not converted")
+		}
+	}
 	for vm := range c.allResources {
 		for _, file := range vm.snippets {
 			delete(unused, file)

@@ -223,7 +223,7 @@ func TestDelayedLookupsLeaveGuestsAlone(t *testing.T) {
 	for name, c := range map[string]conversion{
 		"template": {text: block("proxmox_vm_qemu", "a", `clone = "base"`), want: []string{`triggers_replace = "base"`, "ignore_changes = [ template,", "!rebuilt"}},
 		"name or VMID": {text: block("proxmox_vm_qemu", "a", "clone = var.a; clone_id = var.b"), want: []string{
-			"triggers_replace = [var.a, var.b]", "ignore_changes = [ template,",
+			"triggers_replace = [var.a, provider::proxmox::nullif(var.b, 0)]", "ignore_changes = [ template,",
 		}},
 		"own lookup": {text: "data \"http\" \"c\" {}\n" + block("@vm", "a", "clone { vm_id = data.http.c.body }"), want: []string{
 			"differs: clone.vm_id: while depends_on delays", "!terraform_data",

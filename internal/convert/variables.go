@@ -82,7 +82,7 @@ func (m *module) examplesOf(variable *hclsyntax.Block, path []string) []expr.Ori
 		}
 	}
 	add(m.frameOf(nil), variable.Body, "default")
-	usesDefault := m.isRoot() || constantText(variable.Body, "nullable") == "false"
+	usesDefault := m.isRoot() && !m.alwaysSets(variable.Labels[0]) || constantText(variable.Body, "nullable") == "false"
 	for _, caller := range m.callers {
 		usesDefault = usesDefault || caller.block.Body.Attributes[variable.Labels[0]] == nil
 	}
@@ -96,6 +96,14 @@ func (m *module) examplesOf(variable *hclsyntax.Block, path []string) []expr.Ori
 		add(m.frameOf(nil), values, variable.Labels[0])
 	}
 	return all
+}
+
+// alwaysSets reports whether a variable is in a .tfvars file that the CLI reads without -var-file.
+func (m *module) alwaysSets(variable string) bool {
+	return slices.ContainsFunc(m.variableFiles, func(values *hclsyntax.Body) bool {
+		name := values.SrcRange.Filename
+		return values.Attributes[variable] != nil && (name == "terraform.tfvars" || strings.HasSuffix(name, ".auto.tfvars"))
+	})
 }
 
 // readVariableFiles returns the .tfvars files of a directory. They only give examples, so one that

@@ -23,6 +23,8 @@ type Origin struct {
 	Value cty.Value
 	// Excludes, if set, rules values out for an unknown Value.
 	Excludes func(cty.Value) bool
+	// Parts, if set, returns the origins of each part from which an unknown text is joined.
+	Parts func() [][]Origin
 	// Input is set for an input variable, or a part of one.
 	Input bool
 	// Required is set for an Input that must get a value, which no file shows.
@@ -31,7 +33,7 @@ type Origin struct {
 	Example bool
 	// Editable is set for a constant in a local, which its owner expects to be able to change.
 	Editable bool
-	// Overridden is set for the default of a variable that every caller sets.
+	// Overridden is set for the default of a variable that every caller sets, or a file that the CLI always reads.
 	Overridden bool
 }
 

@@ -220,6 +220,8 @@ type Source interface {
 	Require(condition expr.Form, message string)
 	// Examples returns the constants that the configuration has for the row's argument.
 	Examples() []expr.Expr
+	// Outlines returns the texts that the configuration and the state have for it, with [expr.Gap] for unknown parts.
+	Outlines() []string
 	// Exists reports whether the state has the resource.
 	Exists() bool
 	// IsInISO reports whether the row's argument may come from a file of the content type iso.

@@ -54,11 +54,8 @@ const needsVMID = "set `clone_from` to the VMID"
 
 // cloneByVMID converts the source of a container, unless the configuration or the state shows a name.
 func cloneByVMID(s Source) expr.Expr {
-	isName := func(value expr.Expr) bool {
-		text, _ := value.Text()
-		return strings.Trim(text, "0123456789") != ""
-	}
-	if isName(s.Stored("clone")) || slices.ContainsFunc(s.Examples(), isName) {
+	isName := func(text string) bool { return strings.Trim(text, "0123456789"+expr.Gap) != "" }
+	if slices.ContainsFunc(s.Outlines(), isName) {
 		s.Manual(needsVMID)
 		return ""
 	}

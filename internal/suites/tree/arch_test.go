@@ -28,7 +28,7 @@ var arrows = map[string][]string{
 	"main":         {"provider", "statefile"},
 	"cmd":          {"pvelab", "scripts"},
 	"pveconvert":   {"convert", "keycheck", "provider"},
-	"convert":      {"mapping", "keycheck", "hclinput", "server"},
+	"convert":      {"mapping", "keycheck", "hclinput", "server", "seed"},
 	"mapping":      {"functions"},
 	"keycheck":     {"hclinput", "server"},
 	"hclinput":     {},
