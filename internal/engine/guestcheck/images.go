@@ -64,7 +64,7 @@ func warnReplacedSource(c *guestplan.Change, f *guestplan.Findings, at path.Path
 // replacedImage returns the volume that an unchanged attribute names, and whether this run replaces
 // it.
 func replacedImage(c *guestplan.Change, configured, prior attr.Value) (volid string, replaced bool) {
-	if !settings.IsKnown(configured) || !configured.Equal(prior) {
+	if settings.TextOf(configured) == "" || !configured.Equal(prior) { // A VM's template is a number.
 		return "", false
 	}
 	volid, _ = codec.OVAOf(settings.TextOf(configured))

@@ -84,6 +84,8 @@ type Change struct {
 	forgets bool
 	// changes is the result of [Change.Changes] once the plan is filled, and nil before.
 	changes *bool
+	// changed is what [Change.EachChange] has last found, or nil. The checks of a filled plan share it.
+	changed []changedSetting
 	// ownership is the guest's ownership state at the last refresh.
 	ownership string
 	// pending is what the last refresh found beside the devices.
@@ -113,7 +115,7 @@ type Reinstall struct {
 // copied returns a Change in which nothing that is modified reaches the plan or its decision.
 func (c *Change) copied() *Change {
 	other := *c
-	other.changes = new(c.Changes())
+	other.changes, other.changed = new(c.Changes()), nil
 	other.Config, other.State, other.Plan = c.Config.Clone(), c.State.Clone(), c.Plan.Clone()
 	other.Decided, other.Replaces, other.Known = c.Decided.Clone(), slices.Clone(c.Replaces), slices.Clone(c.Known)
 	return &other
@@ -127,7 +129,7 @@ func (c *Change) inherit(source *guestconfig.Config) {
 		c.Inherited.Current = maps.Clone(source.Current)
 		maps.DeleteFunc(c.Inherited.Current, func(key, _ string) bool { return slices.Contains(dropped, key) })
 	}
-	c.Actual = c.Kind.AllSettings(guests.EffectiveValues(c.Inherited))
+	c.Actual, c.changed = c.Kind.AllSettings(guests.EffectiveValues(c.Inherited)), nil
 }
 
 // Device returns the guest's device in a slot, configured or not, in PVE's syntax, or "" if the

@@ -25,6 +25,8 @@ type Draft struct {
 
 	// prior is the state as the CLI sent it.
 	prior settings.Document
+	// table has the planned settings, once a pass over them has found the final values.
+	table attr.Value
 	// keptNullEntries lists the null entries that stand for devices.
 	keptNullEntries path.Paths
 	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
@@ -212,7 +214,14 @@ func (c *Change) mayBeOnlyImported() bool {
 func (d *Draft) planTable(keepLocal bool) {
 	p := settings.Planner{Applied: d.Applied, KeepLocal: keepLocal, MayKeep: &d.mayKeep}
 	config, state := d.Config.Object(), d.State.Object()
-	d.Plan.Put(p.Object(d.Kind.Table, path.Empty(), config, state))
+	table := d.table
+	if table == nil {
+		table = p.Object(d.Kind.Table, path.Empty(), config, state)
+	}
+	if !keepLocal {
+		d.table = table
+	}
+	d.Plan.Put(table)
 	d.planServices(p, config, state)
 	if d.sameTags {
 		d.Plan.Values[guests.TagsName] = d.State.Values[guests.TagsName]

@@ -5,6 +5,7 @@ package settings
 import (
 	"context"
 	"maps"
+	"reflect"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -103,7 +104,7 @@ func UnknownLike(value attr.Value) attr.Value {
 
 // Save writes the document to a response's plan or state, which supplies the type.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
-	if d.loaded != nil && maps.EqualFunc(d.loaded, d.Values, attr.Value.Equal) {
+	if d.loaded != nil && maps.EqualFunc(d.loaded, d.Values, IsSame) {
 		*to = d.source
 		return
 	}
@@ -162,7 +163,7 @@ func (d Document) Clone() Document {
 
 // Equal reports whether both documents have the same values.
 func (d Document) Equal(other Document) bool {
-	return maps.EqualFunc(d.Values, other.Values, func(a, b attr.Value) bool { return a.Equal(b) })
+	return maps.EqualFunc(d.Values, other.Values, IsSame)
 }
 
 // Put copies an object's attributes into the document.
@@ -258,5 +259,9 @@ func IsSame(a, b attr.Value) bool {
 	if IsNull(a) || IsNull(b) {
 		return IsNull(a) == IsNull(b)
 	}
-	return a.Equal(b)
+	return isCopy(a, b) || a.Equal(b)
 }
+
+// isCopy reports whether one value was assigned from the other, as most of a plan is from the state. The framework
+// would compare their types and contents at every level. False proves nothing.
+func isCopy(a, b attr.Value) bool { return reflect.ValueOf(a) == reflect.ValueOf(b) }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -95,7 +96,7 @@ func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Va
 	}
 	changes, removes, dropsUnlisted := prior == nil, false, false
 	for slot, element := range elements {
-		changes = changes || prior[slot] == nil || !element.Equal(prior[slot])
+		changes = changes || prior[slot] == nil || !IsSame(element, prior[slot])
 	}
 	for slot := range prior {
 		switch _, stays := elements[slot]; {
@@ -144,6 +145,9 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 	}
 	if g.Arrange != nil {
 		g.Arrange(given, planned, prior)
+	}
+	if isUnchanged := !p.Whole && g.Name != "" && prior != nil && maps.EqualFunc(planned, prior, IsSame); isUnchanged {
+		return state
 	}
 	return g.planned(planned)
 }
