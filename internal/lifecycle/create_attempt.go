@@ -75,6 +75,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 		}
 		k.warnUnproven()
 		k.c.IDs.MarkTaken(k.candidate)
+		k.c.View.Drop(k.node) // Somebody else is creating guests too.
 		if k.vmid != 0 {
 			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.candidate, Detail: k.conflict.Error()}
 		}

@@ -104,7 +104,7 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
 	s.tasksSkipped = true
-	found, err := s.c.View.Inventory(ctx)
+	found, err := s.c.IDs.InventoryToCreate(ctx)
 	return proxmox.Scan{Inventory: found}, err
 }
 
@@ -112,6 +112,7 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 // name or no name. A new guest is listed without a name for up to ten seconds, and so is a guest
 // whose node has been down for some minutes.
 func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error) {
+	ctx = proxmox.IgnoringNewGuests(ctx)
 	nodes := map[int]string{}
 	for vmid := range s.scanned.Cloning {
 		nodes[vmid] = s.taskNode

@@ -231,8 +231,8 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 		setNonEmpty(params, name, value)
 	}
 	setLimit(params, r.LimitKiB)
-	defer s.c.View.Drop(r.TemplateNode)
-	defer s.c.View.Drop(r.Target)
+	defer s.c.View.dropFor(r.TemplateNode, r.NewID)
+	defer s.c.View.dropFor(r.Target, r.NewID)
 	return s.c.startTask(ctx, http.MethodPost, s.path(r.TemplateNode, r.Template, "clone"), params)
 }
 
@@ -280,7 +280,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 		setNonEmpty(params, name, value)
 	}
 	setLimit(params, r.LimitKiB)
-	defer s.c.View.Drop(r.Node)
+	defer s.c.View.dropFor(r.Node, r.VMID)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
 }
 

@@ -121,7 +121,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 // reachable on a node and accepts a content type. The list may be five minutes old. If Offers
 // returns false, only the node itself can tell: see [View.Storages].
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
-	found, err := v.Inventory(ctx)
+	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	contents, available := found.storages[nodeStorage{node, storage}]
 	return err == nil && available && slices.Contains(strings.Split(contents, ","), content) && !v.seesPlanned(ctx, StoragesPath, storage)
 }

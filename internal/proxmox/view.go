@@ -59,6 +59,8 @@ type viewEntry struct {
 	start time.Time
 	// proven is set if the value was read from a node with confirmed quorum.
 	proven bool
+	// isOutdated is set if the value lacks changes to new guests, and no others: see [IgnoringNewGuests].
+	isOutdated bool
 }
 
 func newView(c *Client) *View {
@@ -79,6 +81,9 @@ func (v *View) Inventory(ctx context.Context) (Inventory, error) {
 // Guest looks up a guest by VMID. A miss does not prove that it does not exist: see
 // [ClusterService.VMIDFree].
 func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
+	if !v.c.IDs.IsOurs(vmid) {
+		ctx = IgnoringNewGuests(ctx)
+	}
 	found, err := v.Inventory(ctx)
 	guest, listed := found.Guest(vmid)
 	return guest, listed, err
@@ -90,7 +95,7 @@ func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
 	if v.seesPlanned(ctx, poolsPath, id) {
 		return true, nil
 	}
-	found, err := v.Inventory(ctx)
+	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	if err != nil || found.pools[id] {
 		return err == nil, err
 	}
@@ -233,13 +238,20 @@ func cacheValue[T any](v *View, key viewKey[T], value T) {
 // Drop invalidates the live statuses and configurations of a node's guests after a change, along
 // with the cluster-wide guest, HA and replication lists. A read in progress still serves its
 // current waiters, but no later callers.
-func (v *View) Drop(node string) {
+func (v *View) Drop(node string) { v.drop(node, false) }
+
+// drop implements [View.Drop]. ofNewGuest is set if the changed guest is one that this process creates.
+func (v *View) drop(node string, ofNewGuest bool) {
+	keepsLists := ofNewGuest && v.c.IDs.CreatesInParallel()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	for key := range v.entries {
+	for key, entry := range v.entries {
 		read := key.of()
 		ofNode := read.node == node && (read.what == "live" || read.what == "config") && v.sources[key] == 0
-		if ofNode || slices.Contains([]string{"guests", "ha", "replication"}, read.what) {
+		switch isList := read.what == "guests" || ofNode && read.what == "live"; {
+		case isList && keepsLists:
+			entry.isOutdated = true
+		case isList, ofNode, read.what == "ha", read.what == "replication":
 			delete(v.entries, key)
 		}
 	}
@@ -266,7 +278,7 @@ func (v *View) KeepSource(kind guestconfig.Kind, node string, vmid int) (release
 // dropGuest is like [View.Drop], and also invalidates the changed guest's drives and snapshots, and its
 // configuration even while it is being cloned.
 func (v *View) dropGuest(node string, vmid int) {
-	v.Drop(node)
+	v.dropFor(node, vmid)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.entries, configKey(guestconfig.KindVM, node, vmid))
@@ -279,7 +291,7 @@ func (v *View) dropGuest(node string, vmid int) {
 // task ran may be stale.
 func (v *View) dropTask(upid codec.UPID) {
 	if upid.Type == taskClone || upid.Type == taskCloneContainer {
-		v.Drop(upid.Node) // The ID is that of the source.
+		v.drop(upid.Node, v.c.IDs.isOurTask(upid)) // The ID is that of the source.
 	} else {
 		vmid, _ := strconv.Atoi(upid.ID)
 		v.dropGuest(upid.Node, vmid)
@@ -321,9 +333,9 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
 	proving := wire.RequiresQuorum(ctx)
-	if !ok || !entry.fresh(key, now) || entry.Ended() && entry.Err != nil || proving && !entry.proven {
+	if !ok || !entry.fresh(key, now) || !entry.serves(ctx, now) || entry.Ended() && entry.Err != nil || proving && !entry.proven {
 		v.sweep(now)
-		entry = &viewEntry{sharedread.Begin(WithoutPlanned(ctx), nil, load), now, proving}
+		entry = &viewEntry{Read: sharedread.Begin(WithoutPlanned(ctx), nil, load), start: now, proven: proving}
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()

@@ -58,7 +58,7 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 		params.Set(key, value)
 	}
 	setNonEmpty(params, "pool", r.Pool)
-	defer s.c.View.Drop(r.Node)
+	defer s.c.View.dropFor(r.Node, r.VMID)
 	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
 }
 

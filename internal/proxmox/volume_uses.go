@@ -15,7 +15,7 @@ import (
 // SharesStorage is like [View.IsShared], but prefers the cluster's resource list, which does not
 // make the node probe its storages.
 func (v *View) SharesStorage(ctx context.Context, node, storage string) (bool, error) {
-	found, err := v.Inventory(ctx)
+	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	if isShared, listed := found.shared[storage]; err != nil || listed {
 		return isShared, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -29,12 +30,15 @@ func (d *ProviderData) PlanVMID(ctx context.Context, vmid int, diags *diag.Diagn
 	if !automatic.Load() {
 		return
 	}
-	outlook, err := d.Client.IDs.Outlook(ctx)
+	isNearEnd := func(left int) bool { return !d.ForTemplates && left*fewVMIDs < d.VMIDRange.Size() }
+	outlook, err := d.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx))
+	if err == nil && isNearEnd(outlook.Left) { // A new guest that is not listed would count as skipped.
+		outlook, err = d.Client.IDs.Outlook(ctx)
+	}
 	if err != nil {
 		return // The VMID check reports it.
 	}
-	few := !d.ForTemplates && outlook.Left*fewVMIDs < d.VMIDRange.Size() && outlook.Skipped > outlook.Left
-	if few {
+	if isNearEnd(outlook.Left) && outlook.Skipped > outlook.Left {
 		d.Facts.WarnOnce("few VMIDs", func() {
 			diags.AddWarning("Few VMIDs are left for guests without vmid",
 				fmt.Sprintf("A guest without vmid, and the helper VM of a proxmox_volume, gets a VMID above the highest ever allocated, so that none is reused. Only %d are left above %d, "+

@@ -99,7 +99,7 @@ func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid := c.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
-		explain.AddError(&f.Diagnostics, fmt.Sprintf("allocate a VMID for the %s", c.Kind), c.Client.IDs.CheckAvailable(ctx))
+		explain.AddError(&f.Diagnostics, fmt.Sprintf("allocate a VMID for the %s", c.Kind), c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)))
 		return
 	}
 	if vmid.IsUnknown() {

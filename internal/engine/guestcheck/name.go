@@ -22,7 +22,7 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if name == "" || !isAdditional {
 		return
 	}
-	listed, _ := c.Client.View.Inventory(ctx) // The apply looks for the name again.
+	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // The apply looks for the name again.
 	var silent []string
 	for other := range listed.MayBeNamed(name) {
 		isNamesake := other.Type == string(c.Kind.Kind) && other.VMID != c.Config.VMID() && c.Data.VMIDRange.Contains(other.VMID)

@@ -64,6 +64,8 @@ type Allocator struct {
 	unavailable map[int]bool
 	// kept contains the configured VMIDs whose guests do not exist yet.
 	kept map[int]bool
+	// isParallel is set once two guests have been created at the same time.
+	isParallel bool
 }
 
 // New returns an allocator without sending a request.
@@ -189,16 +191,16 @@ func (a *Allocator) usage(found InUse) (used, mark int) {
 			mark = max(mark, vmid)
 		}
 	}
-	taken := map[int]bool{}
 	for _, vmid := range found.Guests {
 		if a.options.Range.Contains(vmid) {
-			taken[vmid] = true
+			used++
 			mark = max(mark, vmid)
 		}
 	}
-	maps.Copy(taken, a.busy)
-	maps.Copy(taken, a.unavailable)
-	return len(taken), mark
+	unlisted := maps.Clone(a.unavailable)
+	maps.Copy(unlisted, a.busy)
+	maps.DeleteFunc(unlisted, func(vmid int, _ bool) bool { return found.has(vmid) && a.options.Range.Contains(vmid) })
+	return used + len(unlisted), mark
 }
 
 // next reserves the next VMID above all that are in use, except those that are configured. A VMID
@@ -267,6 +269,14 @@ func (a *Allocator) reserve(vmid int) error {
 func (a *Allocator) hold(vmid int) {
 	a.busy[vmid], a.ours[vmid] = true, true
 	a.mark = max(a.mark, vmid)
+	a.isParallel = a.isParallel || len(a.busy) > 1
+}
+
+// CreatesInParallel reports whether this process has ever been creating two guests at the same time.
+func (a *Allocator) CreatesInParallel() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.isParallel
 }
 
 // Release ends the reservation of a VMID whose guest may exist.

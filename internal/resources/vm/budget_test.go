@@ -73,6 +73,10 @@ func TestConcurrentClonesBudget(t *testing.T) {
 				if total := plan.Total + apply.Total; total > budget*vms {
 					t.Errorf("a create took %.1f requests, more than %d", float64(total)/vms, budget)
 				}
+				// A token that is limited to a pool has to read the list after the running clones, each time.
+				if lists := apply.Requests["GET /cluster/resources"]; token == "full" && lists > 3 {
+					t.Errorf("the apply has listed the guests %d times, want at most once for ten creates", lists)
+				}
 				command(func(i int) {
 					if next := resources[i].Save(t, step(i)); next.Verb != protocol.NoOp {
 						t.Errorf("VM %d: the next plan is %s: %s", i, next.Verb, next.Planning)

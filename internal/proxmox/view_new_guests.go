@@ -1,0 +1,37 @@
+package proxmox
+
+import (
+	"context"
+	"time"
+)
+
+// Each call of a create outdates the lists of guests. If parallel creates read them again for that, the cost of
+// each would grow with the cluster. But most of what they look up, such as the template, a storage or the guests of
+// an earlier run, does not depend on the guests that this process creates.
+
+// outdatedTTL is the age up to which an outdated list serves such a lookup.
+const outdatedTTL = 2 * time.Second
+
+type ignoresNewKey struct{}
+
+// IgnoringNewGuests marks reads of the [View] whose result does not depend on the guests that this process has
+// created or is creating. The lists of guests may then lack those, or the latest changes to them.
+func IgnoringNewGuests(ctx context.Context) context.Context {
+	return context.WithValue(ctx, ignoresNewKey{}, true)
+}
+
+// serves reports whether the entry has all of this process's changes that matter to a read.
+func (e *viewEntry) serves(ctx context.Context, now time.Time) bool {
+	return !e.isOutdated || ctx.Value(ignoresNewKey{}) != nil && now.Sub(e.start) < outdatedTTL
+}
+
+// dropFor is [View.Drop] after a call that creates or changes one guest.
+func (v *View) dropFor(node string, vmid int) { v.drop(node, v.c.IDs.IsOurs(vmid)) }
+
+// InventoryToCreate returns the list from which a create learns the guests of others, and the reserved VMIDs.
+func (a *Allocator) InventoryToCreate(ctx context.Context) (Inventory, error) {
+	if a.c.options.ReservationPool == "" { // Otherwise each create changes the reservations.
+		ctx = IgnoringNewGuests(ctx)
+	}
+	return a.c.View.Inventory(ctx)
+}
