@@ -31,7 +31,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages an LXC container.\n\nThe container is created from an OS template, cloned or restored from a backup, and is unprivileged by default. " +
-			"A setting that you remove from the configuration is reset to the Proxmox VE default. " +
+			"A setting that you remove from the configuration returns to its value in the source of a clone, or else to the Proxmox VE default. " +
 			"A marker line in the notes identifies the container; a container without that line is never changed or deleted. " +
 			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of the listed mount " +
 			"points.\n\nUnlike a VM's disks, mount points are backed up only with `backup = true`. " +
@@ -65,7 +65,7 @@ func sourceAttributes() map[string]schema.Attribute {
 		ctmodel.AsTemplate: schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
-				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the node or volumes of a container that is a template.",
+				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the volumes of a container that is a template.",
 		},
 		"restore_from": guestschema.RestoreFrom(ctmodel.Kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
