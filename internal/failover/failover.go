@@ -1,5 +1,8 @@
 // Package failover predicts whether HA can start a guest on another node, and whether a replica is usable.
 // It changes nothing.
+//
+// The plans of guests and HA rules share this check with proxmox_failover. A guest's refresh runs it
+// with the cluster's rules, and leaves the result to the guest's plan as a run fact.
 package failover
 
 import (

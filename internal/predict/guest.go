@@ -1,8 +1,3 @@
-// Package predict works out what a guest will be after an apply: its current and pending values, its
-// volumes, and what happens to it on the way. It makes no API call, and knows nothing of Terraform.
-//
-// Any input may be unknown, which makes unknown only what depends on it. The lab judges the results in
-// the histories and in the contract test, and so must not share code with this package.
 package predict
 
 import (

@@ -1,6 +1,3 @@
-// Package privileges defines the privileges that an API token needs for each provider feature, and
-// determines which ones it lacks. [Capabilities] is the single source for the documentation, the
-// plan checks, proxmox_connection and the explanations of permission errors.
 package privileges
 
 import (

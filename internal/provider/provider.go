@@ -1,5 +1,3 @@
-// Package provider implements the provider: its configuration and the registry of its resources and
-// data sources.
 package provider
 
 import (

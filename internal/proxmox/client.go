@@ -1,11 +1,3 @@
-// Package proxmox is a client for the Proxmox VE (PVE) REST API, versions 8.4 and 9.x.
-//
-// A [Client] connects to one cluster and exposes its services as fields. Reads are unrestricted.
-// Changing an existing guest requires a permission, which the [Gate] grants after reading the
-// guest's marker. The methods take that permission as a parameter, so code that skips the gate does
-// not compile.
-//
-// The package does not depend on Terraform.
 package proxmox
 
 import (

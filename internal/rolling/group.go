@@ -1,13 +1,3 @@
-// Package rolling takes the members of a group of guests down in turns, and halts the group at the
-// first failure.
-//
-// PVE has the membership, and which member an update left not ready, as tags ([records.GroupTags]),
-// so that a later run knows both. A [Run] has what this process is doing to the members.
-//
-// Readiness is a fact of the moment: all members are checked before and after every turn.
-//
-// The CLI runs a limited number of updates at once. So a member only ever waits for one whose
-// update is running and does not wait for it in turn. If it is blocked by any other, it fails.
 package rolling
 
 import (

@@ -1,5 +1,3 @@
-// Package seedconfig is shared by the resources that build cloud-init seeds. It has their
-// attributes, builds the image from them, and manages it on a storage.
 package seedconfig
 
 import (

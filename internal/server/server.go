@@ -1,6 +1,3 @@
-// Package server stacks the wrappers around the Plugin Framework's protocol server. Each works around
-// the CLI or the framework, and its comment has the symptom, the upstream issue, the test that
-// notices a change, and when it can be removed.
 package server
 
 import (

@@ -1,6 +1,3 @@
-// Package mapping is the one table of how the types and arguments of bpg/proxmox and
-// Telmate/proxmox translate to this provider's. The converter, its check and the mapping pages all
-// read it.
 package mapping
 
 import (

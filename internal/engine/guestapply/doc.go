@@ -1,3 +1,36 @@
 // Package guestapply has the steps with which VMs, containers and templates are created, updated and destroyed.
 // It carries out a plan's decision, and never sees the configuration.
+//
+// # Changes since the plan
+//
+// A slot may contain another device than the plan showed. So before each permission, an update compares
+// the slots that it changes with the prior state plus its own writes, and a destroy compares all
+// volumes (drift.go). A destroy also repeats its plan's checks before the first change (destroy.go).
+//
+// # Adding a step
+//
+//   - Call [Apply.TakeTurn] before the step stops or disconnects the guest.
+//   - If the step brings the guest back or cleans up, use [proxmox.Recovering], so that a change since
+//     the plan does not block it.
+//   - Add the step's effect to package predict, or to the kind's predict.go. The contract test fails
+//     while the two differ.
+//
+// The step need not record its writes: the client's journal has them for the state of a failed update
+// (failed.go).
+//
+// # Protection
+//
+// An update that changes protection turns it off before it deletes volumes, or on afterwards
+// (protection.go).
+//
+// # Network devices
+//
+// PVE disconnects a network device in order to change it. If connecting it again fails, a container
+// gets its old device back. A VM needs a restart, so reboot_required lists the slot (replug.go).
+//
+// # Successors
+//
+// With create_before_destroy, a guest is not destroyed while its successor has never been ready.
+// successor.go explains how the destroy finds that successor, and kept.go tests it again in a later
+// run.
 package guestapply

@@ -1,3 +1,47 @@
 // Package guestplan plans a VM, container or template, and records the decision for its apply. It changes
 // nothing in Proxmox VE. [Plan] has the steps in their order.
+//
+// # The prediction
+//
+// steps.go derives the steps of the apply from the plan, with the writer that the apply uses. Each kind
+// of guest adds its own in its predict.go. Package predict then runs twice:
+//
+//   - For planned values, such as devices and reboot_required, it starts from the state, because the
+//     plan that the apply repeats must get the same values (predicted.go).
+//   - For the checks, it starts from what the run has read, or else from the state. In an update
+//     without a refresh, most inherited settings are therefore unknown.
+//
+// The prediction also decides which consequences the plan announces (consequences.go). The apply
+// reboots a guest only for the keys that the plan has predicted.
+//
+// # Writing a check
+//
+// A [Check] reads a [Change] and adds to [Findings]:
+//
+//	// warnOfOldCPU warns of a new VM that gets the CPU type kvm64, be it configured, inherited or the default.
+//	func warnOfOldCPU(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+//		if c.Creates() && settings.TextOf(c.Predicted("cpu.type")) == "kvm64" {
+//			f.AddAttributeWarning(settings.At("cpu"), "The VM gets an old CPU type", "Set cpu.type.")
+//		}
+//	}
+//
+// [Change.Predicted] returns one setting of the resulting guest, and panics on a path that is no
+// setting. [Change.After] has the whole guest in PVE's syntax, and [Change.Before] has the guest or its
+// source. [Change.Read] reads the guest for a check that is worth a call. If a read fails, call
+// [Findings.CouldNotCheck], or explain in a comment why the check is silent.
+//
+// A check runs once it is listed in resources/vm/vmplan/checks.go or
+// resources/container/ctplan/checks.go. [Checks] explains the stages of those lists. A check that needs
+// inherited values belongs in Cluster, because a backup is not read before that stage.
+//
+// # Destroys and replacements
+//
+// A destroy has no resulting guest, so its checks are in destroy.go and not in the lists. A
+// replacement, -replace and a tainted guest get the same checks (replacement.go). An unknown value
+// alone does not force replacement (unknown.go).
+//
+// # Nodes
+//
+// The plan finds the nodes that fit a guest, and the apply chooses one (placement.go). place.go plans a
+// migration, and storage_map.go the storages to which it takes the volumes.
 package guestplan

@@ -1,5 +1,3 @@
-// Package guests has what the plan and the apply of VMs, containers and templates share, and reads such a guest
-// into the state. Its settings are in a table, which a [Kind] names.
 package guests
 
 import (

@@ -1,5 +1,8 @@
 // Package netreload coordinates the resources that reload a node's network: interfaces and the SDN. Proxmox VE
 // keeps all pending interface changes of a node in one file, and each reload activates it.
+//
+// Applying the SDN reloads every node, so it takes the same [Lock] as a change of an interface.
+// resources/network/network_foreign.go and package sdnapply handle the pending changes of others.
 package netreload
 
 import (

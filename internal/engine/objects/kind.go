@@ -1,7 +1,3 @@
-// Package objects implements the resources for cluster and node objects, such as pools, users, HA
-// rules and storages. PVE keeps them in lists with a uniform API. A [Kind] gives the API paths and
-// attributes of one type; schema, plan, create, read, update, delete, import and list resource are
-// derived from it.
 package objects
 
 import (

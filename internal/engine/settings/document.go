@@ -1,5 +1,3 @@
-// Package settings implements the tables that drive the resources. Each setting declares once where
-// and how PVE stores it; schema, plan, refresh and update follow from that.
 package settings
 
 import (

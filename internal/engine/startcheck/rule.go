@@ -2,6 +2,10 @@
 // guest. PVE stores most of them, so a guest that is stopped for such a change stays down.
 //
 // The rules are tables over attribute paths. Only plan.go and node.go know Terraform.
+//
+// Inherited values count. The rules that ask the node are in node.go, but a configured name that the
+// node must know is checked in resources/vm/vmplan/check_node.go. The lab's side is
+// pvelab/qemu_start.go.
 package startcheck
 
 import (

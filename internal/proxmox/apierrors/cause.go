@@ -1,5 +1,3 @@
-// Package apierrors defines and classifies the errors of calls to PVE. Most of PVE's errors can be
-// distinguished only by their text.
 package apierrors
 
 import (

@@ -1,10 +1,3 @@
-// Package records parses and prints all that the provider writes into PVE for its own later use:
-// the marker and its words, lines in notes, tags, serial numbers, pools and names. A record survives
-// a kill and the loss of a state. The package calls nothing and decides nothing.
-//
-// Records are a stored format. What a release wrote must keep its meaning, and an earlier release
-// must still recognize the marker, so a new fact gets a line of its own. released_test.go has the
-// releases' strings.
 package records
 
 // Each constant of this file and of tags.go identifies a record. Its comment names the package that uses it.

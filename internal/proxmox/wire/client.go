@@ -1,8 +1,3 @@
-// Package wire sends requests to the endpoints of one PVE cluster. It logs in, verifies
-// certificates, retries where that is safe, fails over to other endpoints, and logs requests.
-//
-// It deals only with HTTP, not with the meaning of calls. Only the API client may import it,
-// because direct calls would bypass the ownership gate.
 package wire
 
 import (

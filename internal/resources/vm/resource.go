@@ -1,5 +1,3 @@
-// Package vm implements proxmox_vm, a virtual machine that is cloned from a template or created
-// from images.
 package vm
 
 import (

@@ -1,4 +1,7 @@
 // Package imagefile recognizes the formats in which images are published, and unpacks them.
+//
+// A new format, compression or archive needs a row in format.go, its decoder beside it, and its names
+// in resources/image/format.go.
 package imagefile
 
 import (

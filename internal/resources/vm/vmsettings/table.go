@@ -1,5 +1,3 @@
-// Package vmsettings is the settings table of proxmox_vm. Each attribute has a row with its PVE
-// key, description, privilege and minimum version.
 package vmsettings
 
 import (

@@ -1,0 +1,12 @@
+// Package privileges defines the privileges that an API token needs for each provider feature, and
+// determines which ones it lacks. [Capabilities] is the single source for the documentation, the
+// plan checks, proxmox_connection and the explanations of permission errors.
+//
+// # Adding a privilege
+//
+// Add a capability to one of the files table*.go, and its exercise to this package's tests. The rows of
+// settings name it in Uses. Grant it in the bootstrap script's tables, which the lab reads through
+// scripts/grants.go. Then rewrite the manual's table:
+//
+//	go test ./internal/privileges -run TestPrivilegesGuide -update
+package privileges

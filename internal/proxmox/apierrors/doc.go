@@ -1,0 +1,16 @@
+// Package apierrors defines and classifies the errors of calls to PVE. Most of PVE's errors can be
+// distinguished only by their text.
+//
+// # Recognizing an error
+//
+// cause.go has the patterns. A new one also goes into TestTextsAreRecorded, and needs a recording or an
+// entry in that test's list "unrecorded". The logs of tasks are matched elsewhere: in task*.go,
+// allocate_scan.go, storage_transfer.go and activity.go of package proxmox, and in
+// lifecycle/migrate.go.
+//
+// # Retries
+//
+// retry.go decides what may be retried, error_test.go has the cases, and proxmox/wire/retry.go has the
+// delays. The firewall (resources/firewall/job.go) and the creation of a guest
+// (lifecycle/create_attempt.go) decide for themselves.
+package apierrors

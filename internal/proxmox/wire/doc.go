@@ -1,0 +1,12 @@
+// Package wire sends requests to the endpoints of one PVE cluster. It logs in, verifies
+// certificates, retries where that is safe, fails over to other endpoints, and logs requests.
+//
+// It deals only with HTTP, not with the meaning of calls. Only the API client may import it,
+// because direct calls would bypass the ownership gate.
+//
+// # Proxies and load balancers
+//
+// A response counts as PVE's only if it has PVE's form (form.go). A proxy's own page is a lost response
+// to a change, and no response to a read. While a node is offline, an endpoint at which several nodes
+// respond proves nothing (balancer.go).
+package wire
