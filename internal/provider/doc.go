@@ -1,7 +1,7 @@
 // Package provider implements the provider: its configuration and the registry of its resources and
 // data sources.
 //
-// Always serve it through [Serve] or [ServeAsPlugin], which add the wrappers of package server.
+// Always serve it through [Serve] or one of its variants, which add the wrappers of package server.
 //
 // # Adding a setting
 //
