@@ -158,7 +158,7 @@ func stateWith(t *testing.T, source, instances string) string {
 
 // command returns the converter's command line for a directory and a state file.
 func (s script) command(dir, state string) []string {
-	args := append(strings.Fields(s[0].argument)[1:], dir)
+	args := slices.Concat(strings.Fields(s[0].argument)[1:], []string{dir})
 	if i := slices.Index(args, "-state"); i >= 0 {
 		return slices.Insert(args, i+1, state)
 	}
