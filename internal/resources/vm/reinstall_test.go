@@ -97,6 +97,14 @@ func TestReinstallFromAnotherTemplate(t *testing.T) {
 	})
 }
 
+func TestReinstallFromAMissingTemplateGetsOneError(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, reinstallable(9000, nil, nil))
+	_, diagnostics := d.Plan(t, reinstallable(8765, nil, nil))
+	diagnostics.Errors().Single(t, "use VM 8765 as a template")
+}
+
 func TestReinstallByTriggerKeepsAStoppedVMStopped(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")

@@ -152,11 +152,12 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && !slices.Contains(vmmodel.KeptDisks(d.Plan), "") &&
 		!settings.IsUnknown(d.Plan.Reinstall()["keep"])
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
+	d.sourcesKnown = d.sourcesKnown && err == nil
 	if d.FinishesTemplate(d.reinstallFrom) {
 		d.reinstallFrom, d.sourcesKnown, err = nil, false, nil
 	}
 	if errors.Is(err, vmmodel.ErrNoGuest) && d.Client.Templates().VMIDRange().Contains(d.Plan.Integer("template")) {
-		d.sourcesKnown, err = false, nil // This run may create it.
+		err = nil // This run may create it.
 		d.warnMissingTemplate(ctx)
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
