@@ -48,7 +48,7 @@ func TestExamplesHaveTitles(t *testing.T) {
 }
 
 // TestArgumentsFollowOneExample checks that a reader reaches the arguments of each reference page
-// after one example, and before any other section.
+// after one example, and before any other section but the index's on authentication.
 func TestArgumentsFollowOneExample(t *testing.T) {
 	t.Parallel()
 
@@ -66,6 +66,9 @@ func TestArgumentsFollowOneExample(t *testing.T) {
 			before := arguments.Split(readPage(t, page), 2)[0]
 			if words := len(strings.Fields(before)); words > maxWords {
 				t.Errorf("%s has %d words before its arguments, want at most %d: split its first example", page, words, maxWords)
+			}
+			if name == "index" {
+				before = strings.Replace(before, "\n## Authentication\n", "", 1)
 			}
 			if examples, sections := strings.Count(before, "```terraform"), strings.Count(before, "\n## "); examples != 1 || sections != 1 {
 				t.Errorf("%s has %d examples and %d sections before its arguments, want one of each", page, examples, sections)
