@@ -31,12 +31,15 @@ var deletedStorage runfacts.Set[string]
 func AnnounceStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Add(c.Facts, storage) }
 
 // CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes is missing. It
-// asks the node only about storages that the cluster does not list as available for content.
+// asks the node only about storages that the cluster does not list, because an offline one is slow to fail.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
 		// The refresh before a destroy, in another process, plans storages that are never created.
 		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
 		if c.View.Offers(ctx, config.Node, storage, content) || isAdded {
+			continue
+		}
+		if _, exists, _ := c.View.StorageConfig(proxmox.WithoutPlanned(ctx), storage); exists { // After an error, the node is asked.
 			continue
 		}
 		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {

@@ -137,20 +137,24 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
 	}
 	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
-	// PVE checks the destroy request itself, which is too late if other changes come first.
-	checked := false
+	// These checks make calls that may outlast the permission, so a retry does not repeat them.
+	checkedStorages, checkedRequest := false, false
 	o.Check = func(config *guestconfig.Config) error {
-		if err := lifecycle.CheckStorages(ctx, d.Client, config, d.kind.Content); err != nil {
+		if !checkedStorages {
+			if err := lifecycle.CheckStorages(ctx, d.Client, config, d.kind.Content); err != nil {
+				return err
+			}
+			checkedStorages = true
+		}
+		if err := d.kind.CheckVolumes(guests.WithBackupCopies(ctx, d.Client, guest, config), config); err != nil || checkedRequest {
 			return err
 		}
-		if err := d.kind.CheckVolumes(guests.WithBackupCopies(ctx, d.Client, guest, config), config); err != nil || checked {
-			return err
-		}
+		// PVE checks the destroy request itself, which is too late if other changes come first.
 		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }
 		if changesFirst := o.HA || len(o.Replicas) > 0 || prepares(); !changesFirst {
 			return nil
 		}
-		checked, guest.Node = true, config.Node
+		checkedRequest, guest.Node = true, config.Node
 		return checkAccepted(ctx, d.Client, guest)
 	}
 	return o

@@ -4,7 +4,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
@@ -198,6 +200,22 @@ func TestDestroyWarnsOfAStorageThatIsDeletedAfterItsCheck(t *testing.T) {
 	destroy := vm.Save(t, protocol.Step{}) // Without a restart, the apply has the plan's list of storages.
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodDelete, "/storage/shared-nfs", nil, nil))
 	destroy.Apply(t).Single(t, "destroyed with warnings", "Storage shared-nfs was deleted")
+}
+
+func TestDestroyDoesNotWaitForAStorageThatIsSlowToFail(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1}, provider.New("test")(), "full", idRange)
+		vm := lab.Manage(t, "proxmox_vm")
+		mustRun(t, vm, config(block{"disks": block{"scsi1": block{"storage": "shared-nfs", "size_gib": 8}}}))
+		// The cluster's list then offers the storage for disks as little as one that is offline.
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "iso"}, nil))
+		lab.InjectFault(t, pvelab.Fault{
+			Path: "/nodes/pve1/storage/shared-nfs/content", Times: -1, Delay: 10 * time.Second,
+			Status: http.StatusInternalServerError, Text: "storage 'shared-nfs' is not online",
+		})
+		mustRun(t, vm, nil)
+	})
 }
 
 func TestVMWhoseStorageWasDestroyedFirstKeepsTrackOfItsDisk(t *testing.T) {
