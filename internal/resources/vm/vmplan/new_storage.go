@@ -41,6 +41,8 @@ func storageOfNew(c *guestplan.Change, slot string) string {
 		return ""
 	case !c.Creates():
 		vm, copiedTo = devicesAsConfig(c), ""
+	case vm == nil && inherits(c.Plan) && mayMoveDiskFrom(c, copiedTo): // Any disk may be the unknown source's boot disk.
+		return c.Config.Text("storage")
 	case vm == nil:
 		return copiedTo
 	case vm.Volumes()[slot] != "":
@@ -50,6 +52,18 @@ func storageOfNew(c *guestplan.Change, slot string) string {
 		return c.Config.Text("storage")
 	}
 	return rule.OfNew(vm, copiedTo)
+}
+
+// mayMoveDiskFrom reports whether a disk may be configured with another storage than the given one.
+func mayMoveDiskFrom(c *guestplan.Change, storage string) bool {
+	for _, disk := range c.Config.Disks() {
+		wanted := settings.Fields(disk)["storage"]
+		isOther := !settings.IsNull(wanted) && settings.TextOf(wanted) != storage
+		if isOther || settings.IsUnknown(disk) {
+			return true
+		}
+	}
+	return settings.IsUnknown(c.Config.Values["disks"])
 }
 
 // volumesElsewhere describes the volumes among a VM's actual settings that are not on its planned
