@@ -22,6 +22,8 @@ type Start struct {
 	volumes []pvelab.Volume
 	// nodes has the node of each guest.
 	nodes map[int]string
+	// twinSlots has the slot of each attached volume of which its guest has a second copy.
+	twinSlots map[pvelab.Volume]string
 	// powerChanges and disconnects are the lengths of the lab's records.
 	powerChanges, disconnects int
 }
@@ -30,11 +32,31 @@ type Start struct {
 func Before(t testing.TB, lab *pvelab.Lab) *Start {
 	t.Helper()
 	s := &Start{lab: lab, time: lab.Clock().Now(), volumes: lab.Volumes(), nodes: map[int]string{}, powerChanges: len(lab.PowerChanges()), disconnects: len(lab.Disconnects())}
+	s.twinSlots = map[pvelab.Volume]string{}
 	for _, each := range s.list(t, "/cluster/resources", map[string]string{"type": "vm"}) {
 		vmid, _ := strconv.Atoi(each["vmid"])
 		s.nodes[vmid] = each["node"]
+		s.readTwinSlots(t, each["type"], vmid)
 	}
 	return s
+}
+
+func (s *Start) readTwinSlots(t testing.TB, kind string, vmid int) {
+	t.Helper()
+	node := s.nodes[vmid]
+	own := slices.DeleteFunc(slices.Clone(s.volumes), func(v pvelab.Volume) bool {
+		return v.VMID != vmid || v.Content != "images" || v.Node != "" && v.Node != node
+	})
+	for _, v := range own {
+		if !slices.ContainsFunc(own, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk }) {
+			continue
+		}
+		for _, entry := range s.list(t, fmt.Sprintf("/nodes/%s/%s/%d/pending", node, kind, vmid), nil) {
+			if device := (predict.Value{Text: entry["value"]}); guestconfig.IsDrive(entry["key"]) && device.Volume() == v.ID {
+				s.twinSlots[v] = entry["key"]
+			}
+		}
+	}
 }
 
 // Outcome is a guest in the lab after an apply, and what has happened to it.
@@ -123,12 +145,23 @@ func (o *Outcome) readVolumes(s *Start, doomed []string) {
 			isAttached[volumeIn(o.wanted[key])] = true
 		}
 	}
+	// A moved disk stays in its slot. That tells it from a deleted copy, whose name it may have taken.
+	moved, others := map[pvelab.Volume]pvelab.Volume{}, slices.Clone(now)
+	for was, slot := range s.twinSlots {
+		hasLeft := !slices.ContainsFunc(now, func(v pvelab.Volume) bool { return isSameVolume(v, was) })
+		if is := volumeIn(o.current[slot]); was.VMID == o.vmid && hasLeft && is.Contents == was.Contents {
+			moved[was], others = is, slices.DeleteFunc(others, func(v pvelab.Volume) bool { return v == is })
+		}
+	}
 	o.deleted, o.unused = map[string]bool{}, map[string]bool{}
 	for _, was := range s.volumes {
 		if was.Content != "images" || was.Node != "" && was.Node != s.nodes[o.vmid] {
 			continue
 		}
-		is, exists := s.follow(was, now)
+		is, exists := moved[was]
+		if !exists {
+			is, exists = s.follow(was, others)
+		}
 		o.deleted[was.ID], o.unused[was.ID] = !exists, exists && isUnused[is] && !isAttached[is]
 		if (was.VMID == o.vmid || o.unused[was.ID]) && !strings.Contains(was.ID, "cloudinit") { // A cloud-init drive has no data.
 			o.had = append(o.had, was.ID)
@@ -144,18 +177,19 @@ func (o *Outcome) readVolumes(s *Start, doomed []string) {
 // follow returns what has become of a volume. A move or a migration renames it, so it is found by its contents.
 // Those are not unique: a restore and a move that could not delete its source leave two copies.
 func (s *Start) follow(was pvelab.Volume, now []pvelab.Volume) (is pvelab.Volume, exists bool) {
-	isSame := func(a, b pvelab.Volume) bool {
-		return a.ID == b.ID && a.Node == b.Node && a.Contents.Disk == b.Contents.Disk
-	}
 	for _, v := range now {
 		switch {
-		case isSame(v, was):
+		case isSameVolume(v, was):
 			return v, true
-		case v.Contents.Disk == was.Contents.Disk && !slices.ContainsFunc(s.volumes, func(old pvelab.Volume) bool { return isSame(old, v) }):
+		case v.Contents.Disk == was.Contents.Disk && !slices.ContainsFunc(s.volumes, func(old pvelab.Volume) bool { return isSameVolume(old, v) }):
 			is, exists = v, true
 		}
 	}
 	return is, exists
+}
+
+func isSameVolume(a, b pvelab.Volume) bool {
+	return a.ID == b.ID && a.Node == b.Node && a.Contents.Disk == b.Contents.Disk
 }
 
 func (o *Outcome) readEvents(s *Start) {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -54,9 +55,8 @@ var causes = []cause{
 			return strings.Contains(g.config["description"], " creating") || g.config["lock"] != ""
 		})
 	}),
-	because(`VMID is already in use|^vmid \d+ is taken|in use by linked clone|not managed by this provider`, func(c complaint) bool {
-		return len(c.unmanaged) > 1 || len(c.strays()) > 0
-	}),
+	because(`VMID is already in use|^vmid \d+ is taken|not managed by this provider`, complaint.hasOtherGuests),
+	because(`in use by linked clone`, func(c complaint) bool { return c.hasOtherGuests() || len(c.reinstalledClonesOf(c.said)) > 0 }),
 	because(`Cannot delete volume.*is in use`, func(c complaint) bool {
 		return slices.ContainsFunc(c.before.volumes, func(v pvelab.Volume) bool {
 			return names(c.text, v) && c.anyGuest(func(g *guest) bool { return g.vmid != v.VMID && g.refersTo(v) })
@@ -97,6 +97,28 @@ var causes = []cause{
 
 func (c complaint) anyGuest(is func(*guest) bool) bool {
 	return slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Values(c.before.guests)), maps.Values(c.now.guests)), is)
+}
+
+func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
+
+// reinstalledClonesOf returns the addresses of a replaced template's linked clones that set reinstall, if its plan has
+// warned of them. As templates/resources/vm.details.md says, they need create_before_destroy, which no provider can see.
+func (w *world) reinstalledClonesOf(template said) (addresses []string) {
+	if template.Verb != protocol.Replace || !template.Planning.Contains("create_before_destroy") {
+		return nil
+	}
+	base := fmt.Sprintf("base-%d-disk-", number(template.Before, "vmid"))
+	for _, address := range keys(w.config) {
+		g := w.now.guestOf(w.state.values(address))
+		if g == nil || w.config[address]["reinstall"] == nil {
+			continue
+		}
+		isLinked := slices.ContainsFunc(g.disks(), func(slot string) bool { return strings.Contains(g.config[slot], base) })
+		if isLinked && template.Planning.Contains(fmt.Sprintf("VM %d ", g.vmid)) {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }
 
 func isUnavailableMember(g *guest) bool {

@@ -100,6 +100,15 @@ var remedies = []struct {
 		r.guest, r.unmanaged[namesake] = r.now.guests[namesake], nil
 		r.inPVE("PUT", "/config", params{"delete": borrowedSlot})
 	}},
+	{regexp.MustCompile(`unless it replaces or destroys all of them`), func(r refusal) {
+		if !r.Applying.Contains("in use by linked clone") {
+			return
+		}
+		for _, clone := range r.reinstalledClonesOf(r.said) {
+			r.address = clone
+			r.edit("reinstall", nil) // The new template then replaces the clone.
+		}
+	}},
 	{regexp.MustCompile(`unless you free VMID (\d+)`), func(r refusal) {
 		vmid, _ := strconv.Atoi(r.match[1])
 		r.guest = r.now.guests[vmid]

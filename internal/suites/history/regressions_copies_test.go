@@ -1,0 +1,58 @@
+package history
+
+import "testing"
+
+// On the first storage, the moved disk gets the name of the deleted copy.
+func TestMoveAfterAMoveThatLeftItsSource(t *testing.T) {
+	const vm, storage = "proxmox_vm.a", "disks.scsi0.storage"
+	for _, target := range []string{"shared-nfs", "ceph"} {
+		replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+			{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+			{
+				Edits:    []edit{set(vm, storage, "local-thick")},
+				Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+				Want:     failed + "Cannot update VM: timed out",
+			},
+			{Edits: []edit{set(vm, storage, target)}, Want: succeeded},
+		}})
+	}
+}
+
+func TestMoveBackAfterACreationThatLeftItsSource(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`},
+			},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     succeeded,
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"ceph"`}}, Want: succeeded},
+	}})
+}
+
+func TestNewDiskFollowsTheBootDiskOfAnUnknownTemplate(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{{Edits: []edit{
+		{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`},
+		{Of: "proxmox_vm.b", Path: "disks.scsi1", Value: `{"size_gib":1}`},
+		{Of: "proxmox_vm.b", Path: "disks.scsi0.storage", Value: `"local-btrfs"`},
+		{Of: "proxmox_vm.b", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
+		{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},
+	}, Want: succeeded}}})
+}
+
+func TestTemplateIsReplacedBeforeItsLinkedCloneIsReinstalled(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
+			{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},
+			{Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "10"},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: failed + "Cannot destroy VM"},
+	}, Obstacles: []outcome{failed + "Cannot destroy VM"}})
+}
