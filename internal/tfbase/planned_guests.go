@@ -35,7 +35,7 @@ func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int,
 	if volume := lackingVolume(ctx, client, guests, proxmox.NodeStorage.LacksSnapshots); volume != "" {
 		reportPlanned(diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
 			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
-				"or make a VM's disks files in the format qcow2.")
+				"make a VM's disks files in the format qcow2, or back up the guest instead.")
 	}
 }
 

@@ -321,3 +321,18 @@ func TestTriggerOfAnUnfinishedGuestIsNotSwallowed(t *testing.T) {
 		}})
 	}
 }
+
+func TestSnapshotOfANewCloneOnADirectoryHasAWayOut(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{{Edits: []edit{
+		{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+		{Of: "proxmox_container.c", Path: "vmid", Value: "20100"},
+		{Of: "proxmox_container.c", Path: "template"},
+		{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
+		{Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+		{Of: "proxmox_container.c", Path: "linked_clone", Value: "true"},
+		{Of: "proxmox_snapshot.c", Value: `{"name":"before","uid":"${proxmox_container.c.uid}","vmid":"${proxmox_container.c.vmid}"}`},
+	}, Want: failed + "Cannot create a linked clone of container"}}, Obstacles: []outcome{
+		refused + "Cannot create a linked clone of container",
+		refused + "The new guest's storage does not support snapshots",
+	}})
+}
