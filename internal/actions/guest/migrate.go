@@ -2,6 +2,7 @@ package guest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -56,6 +57,7 @@ var migrate = &operation{
 			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
+		explain.AddAttributeError(diags, path.Root("node"), fmt.Sprintf("migrate %s to %s", guest, target), checkOtherUsers(ctx, client, guest))
 		checkHA(ctx, client, guest, target, diags)
 		if diags.HasError() || guest.GuestKind() != guestconfig.KindVM {
 			return
@@ -75,6 +77,9 @@ var migrate = &operation{
 			if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {
 				return err
 			}
+			if err := checkOtherUsers(ctx, client, guest); err != nil {
+				return err
+			}
 		}
 		_, err := lifecycle.Migrate(ctx, client, guest, nil, target, stringAttr(ctx, config, "storage"), lifecycle.PowerOptions{
 			ShutdownTimeout: lifecycle.DefaultShutdownTimeout, Progress: say,
@@ -84,6 +89,15 @@ var migrate = &operation{
 		}
 		return err
 	},
+}
+
+// checkOtherUsers rejects a migration that takes a volume away from another guest.
+func checkOtherUsers(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) error {
+	uses, err := lifecycle.UsesOfLocalVolumes(ctx, client, guest)
+	if len(uses) == 0 {
+		return err
+	}
+	return errors.New(lifecycle.TiedByUses(uses))
 }
 
 // checkHA reports what the HA rules make of the migration.

@@ -65,7 +65,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	here := settings.At("node")
 	var move lifecycle.HAMove
 	if err == nil && refusal == "" {
-		refusal, err = tiedByLinkedClones(ctx, c)
+		refusal, err = tiedByVolumes(ctx, c)
 	}
 	if err == nil {
 		var byHA string

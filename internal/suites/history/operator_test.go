@@ -295,6 +295,11 @@ func (o operator) delete() error {
 	if err := o.do("DELETE", "", params{"purge": "1"}); err != nil {
 		return err
 	}
+	for _, replica := range o.lab.Replicas() {
+		if replica.VMID == o.guest.vmid { // A purge deletes the replication jobs, and leaves their replicas.
+			o.accounted[placeOf(replica)] = true
+		}
+	}
 	for name := range o.guest.snapshots {
 		o.abandoned[name] = true
 		if o.Do == "restore" || !o.managesSnapshot(name) {

@@ -200,3 +200,56 @@ func TestFailedMigrationToAStorageOfTheTargetCanBeRepeated(t *testing.T) {
 		})
 	}
 }
+
+func TestMigrationTakesNoVolumeFromAnotherGuest(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+			{Of: "proxmox_container.c", Path: "template"},
+			{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
+			{Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+		}, Want: succeeded},
+		{Before: []act{{Do: "borrow a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve3"`}}, Want: refused + "Cannot migrate the container from pve1 to pve3"},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: another guest uses its volumes"}})
+}
+
+func TestMigrationToTheReplicaOfAPurgedVM(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+		}, Want: succeeded},
+		{Between: []act{{Do: "replicate", On: "proxmox_vm.a", To: "pve3"}}, Want: succeeded},
+		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
+			Between: []act{{Do: "restore", On: "proxmox_vm.a"}},
+			Want:    succeeded,
+		},
+	}})
+}
+
+func TestMigrationDoesNotRunAJobThatFails(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+		}, Want: succeeded},
+		{
+			Before: []act{
+				{Do: "migrate", On: "proxmox_vm.a", To: "pve3"},
+				{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi1"},
+			},
+			Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}},
+			Want:  succeeded,
+		},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
+			Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi1", To: "local-thick"}},
+			Want:    failed + "Cannot update VM",
+		},
+	}, Obstacles: []outcome{refused + "Cannot migrate the VM from pve2 to pve3", refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
