@@ -137,8 +137,8 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 	}
 	var mu sync.Mutex
 	configs := map[int]*guestconfig.Config{}
-	readEach(guests, func(guest Resource) {
-		if guest.IsKnownTemplate() || v.c.isUnresponsive(guest.Node) {
+	read := func(guest Resource) {
+		if v.c.isUnresponsive(guest.Node) {
 			return
 		}
 		if config, err := v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
@@ -146,7 +146,15 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 			defer mu.Unlock()
 			configs[guest.VMID] = config
 		}
-	})
+	}
+	readEach(slices.DeleteFunc(slices.Clone(guests), Resource.IsKnownTemplate), read)
+	byOwner := v.usesByOwner(ctx, guests, configs)
+	// A template is worth a call only if another guest has one of its volumes.
+	lenders := slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool { return !guest.IsKnownTemplate() || len(byOwner[guest.VMID]) == 0 })
+	if len(lenders) == 0 {
+		return byOwner, nil
+	}
+	readEach(lenders, read)
 	return v.usesByOwner(ctx, guests, configs), nil
 }
 
