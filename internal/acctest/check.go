@@ -222,7 +222,7 @@ func EmptyPlan(t *testing.T, workspace *cli.Workspace) {
 // does not report, without a warning about that guest. It applies the plan, and expects the next one to be empty.
 func RecordsOnly(t *testing.T, workspace *cli.Workspace, address string, attributes ...string) {
 	t.Helper()
-	output := MustRun(t, workspace, "plan", "-out=record.plan")
+	output := WithoutWriteOnly(MustRun(t, workspace, "plan", "-out=record.plan"))
 	var changed []string
 	for _, match := range changedAttribute.FindAllStringSubmatch(output, -1) {
 		if match[1] != "applied" {
@@ -249,4 +249,15 @@ func Eventually(t *testing.T, what string, condition func() bool) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+var writeOnlyLine = regexp.MustCompile(`(?m)^ +~ \w+ += \(write-only attribute\)\n`)
+
+// WithoutWriteOnly removes from a plan the write-only attributes, which OpenTofu prints for each updated object.
+func WithoutWriteOnly(plan string) string { return writeOnlyLine.ReplaceAllString(plan, "") }
+
+// IsOpenTofu reports whether the workspace's CLI is OpenTofu.
+func IsOpenTofu(t *testing.T, workspace *cli.Workspace) bool {
+	t.Helper()
+	return strings.HasPrefix(MustRun(t, workspace, "version"), "OpenTofu")
 }

@@ -42,6 +42,9 @@ resource "proxmox_vm" "plain" {
 		}
 	}
 	if !t.Failed() {
-		acctest.OutputContains(t, output, "proxmox_vm.itself", "proxmox_vm.sibling", "This concerns cloud_init.type.", "no-secret")
+		acctest.OutputContains(t, output, "proxmox_vm.itself", "proxmox_vm.sibling", "This concerns cloud_init.type.")
+	}
+	if !t.Failed() && !acctest.IsOpenTofu(t, workspace) { // OpenTofu quotes the resource's first line for a nested attribute.
+		acctest.OutputContains(t, output, "no-secret")
 	}
 }

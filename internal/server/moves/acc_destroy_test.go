@@ -43,20 +43,23 @@ func TestAccMoveDestroysNoGuest(t *testing.T) {
 		t.Helper()
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(withImage, keys)))
 	}
-	wantRejected := func(vmids []int, args ...string) {
+	wantRejected := func(vmid int, args ...string) string {
 		t.Helper()
 		output, err := workspace.Run(t.Context(), append([]string{"plan"}, args...)...)
 		if err == nil {
 			t.Fatalf("the plan passes:\n%s", output)
 		}
-		for _, vmid := range vmids {
-			acctest.OutputContains(t, output, fmt.Sprintf("Cannot destroy VM %d", vmid), "it is not adopted yet")
-		}
+		acctest.OutputContains(t, output, fmt.Sprintf("Cannot destroy VM %d", vmid), "it is not adopted yet")
+		return output
 	}
 	write(`["a"]`)
-	wantRejected([]int{101})
+	wantRejected(101)
 	write(`["a", "b"]`)
-	wantRejected([]int{100, 101}, `-replace=proxmox_vm.web["a"]`)
+	ofTainted := "Cannot destroy VM 101"
+	if acctest.IsOpenTofu(t, workspace) { // There a tainted guest looks like one with a removed block, so the plan warns.
+		ofTainted = `VM 101 "web-b" cannot be destroyed: it is not adopted yet`
+	}
+	acctest.OutputContains(t, wantRejected(100, `-replace=proxmox_vm.web["a"]`), ofTainted)
 
 	acctest.MustRun(t, workspace, "untaint", `proxmox_virtual_environment_vm.web["b"]`)
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 2 changed, 0 destroyed")

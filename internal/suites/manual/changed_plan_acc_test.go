@@ -66,7 +66,7 @@ func TestAccPlanShowsLittleBesideTheChange(t *testing.T) {
 		"another key": {from: firstKey, to: secondKey, removes: firstKey},
 	} {
 		acctest.Must(t, workspace.Write(strings.ReplaceAll(config, change.from, change.to)))
-		planned := resources.FindAllString(acctest.MustRun(t, workspace, "plan", "-no-color"), -1)
+		planned := resources.FindAllString(acctest.WithoutWriteOnly(acctest.MustRun(t, workspace, "plan", "-no-color")), -1)
 		if len(planned) != 2 {
 			t.Errorf("%s: %d guests are updated, want 2", name, len(planned))
 		}

@@ -21,7 +21,7 @@ var exceptions = map[string]string{
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",
 	// The output has the name server of the lab's node, which was a loopback address.
-	"2d28bcfb data-sources/proxmox_node_settings/data-source.tf": `"127.0.0.1" -> "192.0.2.53"`,
+	"2d28bcfb data-sources/proxmox_node_settings/data-source.tf": `"192.0.2.53", ] You can apply this plan to save these new output values`,
 	// The outputs have SSH host keys, which each lab generates at random.
 	"41e721be first-fleet/main.tf":                            "without changing any real infrastructure",
 	"2d28bcfb first-fleet/main.tf":                            "without changing any real infrastructure",

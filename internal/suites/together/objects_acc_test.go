@@ -220,8 +220,11 @@ func TestAccGuestAndHARule(t *testing.T) {
 	awaitHA("pve2")
 	e.settle(true, rule, vm("ha = {}", "node = local.node"))
 
-	e.settle(false, rule, vm("ha = {}", "node = local.node", `allowed_nodes = ["pve1", "pve2"]`))
-	awaitHA("pve1")
+	e.write(false, rule, vm("ha = {}", "node = local.node", `allowed_nodes = ["pve1", "pve2"]`))
+	acctest.MustRun(t, e.workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, e.workspace)
+	awaitHA("pve1") // Until then, the VM may leave its node before its status is read.
+	e.wantNoGuestDown()
 	acctest.EmptyPlan(t, e.workspace)
 }
 
