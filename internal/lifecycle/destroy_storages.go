@@ -36,10 +36,8 @@ func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	for _, storage := range ownStorages(config) {
 		// The refresh before a destroy, in another process, plans storages that are never created.
 		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
-		if c.View.Offers(ctx, config.Node, storage, content) || isAdded {
-			continue
-		}
-		if _, exists, _ := c.View.StorageConfig(proxmox.WithoutPlanned(ctx), storage); exists { // After an error, the node is asked.
+		_, isListed, _ := c.View.StorageConfig(proxmox.WithoutPlanned(ctx), storage) // After an error, the node is asked.
+		if isListed || isAdded {
 			continue
 		}
 		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {

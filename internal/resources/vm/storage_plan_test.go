@@ -202,6 +202,23 @@ func TestDestroyWarnsOfAStorageThatIsDeletedAfterItsCheck(t *testing.T) {
 	destroy.Apply(t).Single(t, "destroyed with warnings", "Storage shared-nfs was deleted")
 }
 
+// Each destroy outdates the list of guests, so reading it would make the cost of each grow with the cluster.
+func TestDestroyChecksItsStoragesWithoutTheListOfGuests(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1}, provider.New("test")(), "full", idRange)
+		vm := lab.Manage(t, "proxmox_vm")
+		mustRun(t, vm, config(block{}))
+		destroy := vm.Save(t, protocol.Step{})
+		lab.Restart(t)
+		lists := func() int { return lab.Counters().Snapshot().Requests["GET /cluster/resources"] }
+		before := lists()
+		if failed := destroy.Apply(t).Errors(); len(failed) > 0 || lists() != before {
+			t.Errorf("the destroy has listed the guests %d times: %s", lists()-before, failed)
+		}
+	})
+}
+
 func TestDestroyDoesNotWaitForAStorageThatIsSlowToFail(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
