@@ -117,7 +117,7 @@ func (c Count) ExcludingPolls() int {
 	}
 	for _, call := range []string{
 		"GET /nodes/{node}/tasks/{upid}/status", "GET /nodes/{node}/tasks/{upid}/log",
-		"GET /version", "GET /nodes", "GET /cluster/resources",
+		"GET /version", "GET /nodes", "GET /cluster/resources", "GET /storage",
 	} {
 		calls -= c.Requests[call]
 	}

@@ -206,7 +206,10 @@ func TestAccGuestAndHARule(t *testing.T) {
 	e := newEditor(t, "")
 	rule := block("ha_rule", "db", `name = "db"`, "guests = [proxmox_vm.user.vmid]", "nodes = { (local.node) = 1 }", "strict = true")
 	awaitHA := func(node string) {
-		acctest.Eventually(t, "HA has migrated the VM", func() bool { return e.target.One(t, "user").Node == node })
+		acctest.Eventually(t, "HA has migrated the VM", func() bool {
+			found := e.target.Named(t, "user") // The nodes are listed in turn, so a migrating VM can be on both or on neither.
+			return len(found) == 1 && found[0].Node == node
+		})
 	}
 	e.settle(false, rule, vm("ha = {}", "node = local.node"))
 	e.write(true, rule, vm("ha = {}", "node = local.node"))
