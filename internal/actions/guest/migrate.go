@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ var migrate = &operation{
 			explain.AddAttributeError(diags, path.Root("storage"), fmt.Sprintf("migrate %s to %s", guest, target), err)
 			return
 		}
-		explain.AddAttributeError(diags, path.Root("node"), fmt.Sprintf("migrate %s to %s", guest, target), checkOtherUsers(ctx, client, guest))
+		explain.AddAttributeError(diags, path.Root("node"), fmt.Sprintf("migrate %s to %s", guest, target), checkLocalVolumes(ctx, client, guest, target))
 		checkHA(ctx, client, guest, target, diags)
 		if diags.HasError() || guest.GuestKind() != guestconfig.KindVM {
 			return
@@ -77,7 +78,7 @@ var migrate = &operation{
 			if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {
 				return err
 			}
-			if err := checkOtherUsers(ctx, client, guest); err != nil {
+			if err := checkLocalVolumes(ctx, client, guest, target); err != nil {
 				return err
 			}
 		}
@@ -91,13 +92,13 @@ var migrate = &operation{
 	},
 }
 
-// checkOtherUsers rejects a migration that takes a volume away from another guest.
-func checkOtherUsers(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) error {
+// checkLocalVolumes rejects a migration that takes a volume away from another guest, or whose replication job fails.
+func checkLocalVolumes(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, target string) error {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, client, guest)
-	if len(uses) == 0 {
-		return err
+	if refusal := cmp.Or(lifecycle.TiedByUses(uses), lifecycle.TiedByReplication(ctx, client, guest, target)); refusal != "" {
+		return errors.New(refusal)
 	}
-	return errors.New(lifecycle.TiedByUses(uses))
+	return err
 }
 
 // checkHA reports what the HA rules make of the migration.

@@ -118,30 +118,13 @@ func tiedByOtherUsers(ctx context.Context, c *guestplan.Change) (refusal string,
 	return lifecycle.TiedByUses(uses), err
 }
 
-// tiedByReplication returns a refusal if a volume fails the replication job to the target, which PVE runs as part of
-// the migration. What cannot be read is left to the migration's task.
+// tiedByReplication returns a refusal if a volume fails the replication job to the target.
 func tiedByReplication(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	if c.Recreates() { // It has other volumes by then.
 		return "", nil
 	}
-	jobs, _ := c.Client.View.ReplicationJobs(ctx)
-	runsJob := slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
-		return int(job.Guest) == c.State.VMID() && job.Target == c.Plan.Node() && job.Removing == ""
-	})
-	if !runsJob {
-		return "", nil
-	}
-	storages, _ := c.Client.View.Storages(ctx, c.State.Node())
-	for _, v := range c.StoredVolumes() {
-		storage, isListed := storages.Lookup(v.Storage())
-		flag, _ := settings.Prop{Name: "replicate"}.Get(c.Device(v.Slot))
-		isSkipped := v.IsCloudInit() || flag == "0" || bool(storage.Shared)
-		if isListed && !isSkipped && !storage.Features().Replicates {
-			return fmt.Sprintf("it runs the replication job to %s, which fails because %s (%s) is not on ZFS. In an apply that does not change node yet, "+
-				"move that volume to a ZFS storage, set replicate = false for it, or remove the replication job", c.Plan.Node(), v.Slot, v.Volume), nil
-		}
-	}
-	return "", nil
+	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
+	return lifecycle.TiedByReplication(ctx, c.Client, guest, c.Plan.Node()), nil
 }
 
 // tiedByLinkedClones returns why a template cannot leave its node, or "". PVE finds the linked clones of

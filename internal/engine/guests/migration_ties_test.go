@@ -56,17 +56,62 @@ func TestMigrationTakesNoVolumeFromAnotherGuest(t *testing.T) {
 
 func TestMigrationWaitsUntilItsReplicationJobCanRun(t *testing.T) {
 	t.Parallel()
+	for resource, test := range map[string]struct {
+		config             protocol.Object
+		slot, volume, move string
+		params             byhand.Params
+	}{
+		"proxmox_vm": {
+			config: protocol.Object{"name": "app", "storage": "local-zfs", "disks": protocol.Object{
+				"scsi0": protocol.Object{"size_gib": 1}, "scsi1": protocol.Object{"size_gib": 1},
+			}},
+			slot: "scsi1", volume: `disks["scsi1"]`,
+			move: "/nodes/pve1/qemu/20000/move_disk", params: byhand.Params{"disk": "scsi1", "storage": "local-lvm", "delete": 1},
+		},
+		"proxmox_container": {
+			config: containerTemplate("local-zfs", 1).With(t, "as_template", nil).
+				With(t, "mount_points", protocol.Object{"mp0": protocol.Object{"size_gib": 1, "path": "/data", "storage": "local-zfs", "backup": true}}),
+			slot: "mp0", volume: `mount_points["mp0"]`,
+			move: "/nodes/pve1/lxc/20000/move_volume", params: byhand.Params{"volume": "mp0", "storage": "local-lvm", "delete": 1},
+		},
+	} {
+		t.Run(resource, func(t *testing.T) {
+			t.Parallel()
+			lab := newMigrationLab(t)
+			guest := lab.Manage(t, resource)
+			config := test.config.With(t, "vmid", 20000).With(t, "node", "pve1").With(t, "power", "stopped").
+				With(t, "replication", protocol.Object{"pve2": protocol.Object{}})
+			settleWith(t, guest, config, protocol.Create)
+			protocol.Must(t, lab.Hand.Task(t.Context(), "POST", test.move, test.params))
+			lab.NextRun(t)
+
+			config = config.With(t, test.volume+".replicate", false).With(t, test.volume+".storage", "local-lvm")
+			moved, want := config.With(t, "node", "pve2"), []string{test.slot, "is not on ZFS", "does not migrate the guest"}
+			guest.Run(t, protocol.Step{Config: moved}).Planning.Errors().Single(t, want...)
+			lab.PlanAction(t, "proxmox_migrate", protocol.Object{"vmid": 20000, "node": "pve2"}).Errors().Single(t, want...)
+			settleWith(t, guest, config, protocol.Update)
+			settleWith(t, guest, moved, protocol.Update)
+		})
+	}
+}
+
+func TestMigrationWaitsForAnUnusedVolumeThatCannotBeReplicated(t *testing.T) {
+	t.Parallel()
 	lab := newMigrationLab(t)
 	vm, config := lab.Manage(t, "proxmox_vm"), protocol.Object{
 		"name": "app", "vmid": 20000, "node": "pve1", "power": "stopped", "storage": "local-zfs", "replication": protocol.Object{"pve2": protocol.Object{}},
-		"disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1}, "scsi1": protocol.Object{"size_gib": 1}},
+		"disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1}},
 	}
 	settleWith(t, vm, config, protocol.Create)
-	protocol.Must(t, lab.Hand.Task(t.Context(), "POST", "/nodes/pve1/qemu/20000/move_disk", byhand.Params{"disk": "scsi1", "storage": "local-lvm", "delete": 1}))
-	lab.NextRun(t)
-	config = config.With(t, `disks["scsi1"].replicate`, false)
+	configure := func(key, value string) {
+		_, err := lab.Do("PUT", "/nodes/pve1/qemu/20000/config", map[string]string{key: value})
+		protocol.Must(t, err)
+		lab.NextRun(t)
+	}
+	configure("scsi1", "local-lvm:1,replicate=0")
+	configure("delete", "scsi1")
 	moved := config.With(t, "node", "pve2")
-	vm.Run(t, protocol.Step{Config: moved}).Planning.Errors().Single(t, "scsi1", "is not on ZFS", "does not change node yet")
-	settleWith(t, vm, config, protocol.Update)
+	vm.Run(t, protocol.Step{Config: moved}).Planning.Errors().Single(t, "unused0", "is not on ZFS", "delete that unused volume")
+	configure("delete", "unused0")
 	settleWith(t, vm, moved, protocol.Update)
 }

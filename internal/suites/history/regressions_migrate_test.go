@@ -249,7 +249,7 @@ func TestMigrationDoesNotRunAJobThatFails(t *testing.T) {
 		{
 			Edits:   []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}},
 			Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi1", To: "local-thick"}},
-			Want:    failed + "Cannot update VM",
+			Want:    failed + "Cannot migrate the VM from pve2 to pve3",
 		},
 	}, Obstacles: []outcome{refused + "Cannot migrate the VM from pve2 to pve3", refused + "Cannot destroy VM: it has disks that are not configured"}})
 }

@@ -19,6 +19,9 @@ var mutants = []mutant{
 	{name: "gate-permits-any-deletion", edits: []edit{
 		{"proxmox/gate_deletion.go", "if !list.Covers(slot, device)", "OLD && !PLANTED"},
 	}, otherwise: test{"proxmox", "TestDeletionNeedsTheList"}},
+	{name: "migration-takes-a-borrowed-volume", edits: []edit{
+		{"lifecycle/migrate_ties.go", "if len(local) == 0", "OLD || PLANTED"},
+	}, only: test{"suites/history", "TestMigrationTakesNoVolumeFromAnotherGuest"}},
 	{name: "write-omits-digest", edits: []edit{
 		{"proxmox/guest_mutate.go", "if use == withDigest", "OLD && !PLANTED"},
 	}},

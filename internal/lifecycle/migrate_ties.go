@@ -1,0 +1,82 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// UsesOfLocalVolumes returns where other guests have attached the volumes that a guest's migration takes along. PVE
+// deletes them on the old node regardless, or overwrites them there as replicas. Other guests are read only if there
+// is such a volume.
+func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]proxmox.ForeignUse, error) {
+	config, err := c.View.GuestConfig(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err != nil {
+		return nil, err
+	}
+	var local []string
+	for _, volid := range referencesOf(config).deleted {
+		storage := codec.Disk{Volume: volid}.Storage()
+		if storage == "" {
+			continue
+		}
+		if isShared, err := c.View.SharesStorage(ctx, guest.Node, storage); err != nil || !isShared {
+			local = append(local, volid)
+		}
+	}
+	if len(local) == 0 {
+		return nil, nil
+	}
+	return c.View.ForeignUsesOf(ctx, guest.Node, guest.VMID, local)
+}
+
+// TiedByUses returns why a guest with these [UsesOfLocalVolumes] must not migrate, or "" if there are none.
+func TiedByUses(uses []proxmox.ForeignUse) string {
+	if len(uses) == 0 {
+		return ""
+	}
+	described := make([]string, len(uses))
+	for i, use := range uses {
+		described[i] = use.String()
+	}
+	return "another guest would lose a local volume, because " + strings.Join(described, ", and ") + ". Detach the volume from the other guest first"
+}
+
+// TiedByReplication returns why the guest's replication job to the target fails, or "". PVE runs that job as part of
+// the migration. What cannot be read is left to the migration's task.
+func TiedByReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
+	jobs, _ := c.View.ReplicationJobs(ctx)
+	runsJob := slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
+		return int(job.Guest) == guest.VMID && job.Target == target && job.Removing == ""
+	})
+	if !runsJob {
+		return ""
+	}
+	config, err := c.View.GuestConfig(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	if err != nil {
+		return ""
+	}
+	storages, _ := c.View.Storages(ctx, guest.Node)
+	volumes := config.Volumes()
+	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
+		storage, isListed := storages.Lookup(codec.Disk{Volume: volumes[slot]}.Storage())
+		props, _ := codec.ParseProps(config.Get(slot))
+		flag, _ := props.Get("replicate")
+		isSkipped := flag == "0" || bool(storage.Shared) || codec.IsForeign(volumes[slot], guest.VMID)
+		if !isListed || isSkipped || storage.Features().Replicates {
+			continue
+		}
+		remedy := "In an apply that does not migrate the guest, move that volume to a ZFS storage, set replicate = false for it, or remove the replication job"
+		if guestconfig.UnusedSlots.Has(slot) {
+			remedy = "First delete that unused volume in Proxmox VE, or remove the replication job"
+		}
+		return fmt.Sprintf("it runs the replication job to %s, which fails because %s (%s) is not on ZFS. %s", target, slot, volumes[slot], remedy)
+	}
+	return ""
+}
