@@ -2,7 +2,7 @@ module terraform-provider-proxmox
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.27.3
 
 require (
 	github.com/agext/levenshtein v1.2.3
