@@ -114,7 +114,7 @@ func (d *Draft) PlanSettings() {
 // contains only the configured ones. Usually the refresh has just read them. Without a refresh, it makes an API call
 // only for a newly configured setting, which may already be in effect, and for a member of a rolling update group.
 func (d *Draft) LoadActual(ctx context.Context) {
-	if d.Client == nil {
+	if d.Client == nil || d.IsGone() || d.IsTaken() { // Whatever has the VMID now is another guest.
 		return
 	}
 	node, vmid := d.State.Node(), d.State.VMID()

@@ -16,6 +16,7 @@ type complaint struct {
 	*world
 	said
 	step step
+	plan *plan
 	// before is the lab when the run began, and guest the resource's guest in it, or nil.
 	before *truth
 	guest  *guest
@@ -44,6 +45,10 @@ var causes = []cause{
 	because(`^(\w+) .*is larger than configured: The \w+ is`, func(c complaint) bool {
 		return c.guest == nil || c.before.in(c.guest, c.match[1]).Size > int64(number(c.block, c.attributeOf(c.match[1])+".size_gib"))<<30
 	}),
+	because(`^(\w+) is larger than configured: The disk (\S+), which the slot gets back`, func(c complaint) bool {
+		return c.guest != nil && find(c.before.volumes, c.guest.node, c.match[2]).Size > int64(number(c.block, "disks."+c.match[1]+".size_gib"))<<30
+	}),
+	because(`its volumes are not in the state yet`, func(c complaint) bool { return c.step.NoRefresh && c.Before["devices"] == nil }),
 	because(`group is halted`, func(c complaint) bool { return c.step.SilentAgent || c.anyGuest(isUnavailableMember) }),
 	because(`successor`, func(c complaint) bool { return c.isDisturbed }),
 	because(`the VM is stopped`, func(c complaint) bool {
@@ -87,6 +92,7 @@ var causes = []cause{
 	because(`a volume of an earlier guest has its VMID`, func(c complaint) bool { return len(c.before.orphans())+len(c.now.orphans()) > 0 }),
 	because(`No common base snapshot`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["replication"] != "" }),
 	because(`may still contain the snapshot`, func(c complaint) bool { return c.isDisturbed }),
+	because(`does not support snapshots: This run creates the guest with (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
 	because(`does not support snapshots`, func(c complaint) bool {
 		return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
 	}),
@@ -127,7 +133,21 @@ func isUnavailableMember(g *guest) bool {
 }
 
 func lacksSnapshots(v pvelab.Volume) bool {
-	return slices.Contains([]string{"local-thick", "local-dir", "shared-nfs"}, storageOf(v)) && !strings.HasSuffix(v.ID, ".qcow2")
+	return slices.Contains([]string{"local-thick", "local-dir", "shared-nfs", "only-pve1", "only-pve2"}, storageOf(v)) && !strings.HasSuffix(v.ID, ".qcow2")
+}
+
+// plansVolumeWithoutSnapshots reports whether the run creates a snapshot's guest, and its configuration puts
+// the named slot on the named storage, in a format that has no snapshots there.
+func (c complaint) plansVolumeWithoutSnapshots() bool {
+	slot, storage := c.match[1], c.match[2]
+	return slices.ContainsFunc(c.plan.config.dependencies(c.address), func(address string) bool {
+		s := c.plan.said(address)
+		volume := members(s.block, s.attributeOf(slot))
+		defaults := []string{text(s.block, "storage"), text(s.block, "root_volume.storage"), c.history.Storage}
+		isThere := volume["storage"] == storage || volume["storage"] == nil && slices.Contains(defaults, storage)
+		isNew := s.Verb == protocol.Create || s.Verb == protocol.Replace
+		return isNew && isThere && lacksSnapshots(pvelab.Volume{ID: storage + ":new." + text(volume, "format")})
+	})
 }
 
 // namesTheUnknownDisks reports whether a refused destroy names no disk that an apply has made, and each one
@@ -164,10 +184,10 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 		w.fail("a harmless change is refused", "%s", errors)
 	}
 	for _, address := range keys(p.changes) {
-		c := complaint{world: w, said: p.said(address), step: s, before: before, guest: before.guestOf(p.changes[address].Before)}
+		c := complaint{world: w, said: p.said(address), step: s, plan: p, before: before, guest: before.guestOf(p.changes[address].Before)}
 		for _, each := range c.Diagnostics().Errors() {
 			c.text = each.Summary + ": " + each.Detail
-			if !c.hasCause(p) {
+			if !c.hasCause() {
 				w.fail("an error has no cause: "+identity.ReplaceAllString(each.Summary, ""), "%s: %s", address, each.Detail)
 			}
 		}
@@ -176,7 +196,7 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 
 // hasCause reports whether there is a cause for the error. A plan may also refuse for one that is not listed, since
 // that changes nothing, and the history has to converge by its advice. So may the plan that an apply repeats.
-func (c complaint) hasCause(p *plan) bool {
+func (c complaint) hasCause() bool {
 	for _, each := range causes {
 		if c.match = each.message.FindStringSubmatch(c.text); c.match != nil {
 			return each.holds(c)
@@ -184,5 +204,5 @@ func (c complaint) hasCause(p *plan) bool {
 	}
 	after := c.now.guestOf(c.state.values(c.address))
 	isUntouched := after == nil || c.guest != nil && maps.Equal(c.guest.config, after.config)
-	return c.Verb == protocol.Refused || p.hasUnknown(c.address) && isUntouched
+	return c.Verb == protocol.Refused || c.plan.hasUnknown(c.address) && isUntouched
 }

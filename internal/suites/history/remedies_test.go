@@ -56,6 +56,16 @@ var remedies = []struct {
 			}
 		}
 	}},
+	{regexp.MustCompile(`(\w+) already has a volume: .* Choose a free slot`), func(r refusal) {
+		for i := 10; r.guest != nil; i++ { // The generator uses lower ones.
+			if free := "scsi" + strconv.Itoa(i); r.guest.config[free] == "" && get(r.config[r.address], "disks."+free) == nil {
+				r.edit("disks."+free, get(r.block, "disks."+r.match[1]))
+				r.edit("disks."+r.match[1], nil)
+				return
+			}
+		}
+	}},
+	{regexp.MustCompile(`Cannot change (\w+) of (\w+) while attaching`), func(r refusal) { r.edit("disks."+r.match[2]+"."+r.match[1], nil) }},
 	{regexp.MustCompile(`migration is not possible.* configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},

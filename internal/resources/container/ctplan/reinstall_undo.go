@@ -98,8 +98,20 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		d.Reinstall.Happens = predict.Yes
 		d.Reinstall.How = cmp.Or(d.Reinstall.How, "An unfinished reinstall goes on. The container is stopped, destroyed and created again under its VMID, with its kept volumes.")
 		d.planReinstallDeletions()
+		d.checkVolumesInState(config)
 		checkUnmanagedVolumes(d.Change, config, d.Diags)
 	}
+}
+
+// checkVolumesInState rejects the reinstall of a container that has got its volumes after the last apply stopped
+// waiting. A plan names the volumes of the state, and the apply may delete no others.
+func (d *containerDraft) checkVolumesInState(config *guestconfig.Config) {
+	if d.State.Devices() != nil || d.IsLost() || config.Lock() != "" || config.Get(ctmodel.RootSlot) == "" {
+		return
+	}
+	d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall "+ctmodel.Kind.Describe(d.State)+": its volumes are not in the state yet",
+		"The last apply ended before it could read the container, so the plan cannot show which volumes the reinstall deletes. "+
+			"Plan again, without -refresh=false. If you need that flag, run `terraform apply -refresh-only` first.")
 }
 
 // planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,

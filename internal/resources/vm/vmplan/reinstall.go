@@ -190,6 +190,7 @@ func replacesDisk(c *guestplan.Change, slot string) bool {
 func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	v.checkOldDisksDeletable(c, f)
 	checkRevertedRemovals(c, f)
+	checkRevertedSizes(ctx, c, f)
 	if v.reinstalled == nil || c.Decided.RestoresOldDisks {
 		return
 	}

@@ -1,10 +1,14 @@
 package vmplan
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -14,6 +18,27 @@ func warnBlindRollback(c *guestplan.Change, f *guestplan.Findings) {
 	if vmmodel.RollsBack(c.Plan) && !guestplan.ChecksReadiness(c.Plan) {
 		f.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
 			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", vmmodel.Kind.Describe(c.State)))
+	}
+}
+
+// checkRevertedSizes rejects a size that is too small for the old disk that a slot gets back. Only its storage
+// has the size of an unused disk.
+func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Decided.RestoresOldDisks {
+		return
+	}
+	for slot, disk := range c.Elements("disks") {
+		old := c.NewDisks[slot]
+		if old == "" || !settings.IsKnown(disk["size_gib"]) {
+			continue
+		}
+		listed, err := c.Client.Storage.VolumesOf(ctx, c.State.Node(), codec.Disk{Volume: old}.Storage(), c.Kind.Kind, c.State.VMID())
+		if f.CouldNotCheck("the size of "+old, err) {
+			continue
+		}
+		if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == old }); i >= 0 {
+			checkGrowth(c, f, settings.At("disks").AtMapKey(slot), slot, disk["size_gib"], codec.Size(listed[i].Size), old+", which the slot gets back, is")
+		}
 	}
 }
 

@@ -1,0 +1,64 @@
+package history
+
+import "testing"
+
+func TestSnapshotOfANewGuestWithoutSnapshotsIsRefused(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{{Edits: []edit{
+		{Of: "proxmox_container.c", Value: container("c")},
+		{Of: "proxmox_container.c", Path: "vmid", Value: "20100"},
+		{Of: "proxmox_snapshot.c", Value: `{"name":"other","vmid":"${proxmox_container.c.vmid}"}`},
+	}, Want: refused + "The new guest's storage does not support snapshots"}}})
+}
+
+func TestGoneVMIsNotCheckedAgainstTheGuestWithItsVMID(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"rolling_update":{"group":"web","ready_command":["true"]}}`},
+			{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v1\n"}`},
+		}, Want: succeeded},
+		{Before: []act{{Do: "take the VMID", On: "proxmox_vm.a", To: "0d9f5c52-31b7-4a6e-8c14-665544332211"}}, Want: succeeded},
+	}})
+}
+
+func TestReinstallOfAContainerThatWasNeverReadNeedsARefresh(t *testing.T) {
+	reinstall := []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}}
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Value: container("c")}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"first"`}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     succeeded,
+		},
+		{Edits: reinstall, NoRefresh: true, Want: refused + "Cannot reinstall container: its volumes are not in the state yet"},
+		{Edits: reinstall, Want: succeeded},
+	}})
+}
+
+func TestRevertedReinstallIsRefusedIfTheOldDiskIsTooLarge(t *testing.T) {
+	revert := edit{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi2":{"size_gib":2}}}`}, revert}, Want: succeeded},
+		{
+			Before:   []act{{Do: "replace a disk", On: "proxmox_vm.a", Slot: "scsi2"}},
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{revert}, Want: refused + "scsi2 is larger than configured"},
+		{Edits: []edit{revert, {Of: "proxmox_vm.a", Path: "disks.scsi2.size_gib", Value: "21"}}, Want: succeeded},
+	}})
+}
+
+func TestVolumeIsAttachedElsewhereIfAnOperatorFillsItsSlot(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi2":{"size_gib":2}}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"attach":"local-thick:vm-20001-disk-1"}`}},
+			Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi1"}},
+			Want:    failed + "Cannot update VM: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{
+		refused + "Cannot attach a volume: scsi1 already has a volume",
+		refused + "Cannot destroy VM: it has disks that are not configured",
+	}})
+}
