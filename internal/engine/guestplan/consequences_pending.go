@@ -17,7 +17,8 @@ import (
 // if they were in effect. Changes that were pending before are only listed beside new ones.
 func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	before, after, cloudInit := c.Before(), c.After(), f.CloudInitChanges
-	if c.Unfinished() || c.RunsReinstall || !c.KeepsRunning() || after.Restarts == predict.Yes || after.Up == predict.No {
+	getsOtherSystem := c.Recreates() || c.Swap.Most > 0 // A VM keeps running if an earlier run has swapped its disks.
+	if c.Unfinished() || getsOtherSystem || !c.KeepsRunning() || after.Restarts == predict.Yes || after.Up == predict.No {
 		return consequences.Statement{}
 	}
 	if c.mayReboot() && guests.RebootsForCloudInit(c.Plan) && !c.HasUnknown("reboot") {
@@ -33,7 +34,8 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
 		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]) || f.ChangesSharedSeed)
-		if isKnown && after.Restarts == predict.No {
+		mayHaveBootedWith := c.RunsReinstall && name == guests.SeedKey // The state lacks the seed of a killed reinstall.
+		if isKnown && !mayHaveBootedWith && after.Restarts == predict.No {
 			certain = append(certain, name)
 		} else {
 			possible = append(possible, name)

@@ -62,3 +62,19 @@ func TestVolumeIsAttachedElsewhereIfAnOperatorFillsItsSlot(t *testing.T) {
 		refused + "Cannot destroy VM: it has disks that are not configured",
 	}})
 }
+
+func TestEndOfAReinstallAnnouncesPendingChanges(t *testing.T) {
+	for path, value := range map[string]string{"cloud_init.user": `"other"`, "cpu.cores": "3"} {
+		t.Run(path, func(t *testing.T) {
+			replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+				{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reinstall":{"trigger":"first"}}`}}, Want: succeeded},
+				{
+					Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}, {Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`}},
+					Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
+					Want:     failed + "Cannot update VM",
+				},
+				{Edits: []edit{{Of: "proxmox_vm.a", Path: path, Value: value}}, Want: succeeded},
+			}})
+		})
+	}
+}
