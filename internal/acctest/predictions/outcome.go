@@ -61,6 +61,9 @@ func (s *Start) readTwinSlots(t testing.TB, kind string, vmid int) {
 
 // Outcome is a guest in the lab after an apply, and what has happened to it.
 type Outcome struct {
+	// GrownByOthers has the volumes that other resources have grown in the apply, which the guest's plan cannot know.
+	GrownByOthers []string
+
 	vmid int
 	node string
 	isUp bool

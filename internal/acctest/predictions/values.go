@@ -40,7 +40,7 @@ func (c *comparison) compareValues(which string, predicted predict.Values, actua
 				continue
 			}
 			mine, theirs := row.Predicted(value), row.Predicted(predict.Value{Text: text})
-			isRight := mine.IsUnknown() || isSame(row, mine, theirs) || row.Name == "size_gib" && guestconfig.SizeIn(text).Satisfies(guestconfig.SizeIn(value.Text))
+			isRight := mine.IsUnknown() || isSame(row, mine, theirs) || row.Name == "size_gib" && c.hasSize(value, text)
 			if isRight {
 				c.judge(ofSettings, "", !mine.IsUnknown(), true, nil, nil)
 			} else {
@@ -48,6 +48,12 @@ func (c *comparison) compareValues(which string, predicted predict.Values, actua
 			}
 		}
 	}
+}
+
+// hasSize reports whether a device has the predicted size, or has been grown beyond it by another resource.
+func (c *comparison) hasSize(predicted predict.Value, text string) bool {
+	want, got := guestconfig.SizeIn(predicted.Text), guestconfig.SizeIn(text)
+	return got.Satisfies(want) || got > want && slices.Contains(c.lab.GrownByOthers, predicted.Volume())
 }
 
 // fixedKeys returns the keys of a table that depend on no slot. A key that is not set is predicted too.

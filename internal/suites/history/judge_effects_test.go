@@ -102,7 +102,7 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 	}
 	for path, at := range s.settings() {
 		// The manual's one exception: the option of a device that no earlier configuration has listed.
-		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && get(s.Before, s.attributeOf(at.key)) == nil
+		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && r.isUnlisted(s, at.key, after)
 		switch {
 		case get(s.block, path) == nil, at.in(before) == at.in(after):
 		case staysUnmanaged:
@@ -111,6 +111,14 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)
 		}
 	}
+}
+
+// isUnlisted reports whether the earlier configuration does not manage the device in a slot. The state still has
+// one that a failed update has changed, but not added.
+func (r *run) isUnlisted(s said, slot string, g *guest) bool {
+	path := s.attributeOf(slot)
+	isOnlyInFailed := len(s.inForce) > 1 && get(s.inForce[0], path) == nil
+	return get(s.Before, path) == nil || isOnlyInFailed && !slices.Contains(r.additions[g.uid()], path)
 }
 
 // resetsLeftOption reports whether an update does what a failed one has warned of: it lists the device

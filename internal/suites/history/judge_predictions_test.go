@@ -33,7 +33,13 @@ func (r *run) checkPredictions(start *predictions.Start) {
 			continue
 		}
 		r.counts[judgedGuests]++
-		for _, fault := range r.plan.predicted[address].Judge(start.Outcome(r.t, g.vmid), predictedParts) {
+		outcome := start.Outcome(r.t, g.vmid)
+		for _, v := range r.before.volumes {
+			if r.plan.grows(v) {
+				outcome.GrownByOthers = append(outcome.GrownByOthers, v.ID)
+			}
+		}
+		for _, fault := range r.plan.predicted[address].Judge(outcome, predictedParts) {
 			r.fail(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
 		}
 	}
