@@ -71,6 +71,17 @@ var remedies = []struct {
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},
 	{regexp.MustCompile(`(from|slot in) reinstall.keep`), func(r refusal) { r.edit("reinstall.keep", nil) }},
+	{regexp.MustCompile(`Add (mp\d+) to (mount_points)?(?: and )?(reinstall.keep)? again`), func(r refusal) {
+		path := r.attributeOf(r.match[1])
+		for _, block := range r.said.inForce {
+			if r.match[2] != "" && get(block, path) != nil {
+				r.edit(path, get(block, path))
+			}
+		}
+		if r.match[3] != "" {
+			r.edit("reinstall.keep", append(list(r.config[r.address], "reinstall.keep"), r.match[1]))
+		}
+	}},
 	{regexp.MustCompile(`Set protection = false`), func(r refusal) { r.edit("protection", false) }},
 	{regexp.MustCompile(`Set (reboot = "auto".* or )?power = "stopped"`), func(r refusal) {
 		r.edit("power", "stopped")

@@ -25,6 +25,8 @@ import (
 type containerDraft struct {
 	*guestplan.Draft
 	predictor
+	// held has the mount points whose volumes an unfinished reinstall has left in its temporary container.
+	held []string
 }
 
 // Plan plans a container.
@@ -70,6 +72,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planVolumes()
 	d.planUndo(ctx)
 	d.planResumedDeletions(ctx)
+	d.checkResumedKeep()
 	d.PlanMoves(ctx, movesVolume)
 }
 

@@ -285,12 +285,8 @@ func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	for _, slot := range ctmodel.KeptSlots(c.Plan) {
 		mount, listed := configured[slot]
 		switch {
-		case slot == ctmodel.RootSlot:
-			f.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
-		case !ctmodel.MountGroup.Has(slot):
-			f.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
 		case !listed:
-			f.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
+			rejectUnlistedKept(slot, &f.Diagnostics)
 		case deviceOf(c, slot) == "":
 			rejectMissingKept(slot, &f.Diagnostics)
 		case codec.IsForeign(codec.VolumeIn(deviceOf(c, slot)), c.State.VMID()):
@@ -329,6 +325,19 @@ func unwritable(c *guestplan.Change, config *guestconfig.Config) []string {
 // knownSlots returns the slots of the volumes that may be destroyed or are kept.
 func knownSlots(c *guestplan.Change) []string {
 	return ctmodel.WithConfigured(c.Known, c.Config, c.Plan)
+}
+
+// rejectUnlistedKept rejects an entry of reinstall.keep that mount_points lacks.
+func rejectUnlistedKept(slot string, diags *diag.Diagnostics) {
+	here := settings.At("reinstall").AtName("keep")
+	switch {
+	case slot == ctmodel.RootSlot:
+		diags.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
+	case !ctmodel.MountGroup.Has(slot):
+		diags.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
+	default:
+		diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
+	}
 }
 
 func rejectMissingKept(slot string, diags *diag.Diagnostics) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -33,6 +34,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if !d.HasHolder {
 		d.planReturn(ctx)
 	}
+	d.held = heldMountPoints(holders)
 	d.checkStillKept(holders)
 	if d.HasHolder && d.IsTaken() {
 		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",
@@ -76,6 +78,47 @@ func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
 			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && deviceOf(d.Change, slot) == "" {
 				rejectMissingKept(slot, d.Diags)
 			}
+		}
+	}
+}
+
+// heldMountPoints returns the slots of the volumes that the old container has given to its holders.
+func heldMountPoints(holders []ctreinstall.Holder) (slots []string) {
+	for _, holder := range holders {
+		for _, slot := range holder.Slots {
+			isFromContainer := holder.OldConfig == nil || holder.OldConfig[slot] != ""
+			if isFromContainer && ctmodel.MountGroup.Has(slot) {
+				slots = append(slots, slot)
+			}
+		}
+	}
+	return slots
+}
+
+// checkResumedKeep rejects the edits of reinstall.keep and mount_points that an unfinished reinstall cannot
+// follow. The state lacks a held volume, so no plan can show that it is removed or rebuilt.
+func (d *containerDraft) checkResumedKeep() {
+	if !d.HasHolder && !d.ResumesReinstall || !knowsKeptVolumes(d.Change) || d.Diags.HasError() {
+		return
+	}
+	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
+	for _, slot := range d.held {
+		var lacking []string
+		if configured[slot] == nil && (goesOn || d.Applied.Has(ctmodel.VolumeAt(slot))) {
+			lacking = append(lacking, "mount_points")
+		}
+		if goesOn && !slices.Contains(kept, slot) {
+			lacking = append(lacking, "reinstall.keep")
+		}
+		if len(lacking) > 0 {
+			d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot remove "+slot+" during an unfinished reinstall",
+				fmt.Sprintf("The reinstall of container %d has moved this volume to a temporary container, and has to move it back first. "+
+					"Add %s to %s again and apply. You can remove it in the apply after that.", d.State.VMID(), slot, strings.Join(lacking, " and ")))
+		}
+	}
+	for _, slot := range kept {
+		if goesOn && configured[slot] == nil && !slices.Contains(d.held, slot) {
+			rejectUnlistedKept(slot, d.Diags)
 		}
 	}
 }
