@@ -104,6 +104,8 @@ type Change struct {
 	OtherContents bool
 	// OtherMAC is set if a network device that the guest configures gets another MAC address.
 	OtherMAC bool
+	// IsDisplaced is set if the guest has another seed than the state's, whose instance ID is not known.
+	IsDisplaced bool
 	// IsUnread is set if the guest has not booted with the state's seed yet.
 	IsUnread bool
 	Windows  bool
@@ -269,7 +271,7 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	switch {
 	case isSet(c.Config.MetaData) || isSet(c.Config.MetaDataWOVersion):
 		boot.Renew, boot.KeepInstance = "change the instance-id in the meta data", "To run nothing again, keep the former instance-id in the meta data."
-	case c.IsUnread:
+	case c.IsUnread, c.IsDisplaced:
 		boot.KeepInstance = KeepCurrentInstance(c.At)
 	case before != "":
 		boot.KeepInstance = fmt.Sprintf("To run nothing again, set %s = %q.", c.At.AtName("instance_id"), before)
@@ -277,12 +279,16 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	switch {
 	case isSet(c.Config.MetaDataWOVersion) && c.Config.MetaDataWOVersion.Equal(c.State.MetaDataWOVersion):
 	case before == "" && !c.OtherContents:
-	case before == "" || after == "":
+	case before == "" || after == "", c.IsDisplaced && (before != after || c.Config.derivesInstanceID()):
 		boot.Instance = MaybeNewInstance
 	case before != after:
 		boot.Instance = NewInstance
 	}
 	return boot
+}
+
+func (m Model) derivesInstanceID() bool {
+	return !isSet(m.InstanceID) && !isSet(m.MetaData) && !isSet(m.MetaDataWOVersion)
 }
 
 // plannedID returns the instance ID that the guest will read, or "" if that is not known. The planned

@@ -44,6 +44,8 @@ type Findings struct {
 	CloudInitChanges []string
 	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso in one of its drives.
 	ChangesSharedSeed bool
+	// MayHaveReadSeed is set if the plan cannot tell whether the VM has booted with the seed that it gets.
+	MayHaveReadSeed bool
 	// Backup is where the backup of a new guest was found.
 	Backup guests.BackupPlace
 	// Namesake is the guest with the same name that a warning names, or "".

@@ -34,7 +34,7 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
 		isKnown := settings.IsFullyKnown(c.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(c.Config.Values["cdrom"]) || f.ChangesSharedSeed)
-		mayHaveBootedWith := c.RunsReinstall && name == guests.SeedKey // The state lacks the seed of a killed reinstall.
+		mayHaveBootedWith := (c.RunsReinstall || f.MayHaveReadSeed) && name == guests.SeedKey // The state lacks the seed of a killed reinstall.
 		if isKnown && !mayHaveBootedWith && after.Restarts == predict.No {
 			certain = append(certain, name)
 		} else {

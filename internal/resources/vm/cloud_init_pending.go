@@ -65,7 +65,7 @@ func (a *vmApply) seedUpdate() guests.CloudInitChanges {
 	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(a.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
-	if restored || a.seed.isRepeated {
+	if (restored || a.seed.isRepeated) && !a.seed.wasDisplaced {
 		image.Before = image.After
 	}
 	image = a.withFallbackMAC(image)

@@ -30,6 +30,8 @@ type seedWork struct {
 	saved  vmmodel.SeedPrivate
 	// isRepeated is set if the apply has uploaded the same seed again, whose digest may yet differ: see [seedconfig.Model.Repeats].
 	isRepeated bool
+	// wasDisplaced is [vmmodel.SeedPrivate.IsDisplaced] before the upload.
+	wasDisplaced bool
 	// isRecorded is set once the change of the seed is noted as one that waits for a boot.
 	isRecorded bool
 	// stateSlot is the seed's drive in the state, or "".
@@ -58,7 +60,7 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 		return nil
 	}
 	given, _ := vmmodel.SeedOf(ctx, a.Managed.Values["seed"], a.Diags)
-	a.seed.wanted = &wanted
+	a.seed.wanted, a.seed.wasDisplaced = &wanted, a.seed.saved.IsDisplaced(a.State)
 	a.seed.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
 		slot := vmmodel.SlotForSeed(config.WantedValues(), a.Guest.UID, a.seed.obsolete, a.Managed)

@@ -89,6 +89,23 @@ func (n *SeedPrivate) Former(state settings.Document, prior SeedModel) seedconfi
 	return seedconfig.Former{Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), NotLegacy: n.NotLegacy}
 }
 
+// IsDisplaced reports whether the VM has another of its seeds in place of the state's. It has booted with
+// that one after a rollback, but perhaps not after a killed update.
+func (n *SeedPrivate) IsDisplaced(state settings.Document) bool {
+	isLost := func(image SeedImage) bool {
+		name, _ := records.ParseSeed(image.VolID)
+		return name.UID == state.UID() && name.Digest == n.LostDigest // Under an earlier uid, the same values give another digest.
+	}
+	if !settings.IsNull(state.Seed()["volume_id"]) || !slices.ContainsFunc(n.Outdated, isLost) {
+		return false
+	}
+	devices := guests.DevicesIn(state)
+	return slices.ContainsFunc(SeedDrives(devices, state.UID(), state), func(slot string) bool {
+		name, _ := records.ParseSeed(MediumIn(devices[slot]))
+		return seedconfig.Identity(name.Digest) != seedconfig.Identity(n.LostDigest)
+	})
+}
+
 // WasBuiltFor returns BuiltFor, which is the state's until a refresh has recorded it. It returns "" if the
 // image's name tells its inputs, or the state does not.
 func (n *SeedPrivate) WasBuiltFor(state settings.Document, prior SeedModel) string {

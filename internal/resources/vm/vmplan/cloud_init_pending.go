@@ -30,7 +30,7 @@ func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f
 			names = append(names, "seed")
 		}
 	}
-	f.CloudInitChanges = names
+	f.CloudInitChanges, f.MayHaveReadSeed = names, v.getsOtherSeed && v.seed.IsDisplaced(c.State)
 	f.ChangesSharedSeed = slices.ContainsFunc(plannedDrives(c), func(slot string) bool {
 		change, _ := sharedSeedPlan(c, slot)
 		return change.OtherContents
@@ -71,7 +71,8 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	}
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
 	otherMAC := changesMAC(d.Change, maps.Keys(planned.Interfaces.Elements()))
-	return !had || !vmmodel.HasSeedImage(d.State) || vmmodel.HasDriveAgain(d.State) || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
+	readsOther := vmmodel.HasDriveAgain(d.State) || d.seed.IsDisplaced(d.State)
+	return !had || !vmmodel.HasSeedImage(d.State) || readsOther || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
 }
 
 // changesMAC reports whether one of these existing network devices may get another MAC address.

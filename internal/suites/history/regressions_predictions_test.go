@@ -1,0 +1,49 @@
+package history
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestVolumeGrowsWhileItsVMIsUpdated(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+			{Of: "proxmox_volume.a", Value: `{"format":"qcow2","name":"a","size_gib":1,"storage":"local-dir"}`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "description", Value: `"v1"`},
+			{Of: "proxmox_volume.a", Path: "size_gib", Value: "2"},
+		}, Want: succeeded},
+	}})
+}
+
+func TestDriveHasAnotherSeedThanTheState(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	data := func(version string) []edit {
+		return []edit{{Of: vm, Path: "seed.user_data", Value: `"#cloud-config\nhostname: ` + version + `\n"`}}
+	}
+	for cause, change := range map[string]step{
+		"rollback": {Edits: data("v1"), RollBack: vm, Want: succeeded},
+		"kill":     {Edits: data("v1"), Troubles: []trouble{{Is: "killed after a call", After: 1}}, Want: killed},
+	} {
+		for _, version := range []string{"v0", "v1", "v2"} {
+			for _, reboot := range []string{"never", "auto-cloud-init"} {
+				t.Run(cause+"/"+version+"/"+reboot, func(t *testing.T) {
+					r := replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+						{Edits: append([]edit{
+							{Of: vm, Value: `{"name":"a","template":9000,"seed":{"storage":"shared-nfs"},"reboot":"` + reboot + `"}`},
+							{Of: "proxmox_snapshot.a", Value: `{"name":"before","vmid":"${proxmox_vm.a.vmid}"}`},
+						}, data("v0")...), Want: succeeded},
+						change,
+						{Edits: data(version), Want: succeeded},
+					}})
+					if diary := strings.Join(r.diary, "\n"); !userDataRun.may.MatchString(diary) {
+						t.Errorf("no plan warns that the user data may run:\n%s", diary)
+					}
+				})
+			}
+		}
+	}
+}
