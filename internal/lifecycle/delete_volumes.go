@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -26,7 +27,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		case isCutOff(ctx, err) && len(detached) > 0:
 			return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: true, Err: err}
 		case err != nil:
-			return err
+			return withDetached(ctx, c, guest, detached, err)
 		}
 		own = nil
 	}
@@ -44,6 +45,24 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: isCutOff(ctx, err), Err: err}
 	}
 	return err
+}
+
+// withDetached returns the error of a write that was to detach volumes, as a [*LeftoverError] if the write
+// has taken effect nevertheless.
+func withDetached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string, cause error) error {
+	isFromPVE := errors.As(cause, new(*apierrors.Error)) && !apierrors.IsDigestMismatch(cause)
+	if len(volids) == 0 || !isFromPVE {
+		return cause
+	}
+	own, err := c.Gate.Own(proxmox.Recovering(ctx), guest)
+	if err != nil {
+		return cause // The next refresh names them.
+	}
+	volids = slices.DeleteFunc(volids, func(volid string) bool { return len(UnusedSlotsOf(volid)(own.Config())) == 0 })
+	if len(volids) == 0 {
+		return cause
+	}
+	return &LeftoverError{VMID: guest.VMID, Volumes: volids, Err: cause}
 }
 
 // slotsToDetach returns the slots of the listed volumes that PVE deletes only as unused volumes: those

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -16,4 +18,28 @@ func MissingVolumesOn(ctx context.Context, c *proxmox.Client, config *guestconfi
 		key := keyOf(volid)
 		return !slices.Contains(storages, key.storage) || strings.Contains(key.name, "-cloudinit")
 	}))
+}
+
+// Listing is what a storage's list proves of a volume. It is zero if the token cannot see the list.
+type Listing struct {
+	IsMissing bool
+	// Size is 0 if the list has none.
+	Size codec.Size
+}
+
+// LookUpVolume looks for one of a guest's volumes on the guest's node.
+func LookUpVolume(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volid string) (Listing, error) {
+	key := keyOf(volid)
+	t := NewTraces(c, guest)
+	t.troubled = true // An empty list needs confirming.
+	listed, complete, err := t.list(ctx, key.storage)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return Listing{}, err
+	}
+	for _, volume := range listed {
+		if keyOf(volume.VolID) == key {
+			return Listing{Size: codec.Size(volume.Size)}, nil
+		}
+	}
+	return Listing{IsMissing: complete}, nil
 }

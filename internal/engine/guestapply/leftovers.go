@@ -1,6 +1,7 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // withLeftovers returns work, preceded by the deletion of an earlier apply's leftovers, whose names
@@ -27,6 +29,7 @@ func (a *Apply) withLeftovers(work func(context.Context) error) func(context.Con
 		if errors.As(err, &left) && !left.Orphaned && left.VMID == a.Guest.VMID {
 			a.Known = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, left.Volumes))))
 		}
+		identifyLeftovers(ctx, a)
 		return err
 	}
 }
@@ -35,12 +38,12 @@ func (a *Apply) freeLeftovers(ctx context.Context) error {
 	if len(guests.LeftoversIn(a.Known)) == 0 {
 		return nil
 	}
-	err := a.forgetDetachedSources(ctx)
+	err := recheckLeftovers(ctx, a)
 	if left := guests.LeftoversIn(a.Known); err == nil && len(left) > 0 {
 		err = lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
 	}
 	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
-		a.Known = slices.DeleteFunc(a.Known, guests.IsLeftover)
+		a.Known = guests.WithoutLeftovers(a.Known, guests.LeftoversIn(a.Known)...)
 		return nil
 	}
 	return err
@@ -48,19 +51,46 @@ func (a *Apply) freeLeftovers(ctx context.Context) error {
 
 // saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
 func (a *Apply) saveLeftovers(state settings.Document) {
-	if !slices.Equal(guests.LeftoversOf(a.State), guests.LeftoversIn(a.Known)) {
+	if len(guests.LeftoversOf(a.State))+len(guests.LeftoversIn(a.Known)) > 0 {
 		state.Values[settings.AppliedName] = a.Applied.Value(a.Known)
 	}
 }
 
-// forgetDetachedSources drops such sources from the leftovers of a plan that no refresh has seen.
-func (a *Apply) forgetDetachedSources(ctx context.Context) error {
-	if len(a.Kind.MoveSources(a.State, a.Known)) == 0 {
-		return nil
-	}
+// recheckLeftovers drops the leftovers that a refresh would drop now.
+func recheckLeftovers(ctx context.Context, a *Apply) error {
 	own, err := a.Client.Gate.Own(ctx, a.Guest)
 	if err == nil {
-		a.Known = a.Kind.WithoutDetachedSources(a.State, a.Known, own.Config(), a.Diags)
+		var outdated []string
+		check := guests.LeftoverCheck{Client: a.Client, Kind: a.Kind, State: a.State, Config: own.Config(), Diags: a.Diags}
+		outdated, err = check.Outdated(ctx, a.Known)
+		a.Known = a.Kind.WithoutDetachedSources(a.State, guests.WithoutLeftovers(a.Known, outdated...), own.Config(), a.Diags)
+		a.Decided.Deletes = slices.DeleteFunc(slices.Clone(a.Decided.Deletes), func(d proxmox.Deletion) bool {
+			return d.Slot == "" && slices.Contains(outdated, d.Volume)
+		})
 	}
-	return err
+	if err != nil {
+		return &lifecycle.LeftoverError{VMID: a.Guest.VMID, Volumes: guests.LeftoversIn(a.Known), Err: err}
+	}
+	return nil
+}
+
+// identifyLeftovers records the node and size of each new leftover.
+func identifyLeftovers(ctx context.Context, a *Apply) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
+	defer cancel()
+	guest := a.Guest
+	if last := a.lastRead(); last != nil {
+		guest.Node = last.Node
+	}
+	for _, volid := range guests.LeftoversIn(a.Known) {
+		if _, isRecorded := guests.RecordedLeftover(a.Known, volid); isRecorded {
+			continue
+		}
+		listed, _ := lifecycle.LookUpVolume(ctx, a.Client, guest, volid) // The guest's configuration had the size too.
+		left := guests.Leftover{Volume: volid, Node: guest.Node, Size: listed.Size}
+		for _, w := range slices.Backward(a.writes()) {
+			left.Size = cmp.Or(left.Size, guestconfig.SizeIn(guests.DriveWith(w.Before, volid)))
+		}
+		a.Known = guests.WithLeftover(a.Known, left)
+	}
 }

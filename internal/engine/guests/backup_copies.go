@@ -25,7 +25,9 @@ import (
 const copyMark = "copy-"
 
 // IsKnownSlot reports whether an entry of the known volumes is a slot.
-func IsKnownSlot(known string) bool { return !IsLeftover(known) && !isCopyRecord(known) }
+func IsKnownSlot(known string) bool {
+	return !IsLeftover(known) && !isLeftoverRecord(known) && !isCopyRecord(known)
+}
 
 func isCopyRecord(known string) bool { return strings.HasPrefix(known, copyMark) && !IsLeftover(known) }
 

@@ -37,9 +37,23 @@ func LeftoversOf(state settings.Document) []string {
 }
 
 // AddLeftover makes the next apply delete a volume of the guest, if it still exists.
-func AddLeftover(state settings.Document, volid string) {
+func (f *Refresh) AddLeftover(ctx context.Context, state settings.Document, volid string) {
 	applied, known := settings.AppliedIn(state)
-	state.Values[settings.AppliedName] = applied.Value(slices.Compact(slices.Sorted(slices.Values(append(known, volid)))))
+	if slices.Contains(known, volid) {
+		return
+	}
+	state.Values[settings.AppliedName] = applied.Value(WithLeftover(known, Leftover{Volume: volid, Node: f.State.Node()}))
+	f.forgetOutdatedLeftovers(ctx, state)
+}
+
+// refreshLeftovers drops from a refreshed state the leftovers that the next apply must not delete.
+func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document) {
+	if len(LeftoversOf(state)) == 0 {
+		return
+	}
+	f.forgetOutdatedLeftovers(ctx, state)
+	f.forgetAttachedLeftovers(ctx, state)
+	f.forgetDetachedSources(state)
 }
 
 // HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
@@ -117,21 +131,15 @@ func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxm
 // forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or
 // whose move has failed.
 func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Document) {
-	if len(LeftoversOf(state)) == 0 {
-		return
-	}
 	applied, known := settings.AppliedIn(state)
-	var attached []string
-	for slot, volid := range f.Inspection.Config.Volumes() {
-		if !IsDetached(slot) && slices.Contains(known, volid) {
-			attached = append(attached, volid)
-		}
-	}
+	attached := slices.DeleteFunc(LeftoversIn(known), func(volid string) bool {
+		return DriveWith(f.Inspection.Config, volid) == "" || codec.Disk{Volume: volid}.IsCloudInit()
+	})
 	if len(attached) == 0 {
 		return
 	}
 	guest := f.Guest
 	guest.Node = f.Inspection.Node
 	attached = lifecycle.Reattached(ctx, f.Client, guest, attached)
-	state.Values[settings.AppliedName] = applied.Value(slices.DeleteFunc(known, func(each string) bool { return slices.Contains(attached, each) }))
+	state.Values[settings.AppliedName] = applied.Value(WithoutLeftovers(known, attached...))
 }

@@ -156,8 +156,8 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
-	f.forgetAttachedLeftovers(ctx, state)
-	f.forgetDetachedSources(state)
+	f.refreshLeftovers(ctx, state)
+	f.warnOfUndeleted()
 	f.forgetUsedCopies(state)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)

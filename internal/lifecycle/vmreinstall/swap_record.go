@@ -68,6 +68,15 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	}
 }
 
+// LimitTo drops the names that an earlier read of the record has dropped. They may be other volumes' by now.
+func (s *Swap) LimitTo(earlier Swap, config *guestconfig.Config) {
+	for _, volid := range slices.Clone(s.Old) {
+		if !slices.Contains(earlier.Old, volid) {
+			s.forget(config, volid)
+		}
+	}
+}
+
 // releaseOthers drops the attached disks that an earlier run was about to replace, and this one is not. They
 // would be deleted as old disks once they are detached. It reports whether there were any.
 func (s *Swap) releaseOthers(config *guestconfig.Config, replaced map[string]string) (released bool) {

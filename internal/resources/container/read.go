@@ -3,8 +3,6 @@ package container
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -12,12 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -48,22 +43,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if awaitsVolumes(ctx, f) || f.Inspection.Ownership == proxmox.Unfinished {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
-	warnUndeleted(f)
 	f.Save(ctx, state)
-}
-
-// warnUndeleted names a volume with on_removal = "destroy" that has become unused since the last read.
-// An apply that is killed between detaching and deleting it cannot be told from an operator's detach.
-func warnUndeleted(f *guests.Refresh) {
-	mounts := f.State.MountPoints()
-	for _, slot := range slices.Sorted(maps.Keys(mounts)) {
-		volid := codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))
-		if unused := lifecycle.UnusedSlotsOf(volid)(f.Inspection.Config); len(unused) > 0 && guestschema.DestroysOnRemoval(mounts[slot]) {
-			f.Diags.AddWarning("A detached volume is kept despite on_removal",
-				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
-					ctmodel.Kind.Describe(f.State), volid, unused[0], slot))
-		}
-	}
 }
 
 // awaitsVolumes reports whether a holder appears to have volumes of this container, so that its reinstall

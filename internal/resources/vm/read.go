@@ -49,7 +49,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
 	readDeferredSeeds(ctx, f)
-	findReplacedCloudInitDrive(f, state)
+	findReplacedCloudInitDrive(ctx, f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)
 }
@@ -65,10 +65,10 @@ func shownStatus(status string, d settings.Document) string {
 
 // findReplacedCloudInitDrive makes a leftover of the cloud-init drive that a killed apply has replaced
 // with a seed. PVE does not delete it when a running VM's medium changes.
-func findReplacedCloudInitDrive(f *guests.Refresh, state settings.Document) {
+func findReplacedCloudInitDrive(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	slot := vmmodel.DriveInState(f.State).Slot
 	hasNewSeed := settings.IsNull(f.State.Values["seed"]) && !settings.IsNull(state.Values["seed"])
 	if slot != "" && hasNewSeed && vmmodel.DriveLocationOf(f.Inspection.Config).Slot == "" {
-		guests.AddLeftover(state, codec.VolumeIn(settings.TextOf(f.State.Devices()[slot])))
+		f.AddLeftover(ctx, state, codec.VolumeIn(settings.TextOf(f.State.Devices()[slot])))
 	}
 }

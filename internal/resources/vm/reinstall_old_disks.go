@@ -37,10 +37,11 @@ func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, e
 	if err != nil {
 		return nil, err
 	}
-	if swap, _ := vmreinstall.SwapOf(config); !swap.Outdated() {
+	first, _ := vmreinstall.SwapOf(config)
+	if !first.Outdated() {
 		return config, nil
 	}
-	if err := a.rewriteSwap(ctx, func(*vmreinstall.Swap) {}); err != nil {
+	if err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.LimitTo(first, config) }); err != nil {
 		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 	}
 	return a.Permit(ctx)
