@@ -63,6 +63,8 @@ type Copy struct {
 
 // Volume is what an apply does to the volume in a slot.
 type Volume struct {
+	// IsRebuilt is set if a reinstall gives the slot a volume of the guest's own, whatever it has now.
+	IsRebuilt bool
 	// Replaced tells whether a reinstall puts another volume in its place.
 	Replaced Fact
 	// Renamed is set if it may get another name on its storage.

@@ -218,7 +218,7 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 		return device.withVolume(carriedTo + ":" + Unnamed + "/cloudinit").Without("size")
 	case device.IsCloudInit() && (r.course.migrates || v.Renamed):
 		return device.Without("size")
-	case !r.Owns(slot, device):
+	case !r.Owns(slot, device) && !v.IsRebuilt:
 		return device
 	case v.HasUnknownStorage, mayBeSwitched:
 		device = device.withVolume(Unnamed+":"+Unnamed).Without("format", "size")

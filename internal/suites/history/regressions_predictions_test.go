@@ -47,3 +47,21 @@ func TestDriveHasAnotherSeedThanTheState(t *testing.T) {
 		}
 	}
 }
+
+func TestReinstallRebuildsASlotWithAnotherGuestsVolume(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: ct, Path: "power", Value: `"stopped"`},
+			{Of: ct, Path: "on_destroy.unknown_disks", Value: `"destroy"`},
+			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+			{Of: ct, Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Before: []act{{Do: "lend a disk", On: ct, Slot: "mp0"}},
+			Edits:  []edit{{Of: ct, Path: "reinstall.trigger", Value: `"v3"`}},
+			Want:   succeeded,
+		},
+	}})
+}

@@ -87,6 +87,7 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 		if volume.Renamed = true; effect != volumeKept {
 			volume.Replaced = steps.Recreate.Happens
 		}
+		volume.IsRebuilt = effect == volumeRebuilt && settings.IsNull(settings.Field(c.Config.MountPoints()[slot], "volume"))
 		steps.Volumes[slot] = volume
 	}
 }
