@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // taskHAMigrate is the type of the task that requests a migration from the HA manager. It ends
@@ -104,6 +105,29 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	return lastFailure(ctx, c, source, migrationTasks, request.Start)
 }
 
+// isHAMoving reports whether an HA state is that of a guest on its way to another node.
+func isHAMoving(state string) bool {
+	return state == proxmox.HAMigrate || state == proxmox.HARelocate || state == proxmox.HARebalance
+}
+
+// awaitEarlierMove waits until the HA manager has ended a migration, which is some seconds after the guest's arrival.
+func awaitEarlierMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	err := pollHA(ctx, c, proxmox.HARetryInterval, func() (haProgress, error) {
+		status, _, err := statusAnywhere(ctx, c, guest)
+		switch {
+		case err != nil || status.Status == "":
+			return haWaiting, err
+		case isHAMoving(status.HA.State):
+			return haActing, nil
+		}
+		return haDone, nil
+	}, fmt.Errorf("cannot read the status of %s", guest))
+	if err != nil || guest.GuestKind() != guestconfig.KindContainer {
+		return err
+	}
+	return AwaitHARestart(ctx, c, guest)
+}
+
 // awaitHA waits until HA has completed the start or stop that a task requested. For any other task
 // it returns immediately.
 func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid codec.UPID, o PowerOptions) error {
@@ -145,7 +169,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 			return haDone, nil
 		case state == proxmox.HAError:
 			return haWaiting, gaveUp
-		case state == proxmox.HAMigrate, state == proxmox.HARelocate, state == proxmox.HARebalance:
+		case isHAMoving(state):
 			return haActing, nil
 		case (state == proxmox.HAStarted && want == PowerRunning || state == proxmox.HARequestStop) && agent.isWorking(ctx, guest, want):
 			return haActing, nil

@@ -20,6 +20,22 @@ import (
 // storage receives the volumes that must be copied; "" means the storage of the same name on the
 // target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
+	for {
+		before, err := migrate(ctx, c, guest, own, target, storage, o)
+		if !errors.Is(err, errHAMoving) {
+			return before, err
+		}
+		if err := awaitEarlierMove(ctx, c, guest); err != nil {
+			return before, fmt.Errorf("cannot migrate to %s: %w: %w", target, errHAMoving, err)
+		}
+		own = nil
+	}
+}
+
+// errHAMoving reports that the HA manager would discard a request to migrate the guest.
+var errHAMoving = errors.New("the HA manager has not ended an earlier migration")
+
+func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
 	var startedByHA []proxmox.Guest
 	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
@@ -32,6 +48,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		status, err := c.Guests(guest.GuestKind()).Status(ctx, own.Node(), own.VMID())
 		if err != nil {
 			return err
+		}
+		if isHAMoving(status.HA.State) {
+			return errHAMoving
 		}
 		var move HAMove
 		if status.HA.Managed {
