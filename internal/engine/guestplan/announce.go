@@ -27,6 +27,25 @@ func (d *Draft) announceTemplate(ctx context.Context) {
 	}
 }
 
+// withholdFormerTemplate keeps a new template from getting the VMID of the one that the guest was cloned from.
+// The guest would see no change, and stay on its old system.
+func (d *Draft) withholdFormerTemplate(ctx context.Context) {
+	if name := d.Kind.SourceAttribute; name != "" && d.FollowsTemplate(ctx, name) && d.IsTemplateVMIDFree(ctx) {
+		d.Client.Templates().IDs.Keep(d.State.Integer(name))
+	}
+}
+
+// IsTemplateVMIDFree reports whether the guest's template is gone, and a new one could get its VMID. Only a note
+// prevents that, which an apply on another machine may lack.
+func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
+	vmid := c.State.Integer(c.Kind.SourceAttribute)
+	if c.Client == nil || !c.Client.Templates().VMIDRange().Contains(vmid) {
+		return false
+	}
+	_, exists, err := c.Client.View.Guest(ctx, vmid)
+	return err != nil || !exists
+}
+
 // announce tells the later plans of the run, such as those of clones and HA rules, what this one makes of the guest.
 func (d *Draft) announce() {
 	if d.Client == nil || !d.Changes() || len(d.Replaces) > 0 {

@@ -53,6 +53,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
 	d.announceTemplate(ctx)
+	d.withholdFormerTemplate(ctx)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
 	if d.needsCheck() {
 		planner.Resolve(ctx)

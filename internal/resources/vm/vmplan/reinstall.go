@@ -73,7 +73,7 @@ func (d *vmDraft) warnTriggerOfUnfinished() {
 // planEffects plans what a reinstall does to each disk.
 func (d *vmDraft) planEffects(ctx context.Context) {
 	r := d.reinstalls
-	if getsNewTemplate := vmmodel.KnowsTemplate(d.State) && d.FollowsTemplate(ctx, "template"); !r.HasSwapped(d.Plan) {
+	if getsNewTemplate := vmmodel.KnowsTemplate(d.State) && d.FollowsTemplate(ctx, "template") && !d.IsTemplateVMIDFree(ctx); !r.HasSwapped(d.Plan) {
 		d.Reinstall.Happens = predict.Yes.Unless(!r.Wanted && !getsNewTemplate)
 		d.Reinstall.How = "The new disks are created first; a running VM is then shut down, and started with them. " + wayBack(d.Change)
 	}
