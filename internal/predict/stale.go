@@ -40,6 +40,14 @@ func (s Stale) After(before, after map[string]string, standardBridges []string) 
 	return next
 }
 
+// ForgetMatching drops the entries in which a configuration has the value that the container works with.
+func (s Stale) ForgetMatching(config map[string]string) {
+	for _, key := range s.Keys() {
+		value := ValuesOf(config).Get(key)
+		s.write(key, value, value, nil)
+	}
+}
+
 // write follows the change of one key, and reports whether the values were known well enough for that.
 func (s Stale) write(key string, before, after Value, standardBridges []string) (isCertain bool) {
 	switch {

@@ -4,7 +4,10 @@ import (
 	"context"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -22,20 +25,32 @@ func RecordStale(ctx context.Context, a *Apply, before, after map[string]string)
 	}
 }
 
+// StaleSaver returns the [RecordStale] of a failed update, whose write may have taken effect despite its error.
+func StaleSaver(a *Apply) WriteSaver {
+	isRecorded := a.Configured
+	return func(ctx context.Context, _ settings.Document, after *guestconfig.Config) {
+		if writes := a.writes(); !isRecorded && !a.Decided.RunsReinstall && !writes.Has(proxmox.OpStop) {
+			RecordStale(ctx, a, writes[0].Before.Current, after.Current)
+		}
+	}
+}
+
 // observeProcess forgets the changes that the guest has read since, and reports whether there may be any to record.
 // It makes one API call if a change is pending.
 func observeProcess(ctx context.Context, a *Apply, hasChanges bool) bool {
-	if last := a.Status(); last == "" || last == guests.PowerStopped {
+	wasDown := a.Status() == "" || a.Status() == guests.PowerStopped
+	if wasDown {
 		a.cloudInit = guests.PendingCloudInit{}
-		return false
 	}
-	if !hasChanges && a.cloudInit.IsEmpty() {
+	// Somebody may have started the guest since the state was read.
+	mayRun := !wasDown || a.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall && !a.Kind.IsTemplate(a.Plan)
+	if !mayRun || !hasChanges && a.cloudInit.IsEmpty() {
 		return false
 	}
 	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
 	if err != nil {
 		explain.AddWarning(a.Diags, "read the "+a.Kind.String()+"'s status, so reboot_required may miss its next reboot", err)
-		return true
+		return !wasDown
 	}
 	a.cloudInit.Observe(a.Guest.Node, status)
 	return status.Running()

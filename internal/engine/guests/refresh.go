@@ -194,6 +194,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		cloudInit.Observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
 		addresses.Booted = cloudInit.IsEmpty()
+		cloudInit.Stale.ForgetMatching(config.Current)
 		cloudInit.Save(ctx, f.Private, f.Diags)
 	}
 	f.kind.Report(state, config, cloudInit.SortedKeys(), false)

@@ -28,7 +28,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	})
 	a.SyncReplicas(ctx)
 	if a.Diags.HasError() {
-		a.SaveFailed(ctx)
+		a.SaveFailed(ctx, guestapply.StaleSaver(a.Apply))
 		return
 	}
 	a.Save(ctx, a.Result(ctx, finished))
