@@ -199,10 +199,13 @@ func (a *vmApply) sizes() map[string]attr.Value {
 // syncDiskSizes updates the size in each configured disk's value to the volume's actual size. PVE
 // writes a new size only into the active value. A pending value would restore the old size in the
 // configuration at the next start, and PVE would never correct it, because the volume already has
-// the new size.
+// the new size. A disk that the plan leaves as it is stays untouched.
 func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]string) error {
-	disks := config.Disks()
+	disks, sizes := config.Disks(), a.sizes()
 	for slot := range a.Managed.Disks() {
+		if sizes[slot] == nil && values[slot] == config.Wanted(slot) {
+			continue
+		}
 		disk, err := codec.ParseDisk(values[slot])
 		actual, exists := disks[slot]
 		if err != nil || disk.Size == nil || !exists || disk.Volume != actual.Volume {
