@@ -61,6 +61,9 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 	}
 	effects := r.effectsOn(s, before, after)
 	for _, c := range allConsequences {
+		if c == pendingChange && r.hasUnrecorded(after.vmid) && len(after.pendingKeys()) == 0 {
+			continue
+		}
 		switch e := effects[c.name]; {
 		case s.warns(c.will):
 			if r.counts[c.counter("will")]++; !e.happened {

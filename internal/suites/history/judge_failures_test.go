@@ -127,7 +127,8 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 		// These are the exceptions of the manual.
 		staysUnmanaged := option != "" && s.Applying.Contains("has changed "+slot+" from") && get(o.block, s.attributeOf(slot)) == nil
 		staysDown := name == "power" && (mayStayDown || o.block["power"] == nil)
-		if staysUnmanaged || staysDown {
+		isLost := s.losesPendingOption(name, before, after) || o.block["tags"] == nil && s.removesOperatorsTag(name, after)
+		if staysUnmanaged || staysDown || isLost || addsCloudInitDrive(name, before, after) {
 			o.excused[name] = append(o.excused[name], after.facts[name])
 		}
 	}
@@ -178,7 +179,7 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		switch {
-		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot]:
+		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g):
 		case slices.Contains(o.written[name], is):
 			r.fail("a revert leaves what the failed update of a "+typeOf(s.address)+" has changed", "%s %s: it was %q, and is %q", s.address, name, was, is)
 		case len(o.written[name]) == 0, isDevice:

@@ -14,6 +14,7 @@ var predictedParts = &predictions.Tally{}
 
 // checkPredictions compares what the plans have predicted and announced with the lab, unless something has interfered with the apply.
 func (r *run) checkPredictions(start *predictions.Start) {
+	r.noteUnrecorded()
 	if r.drifted || len(r.step.Troubles) > 0 || r.step.SilentAgent {
 		return
 	}
@@ -40,6 +41,9 @@ func (r *run) checkPredictions(start *predictions.Start) {
 			}
 		}
 		for _, fault := range r.plan.predicted[address].Judge(outcome, predictedParts) {
+			if aboutPendingInterface.MatchString(fault.Part) && r.hasUnrecorded(g.vmid) {
+				continue
+			}
 			r.fail(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
 		}
 	}

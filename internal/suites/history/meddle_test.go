@@ -82,6 +82,13 @@ func (m *meddler) backdate(before *truth) *truth {
 			}
 		}
 	}
+	t.shadowed = map[guestSlot]pvelab.Volume{}
+	for slot := range g.config {
+		isUntouched := from.config[slot] == to.config[slot] && from.current[slot] == to.current[slot]
+		if v := before.in(&g, slot); isUntouched && v.Contents.Disk != t.in(&g, slot).Contents.Disk {
+			t.shadowed[guestSlot{&g, slot}] = v
+		}
+	}
 	isEmpty := func(_, value string) bool { return value == "" }
 	maps.DeleteFunc(g.config, isEmpty)
 	maps.DeleteFunc(g.current, isEmpty)

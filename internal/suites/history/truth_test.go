@@ -20,6 +20,13 @@ type truth struct {
 	powerChanges, nodeChanges, disconnects int
 	// serviceChanges is the length of [world.serviceChanges].
 	serviceChanges int
+	// shadowed has the volumes whose names an operator's disk has got during the apply: see [meddler.backdate].
+	shadowed map[guestSlot]pvelab.Volume
+}
+
+type guestSlot struct {
+	of   *guest
+	slot string
 }
 
 // guest is a VM or a container in the lab.
@@ -109,6 +116,9 @@ func find(volumes []pvelab.Volume, node, volid string) pvelab.Volume {
 
 // in returns the volume in a guest's slot, or the zero volume.
 func (t *truth) in(g *guest, slot string) pvelab.Volume {
+	if v, isShadowed := t.shadowed[guestSlot{g, slot}]; isShadowed {
+		return v
+	}
 	return find(t.volumes, g.node, volumeIn(g.config[slot]))
 }
 

@@ -88,6 +88,8 @@ type memory struct {
 	// leftOptions has, by uid, the paths of the options that failed updates have given to unmanaged devices,
 	// until an update succeeds.
 	leftOptions map[string][]string
+	// unrecorded has the containers whose MTU a killed apply has changed while they ran.
+	unrecorded []unrecordedChange
 	// origins has, by uid, what the revert of a failed update has to bring back.
 	origins map[string]*origin
 	// claimsOf has the [circumstances.claims] by uid.
