@@ -8,7 +8,7 @@ type Steps struct {
 	Copy *Copy
 	// Drops are the keys that a new guest loses at once, with their volumes.
 	Drops []string
-	// Leftovers are the unused volumes that are deleted first.
+	// Leftovers are the unused or unreferenced volumes that are deleted first.
 	Leftovers []string
 	// Stops tells whether a guest that is up is shut down before it is changed.
 	Stops Fact

@@ -133,9 +133,14 @@ func (r *run) deleteUnusedEntry(volid string) {
 	}
 }
 
-func (r *run) deleteUnused(volids ...string) {
-	if len(volids) > 0 {
-		r.deleteUnusedIn(r.unusedSlotsOf(volids...)...)
+// deleteLeftovers deletes what an earlier apply has left behind. Whether a volume without a slot is still
+// that leftover shows only on its storage.
+func (r *run) deleteLeftovers() {
+	for _, volid := range r.steps.Leftovers {
+		if !r.refersTo(volid) {
+			r.Deleted[volid] = Maybe
+		}
+		r.deleteUnusedIn(r.unusedSlotsOf(volid)...)
 	}
 }
 

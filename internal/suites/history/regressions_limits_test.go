@@ -121,3 +121,16 @@ func TestRevertDoesNotBringBackAnOperatorsTag(t *testing.T) {
 		{Edits: plain, Want: succeeded},
 	}}).mustTell(t, "loses the tags late1")
 }
+
+func TestDeletionOfAnUnreferencedLeftoverIsPredicted(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits:    []edit{set(vm, "disks.scsi0.storage", "local-dir")},
+			Troubles: []trouble{{Is: storageLocked, After: 1}, {Is: taskHangs}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Want: succeeded},
+	}}).mustTell(t, "(3 GiB), which an earlier apply left behind")
+}
