@@ -110,6 +110,8 @@ var unrecorded = []string{
 	`^Agent error: can't execute command`,
 	`^Agent error: (PID \S+ does not exist|Invalid parameter 'pid')`,
 	`service '([^']*)' in error state`,
+	// Real nodes of 8.4 and 9.2 end a snapshot task with this text.
+	`snapshot feature is not available`,
 }
 
 // TestTextsAreRecorded requires a recording for each text that this package matches.
@@ -128,7 +130,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,
-		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError,
+		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError, textNoSnapshots,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, regexp.MustCompile(alternative)) {

@@ -45,3 +45,8 @@ var textBrokenRBDList = regexp.MustCompile(`rbd: listing images failed: \(2\)`)
 // IsBrokenRBDList reports whether Ceph could not list a pool, because an image in it is half removed
 // or because the pool or namespace does not exist.
 func IsBrokenRBDList(err error) bool { return matchesAny(reasons(err), textBrokenRBDList) }
+
+var textNoSnapshots = regexp.MustCompile(`snapshot feature is not available`)
+
+// IsSnapshotUnsupported reports whether a snapshot failed because one of the guest's volumes cannot have any.
+func IsSnapshotUnsupported(err error) bool { return matchesAny(reasons(err), textNoSnapshots) }

@@ -86,8 +86,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
 	if err == nil && !able {
 		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
-			"All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. Move them there first, or "+
-				"back up the guest instead.")
+			explain.NoSnapshotsRemedy)
 	}
 }
 

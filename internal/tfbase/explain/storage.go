@@ -2,7 +2,7 @@ package explain
 
 import "terraform-provider-proxmox/internal/proxmox/apierrors"
 
-// storageFailure explains errors of a storage that is slow, dead or lacks its pool.
+// storageFailure explains errors of a storage that is slow, dead or lacks its pool or a feature.
 func storageFailure(err error) (explanation, bool) {
 	switch {
 	case apierrors.IsStorageTimeout(err), apierrors.IsStorageDead(err):
@@ -13,6 +13,8 @@ func storageFailure(err error) (explanation, bool) {
 		}, true
 	case apierrors.IsBrokenRBDList(err):
 		return explanation{cause: "Ceph cannot list the storage's images", remedy: brokenRBDListRemedy}, true
+	case apierrors.IsSnapshotUnsupported(err):
+		return explanation{cause: "its storage does not support snapshots", remedy: NoSnapshotsRemedy}, true
 	case apierrors.IsNoLogicalVolume(err):
 		return explanation{
 			cause:  "the logical volume does not exist",
@@ -21,6 +23,10 @@ func storageFailure(err error) (explanation, bool) {
 	}
 	return explanation{}, false
 }
+
+// NoSnapshotsRemedy is the way out for a guest of which PVE cannot take a snapshot.
+const NoSnapshotsRemedy = "All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. " +
+	"Move them there first, or back up the guest instead."
 
 const brokenRBDListRemedy = "One half-removed image makes every listing of its pool fail. Unless its removal is still running, finish it on a node with " +
 	"`rbd rm <pool>/<image>`, and apply again; `rbd ls -l <pool>` reports the image that it cannot open. " +
