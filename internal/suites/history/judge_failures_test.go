@@ -85,6 +85,8 @@ type origin struct {
 	excused map[string][]string
 	// swapped has the slots whose device an operator has changed or an update has removed, so that it may have any option.
 	swapped map[string]bool
+	// isDriveDisplaced is set if a failed update has put the seed into the slot of the cloud-init drive.
+	isDriveDisplaced bool
 }
 
 // noteOperator notes what operators have changed between two moments.
@@ -120,6 +122,9 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 			o.excused[slot], o.swapped[slot] = append(o.excused[slot], ""), true
 		}
 	}
+	o.isDriveDisplaced = o.isDriveDisplaced || slices.ContainsFunc(keys(before.config), func(slot string) bool {
+		return strings.Contains(before.config[slot], "cloudinit") && strings.Contains(after.config[slot], ":iso/"+after.uid())
+	})
 	for _, name := range changed {
 		slot, option, _ := strings.Cut(name, ".")
 		o.written[name] = append(o.written[name], after.facts[name])
@@ -153,7 +158,7 @@ func (r *run) followFailures(s said) {
 	delete(r.origins, uid)
 	delete(r.claimsOf, uid)
 	if r.isSettled() {
-		r.origins[uid] = &origin{s.block, after.facts, map[string][]string{}, map[string][]string{}, map[string]bool{}}
+		r.origins[uid] = &origin{s.block, after.facts, map[string][]string{}, map[string][]string{}, map[string]bool{}, false}
 	}
 }
 
@@ -178,6 +183,8 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isRestored := is == was && (was != "" || len(o.written[name]) > 0 || isConfiguredOff)
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
+		// The seed's drive stays, so the cloud-init drive returns in a free slot.
+		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && strings.Contains(g.config[name], "cloudinit")
 		switch {
 		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g):
 		case slices.Contains(o.written[name], is):

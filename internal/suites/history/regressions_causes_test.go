@@ -78,3 +78,20 @@ func TestEndOfAReinstallAnnouncesPendingChanges(t *testing.T) {
 		})
 	}
 }
+
+func TestRevertBringsBackTheCloudInitDriveThatASeedHasDisplaced(t *testing.T) {
+	first := []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"user":"v0"},"ha":{}}`}}
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: first, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v2\n"}`},
+				{Of: "proxmox_vm.a", Path: "ha"},
+				{Of: "proxmox_vm.a", Path: "cloud_init"},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: first, Want: succeeded},
+	}})
+}
