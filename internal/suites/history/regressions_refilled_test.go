@@ -1,0 +1,26 @@
+package history
+
+import "testing"
+
+func TestDiskInTheSlotOfAnUnseenDeletionIsKept(t *testing.T) {
+	for noun, guest := range map[outcome]struct {
+		address, block, slot, device string
+		ends                         outcome
+	}{
+		"VM":        {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi1", `{"on_removal":"destroy","size_gib":1}`, ": timed out"},
+		"container": {"proxmox_container.c", container("c"), "mp1", `{"on_removal":"destroy","size_gib":1,"path":"/mp1"}`, ": volumes are left on the storage"},
+	} {
+		t.Run(string(noun), func(t *testing.T) {
+			path := said{}.attributeOf(guest.slot)
+			replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+				{Edits: []edit{{Of: guest.address, Value: guest.block}, {Of: guest.address, Path: path, Value: guest.device}}, Want: succeeded},
+				{
+					Edits:    []edit{{Of: guest.address, Path: "power", Value: `"stopped"`}, {Of: guest.address, Path: path}},
+					Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+					Want:     failed + "Cannot update " + noun + guest.ends,
+				},
+				{Before: []act{{Do: "add a disk", On: guest.address, Slot: guest.slot}}, Want: succeeded},
+			}, Obstacles: []outcome{refused + "Cannot destroy " + noun + ": it has disks that are not configured"}})
+		})
+	}
+}
