@@ -67,6 +67,9 @@ func Of(config *guestconfig.Config, up Fact) Guest {
 	for _, key := range config.PendingKeys() {
 		g.Pending[key] = Yes
 	}
+	for _, slot := range g.Wanted.Keys(guestconfig.UnusedSlots) { // One that was added to a running VM waits for nothing.
+		g.Current.Set(slot, g.Wanted.Get(slot))
+	}
 	return g
 }
 

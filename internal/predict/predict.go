@@ -248,4 +248,9 @@ func (r *run) applyPending() {
 	for _, key := range slices.Sorted(maps.Keys(r.Pending)) {
 		r.takeEffect(key)
 	}
+	for _, slot := range r.Wanted.Keys(guestconfig.UnusedSlots) {
+		if r.isAlsoAttached(slot) {
+			r.set(slot, Value{})
+		}
+	}
 }

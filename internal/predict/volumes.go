@@ -153,6 +153,14 @@ func (r *run) deleteUnusedIn(slots ...string) {
 	}
 }
 
+// isAlsoAttached reports whether the volume of an unused slot is in a drive too. Proxmox VE keeps such an entry
+// only while it is among a running VM's pending values.
+func (r *run) isAlsoAttached(slot string) bool {
+	volid := r.Volume(slot)
+	isSwappedOut := r.steps.Swap.Unused[slot] != "" // A state may still have it in its drive.
+	return volid != "" && !IsUnnamed(volid) && !isSwappedOut && r.Wanted.hasVolume(volid, guestconfig.VolumeSlots.Has)
+}
+
 // openUnused makes it unknown which unused slots the guest has.
 func (r *run) openUnused() {
 	r.Current.Open(guestconfig.UnusedSlots)
@@ -166,7 +174,9 @@ func (r *run) finishVolumes() {
 		r.Unused[volid] = Maybe
 	}
 	for _, slot := range r.Wanted.Keys(guestconfig.UnusedSlots) {
-		r.Unused[r.Volume(slot)] = Yes.Unless(r.steps.MayAttachDetached)
+		if !r.isAlsoAttached(slot) {
+			r.Unused[r.Volume(slot)] = Yes.Unless(r.steps.MayAttachDetached)
+		}
 	}
 	if r.steps.MayAttachDetached {
 		r.forgetDetached()

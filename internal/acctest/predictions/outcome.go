@@ -110,6 +110,10 @@ func (o *Outcome) readValues(entries []map[string]string) (doomed []string) {
 	for _, entry := range entries {
 		key := entry["key"]
 		pending, changes := entry["pending"]
+		if changes && guestconfig.UnusedSlots.Has(key) { // The volume is unused at once, although PVE lists the entry as pending.
+			o.current[key], o.wanted[key] = pending, pending
+			continue
+		}
 		o.current[key], o.wanted[key] = entry["value"], entry["value"]
 		if changes || entry["delete"] != "" {
 			o.wanted[key], o.pending = pending, append(o.pending, key)

@@ -65,3 +65,21 @@ func TestReinstallRebuildsASlotWithAnotherGuestsVolume(t *testing.T) {
 		},
 	}})
 }
+
+func TestUnusedEntryIsPendingBesideItsAttachedVolume(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: vm, Value: `{"name":"a","template":9000,"on_destroy":{"unknown_disks":"destroy"}}`},
+			{Of: vm, Path: "disks.scsi0.storage", Value: `"local-dir"`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: vm, Path: "disks.scsi0.storage", Value: `"local-lvm"`}},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Between: []act{{Do: "attach unused", On: vm, Slot: "unused0", To: "scsi1"}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "disks.scsi0.storage", Value: `"local-dir"`}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "power", Value: `"stopped"`}}, Want: succeeded},
+	}})
+}
