@@ -77,6 +77,9 @@ func (r *run) goesWithItsSnapshot(v pvelab.Volume) bool {
 // checkIdleSizes checks that no volume grows that is unused, or whose removal is pending.
 func (r *run) checkIdleSizes() {
 	for _, was := range r.before.volumes {
+		if first := find(r.before.volumes, was.Node, was.ID); placeOf(first) == placeOf(was) {
+			was = first // If an operator has detached it during the apply, this has the size of that moment.
+		}
 		is := find(r.now.volumes, was.Node, was.ID)
 		hasGrown := was.Contents.Write != 0 && is.Contents.Disk == was.Contents.Disk && is.Size != was.Size
 		if hasGrown && !r.before.isAttached(was) && !r.now.isAttached(is) && !r.plan.grows(was) {

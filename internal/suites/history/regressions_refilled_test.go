@@ -24,3 +24,20 @@ func TestDiskInTheSlotOfAnUnseenDeletionIsKept(t *testing.T) {
 		})
 	}
 }
+
+func TestSlotIsRefilledAfterItsVolumeHasGrown(t *testing.T) {
+	const c = "proxmox_container.c"
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: c, Value: container("c")},
+			{Of: c, Path: "mount_points.mp0", Value: `{"path":"/mp0","size_gib":1}`},
+			{Of: c, Path: "on_destroy.unknown_disks", Value: `"destroy"`},
+			{Of: c, Path: "power", Value: `"stopped"`},
+		}, Want: succeeded},
+		{
+			Edits:  []edit{{Of: c, Path: "mount_points.mp0.size_gib", Value: "4"}},
+			During: act{Do: "add a disk", On: c, Slot: "mp0", After: 2},
+			Want:   failed + "Cannot update container: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{refused + "mp0 cannot shrink: it is larger than configured"}})
+}
