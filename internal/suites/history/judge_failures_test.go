@@ -180,7 +180,7 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isDevice := was == "attached" || slices.Contains(o.excused[name], "attached")
 		// The earlier configuration may turn off what an operator has added, and a password that is written again gets another salt.
 		isConfiguredOff := name == "protection" && s.block[name] != nil || strings.HasPrefix(name, "tag ") && s.block["tags"] != nil
-		isRestored := is == was && (was != "" || len(o.written[name]) > 0 || isConfiguredOff)
+		isRestored := is == was && (was != "" || len(o.written[name]) > 0 || isConfiguredOff || o.resetsTag(s, name))
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
@@ -193,6 +193,16 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 			r.fail("a revert changes what the failed update of a "+typeOf(s.address)+" has not", "%s %s: it was %q, then %q, and is %q", s.address, name, was, o.excused[name], is)
 		}
 	}
+}
+
+// resetsTag reports whether the plan shows a tag in a list that a failed update has written. The list is one
+// setting, so it returns to its source's value as a whole, without what an operator has added since.
+func (o *origin) resetsTag(s said, name string) bool {
+	tag, isTag := strings.CutPrefix(name, "tag ")
+	isWritten := slices.ContainsFunc(keys(o.written), func(fact string) bool {
+		return strings.HasPrefix(fact, "tag ") && !strings.HasPrefix(fact, "tag tf-")
+	})
+	return isTag && isWritten && slices.Contains(list(s.Before, "tags"), any(tag)) && s.After["tags"] == nil
 }
 
 // noteClaims notes which slots a failed update has made the configuration's own. That is not every slot that it
