@@ -94,7 +94,10 @@ func (r *run) noteConsent() {
 // noteBlocks notes which blocks are in force after the run.
 func (r *run) noteBlocks() {
 	for address, block := range r.config {
-		if !r.plan.failed[address] && get(r.state.values(address), "provisioned") != false {
+		// An apply without a refresh does not see that a failed reinstall has left a new, unfinished container.
+		g := r.now.guestOf(r.state.values(address))
+		isOverlooked := r.step.NoRefresh && g != nil && g.kind == "lxc" && strings.Contains(g.config["description"], " creating")
+		if !r.plan.failed[address] && get(r.state.values(address), "provisioned") != false && !isOverlooked {
 			r.inForce[address] = nil
 		}
 		r.inForce[address] = append(r.inForce[address], block)

@@ -134,3 +134,18 @@ func TestDeletionOfAnUnreferencedLeftoverIsPredicted(t *testing.T) {
 		{Want: succeeded},
 	}}).mustTell(t, "(3 GiB), which an earlier apply left behind")
 }
+
+func TestRevertWithoutARefreshLeavesTheReinstallToTheNextApply(t *testing.T) {
+	const ct = "proxmox_container.c"
+	first := []edit{{Of: ct, Value: container("c")}, set(ct, "reinstall.trigger", "first")}
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: first, Want: succeeded},
+		{
+			Edits:    []edit{set(ct, "template", archives[1]), set(ct, "on_boot", true)},
+			Troubles: []trouble{{Is: taskHangs, After: 2}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+		{Edits: first, NoRefresh: true, Want: succeeded},
+		{Want: succeeded},
+	}}).mustTell(t, "An unfinished reinstall has created it from another template")
+}
