@@ -169,7 +169,8 @@ func (a *Apply) leaveUnmanaged(state *failedState, before, after *guestconfig.Co
 // still finish it, it is part of a reinstall, or the guest already has the tag of a member that should run.
 // The marker has the power state of an unfinished create.
 func (a *Apply) savePower(state *failedState, before, after *guestconfig.Config) {
-	isOpen := (a.stoppedWaiting || a.Decided.RunsReinstall) && (a.writes().Has(proxmox.OpStart) || a.writes().Has(proxmox.OpStop))
+	isLeftToHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]) // HA follows a request after its task has ended.
+	isOpen := (a.stoppedWaiting || isLeftToHA || a.Decided.RunsReinstall) && (a.writes().Has(proxmox.OpStart) || a.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(before).Group != groupsOf(after).Group
 	switch {
 	case a.Plan.Power() == "", !a.changesOnly():

@@ -149,3 +149,17 @@ func TestRevertWithoutARefreshLeavesTheReinstallToTheNextApply(t *testing.T) {
 		{Want: succeeded},
 	}}).mustTell(t, "An unfinished reinstall has created it from another template")
 }
+
+func TestRevertTakesBackAPowerChangeThatHAFinishesLate(t *testing.T) {
+	for address, block := range map[string]string{"proxmox_vm.a": `{"name":"a","template":9000}`, "proxmox_container.c": container("c")} {
+		want := map[string]outcome{vmType: "VM", containerType: "container"}[typeOf(address)]
+		for from, to := range map[string]string{"running": "stopped", "stopped": "running"} {
+			first := []edit{{Of: address, Value: block}, {Of: address, Path: "ha", Value: "{}"}, set(address, "power", from)}
+			replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+				{Edits: first, Want: succeeded},
+				{Edits: []edit{set(address, "power", to)}, Troubles: []trouble{{Is: taskHangs}}, Want: failed + "Cannot update " + want + ": timed out"},
+				{Edits: first, Want: succeeded},
+			}}).mustTell(t, "power: <nil> -> "+from)
+		}
+	}
+}
