@@ -38,6 +38,7 @@ func because(message string, holds func(complaint) bool) cause {
 // causes has the errors that an apply may end in without a trouble or drift, and those of a plan that
 // can be verified. The first one whose message matches decides.
 var causes = []cause{
+	because(changedSincePlan, complaint.namesOnlyReleasedVolumes),
 	because(`disks that are not configured`, complaint.namesTheUnknownDisks),
 	because(`(is|would be) protected`, func(c complaint) bool {
 		return c.guest == nil || c.guest.config["protection"] == "1" || c.block["protection"] == true
@@ -166,6 +167,31 @@ func (c complaint) namesTheUnknownDisks() bool {
 	return true
 }
 
+const changedSincePlan = "has changed since the plan"
+
+var newUnused = regexp.MustCompile(`- (unused\d+) contained nothing, and now contains (\S+)`)
+
+// namesOnlyReleasedVolumes reports whether each listed change is a volume of a snapshot that the run has deleted.
+// Proxmox VE then lists it as unused, and no plan has shown that it would be deleted.
+func (c complaint) namesOnlyReleasedVolumes() bool {
+	after, listed := c.now.guestOf(c.Before), newUnused.FindAllStringSubmatch(c.text, -1)
+	if c.guest == nil || after == nil || len(listed) == 0 || len(listed) != strings.Count(c.text, " - ") {
+		return false
+	}
+	isReleased := map[string]bool{}
+	for name, config := range c.guest.snapshots {
+		for _, device := range config {
+			if after.snapshots[name] == nil {
+				isReleased[volumeIn(device)] = true
+			}
+		}
+	}
+	for _, device := range c.guest.config {
+		delete(isReleased, volumeIn(device))
+	}
+	return !slices.ContainsFunc(listed, func(m []string) bool { return !isReleased[m[2]] || after.config[m[1]] != m[2] })
+}
+
 // harmless are the attributes whose change no guest has a reason to refuse.
 var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
 
@@ -175,9 +201,6 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 	errors := p.output().Errors()
 	if len(errors) == 0 || isExcused {
 		return
-	}
-	if errors.Contains("has changed since the plan") {
-		w.fail("a guest is said to have changed that nobody has touched", "%s", errors)
 	}
 	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool { return !slices.Contains(harmless, e.Path) })
 	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
