@@ -174,11 +174,12 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if !begun {
 		swap = fresh
 	}
-	resumes, swapped := begun && swap.Source == fresh.Source, swap.Phase != records.SwapStaging
+	// If somebody has attached one old disk again, the plan shows all disks as replaced.
+	resumes, swapped := begun && swap.Source == fresh.Source, swap.Swapped(config)
 	if swap.Phase == records.SwapKept {
 		swap.Stopped = fresh.Stopped
 	}
-	if begun && !resumes && swap.Swapped(config) {
+	if begun && !resumes && swapped {
 		swap.Again = true
 		if len(swap.Originals) == 0 {
 			swap.From = swap.Source
@@ -190,7 +191,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
 		old := codec.VolumeIn(config.Get(slot))
 		switch {
-		case resumes && (staged[slot] != "" || swapped && !slices.Contains(swap.Old, old)):
+		case resumes && (staged[slot] != "" || swapped):
 			continue
 		case staged[slot] != "": // An attempt that failed has created the disk, but has not written the marker.
 		case len(spares) == 0:

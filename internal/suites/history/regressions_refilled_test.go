@@ -41,3 +41,19 @@ func TestSlotIsRefilledAfterItsVolumeHasGrown(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "mp0 cannot shrink: it is larger than configured"}})
 }
+
+func TestReinstallIsRepeatedAsPlannedIfOneOldDiskIsBack(t *testing.T) {
+	const a = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{
+			{Of: a, Value: `{"name":"a","template":9000,"power":"stopped","disks":{"scsi2":{"size_gib":2}},"reinstall":{"trigger":"first"}}`},
+			{Of: a, Path: "on_destroy.unknown_disks", Value: `"destroy"`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: a, Path: "reinstall.trigger", Value: `"v1"`}},
+			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 1}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Before: []act{{Do: "attach unused", On: a, Slot: "unused3", To: "scsi2"}}, Want: succeeded},
+	}})
+}
