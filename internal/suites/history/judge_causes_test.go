@@ -68,6 +68,11 @@ var causes = []cause{
 			return names(c.text, v) && c.anyGuest(func(g *guest) bool { return g.vmid != v.VMID && g.refersTo(v) })
 		})
 	}),
+	because(`^Cannot create VM .* (\S+) is in use by VM (\d+) "[^"]*" on \w+ \((\w+)\), so nothing was changed`, func(c complaint) bool {
+		return c.anyGuest(func(g *guest) bool { // A killed create has attached the volume, or the plan could not check it.
+			return (c.forgotten[g.uid()] || c.plan.hasUnknown(c.address)) && fmt.Sprint(g.vmid) == c.match[2] && volumeIn(g.config[c.match[3]]) == c.match[1]
+		})
+	}),
 	because(`^The seed (\S+) is in use`, func(c complaint) bool {
 		isSeed := func(drive string) bool { return volumeIn(drive) == c.match[1] }
 		return c.anyGuest(func(g *guest) bool {

@@ -163,3 +163,15 @@ func TestRevertTakesBackAPowerChangeThatHAFinishesLate(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeOfAKilledCreateIsNotAttachedTwice(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-lvm"}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi3":{"volume":"${proxmox_volume.a.volume_id}"}}}`}},
+			Troubles: []trouble{{Is: killedAfter, After: 2}},
+			Want:     killed,
+		},
+		{Want: failed + "Cannot create VM"},
+	}}).mustTell(t, "is in use by VM 20002")
+}
