@@ -24,6 +24,8 @@ type Start struct {
 	nodes map[int]string
 	// twinSlots has the slot of each attached volume of which its guest has a second copy.
 	twinSlots map[pvelab.Volume]string
+	// strayTwins are the second copies that their guests do not refer to.
+	strayTwins []pvelab.Volume
 	// powerChanges and disconnects are the lengths of the lab's records.
 	powerChanges, disconnects int
 }
@@ -51,10 +53,16 @@ func (s *Start) readTwinSlots(t testing.TB, kind string, vmid int) {
 		if !slices.ContainsFunc(own, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk }) {
 			continue
 		}
+		isReferred := false
 		for _, entry := range s.list(t, fmt.Sprintf("/nodes/%s/%s/%d/pending", node, kind, vmid), nil) {
-			if device := (predict.Value{Text: entry["value"]}); guestconfig.IsDrive(entry["key"]) && device.Volume() == v.ID {
+			device, pending := predict.Value{Text: entry["value"]}, predict.Value{Text: entry["pending"]}
+			isReferred = isReferred || device.Volume() == v.ID || pending.Volume() == v.ID
+			if guestconfig.IsDrive(entry["key"]) && device.Volume() == v.ID {
 				s.twinSlots[v] = entry["key"]
 			}
+		}
+		if !isReferred {
+			s.strayTwins = append(s.strayTwins, v)
 		}
 	}
 }
@@ -184,6 +192,9 @@ func (o *Outcome) readVolumes(s *Start, doomed []string) {
 // follow returns what has become of a volume. A move or a migration renames it, so it is found by its contents.
 // Those are not unique: a restore and a move that could not delete its source leave two copies.
 func (s *Start) follow(was pvelab.Volume, now []pvelab.Volume) (is pvelab.Volume, exists bool) {
+	if slices.Contains(s.strayTwins, was) && slices.Contains(s.lab.Replicas(), was) {
+		return was, true // The lab lists an old replica as a volume only while its guest is on that node.
+	}
 	for _, v := range now {
 		switch {
 		case isSameVolume(v, was):

@@ -1,0 +1,40 @@
+package history
+
+import "testing"
+
+func TestMigrationAwayFromAnOldReplicaDeletesNothing(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "power", Value: `"running"`},
+			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`},
+			{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-zfs"`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`},
+				{Of: "proxmox_container.c", Path: "root_volume.size_gib", Value: "4"},
+			},
+			Between: []act{{Do: "replicate", On: "proxmox_container.c", To: "pve3"}},
+			Want:    succeeded,
+		},
+		{
+			Before: []act{{Do: "move", On: "proxmox_container.c", Slot: "rootfs", To: "ceph"}},
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "power", Value: `"running"`}},
+			Want:   succeeded,
+		},
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+				{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"ceph"`},
+			},
+			OtherToken: true,
+			Want:       succeeded,
+		},
+		{
+			Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}},
+			Want:    succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it is under HA or replicated"}})
+}
