@@ -192,7 +192,7 @@ func (a *Apply) knownDisks() []string {
 	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {
-			known = slices.AppendSeq(known, maps.Keys(settings.Entries(a.Managed.Values[g.Name])))
+			known = slices.AppendSeq(known, maps.Keys(g.Devices(a.Managed.Values[g.Name])))
 		}
 	}
 	if a.Unprovisioned && !a.volumesKnown && a.Latest != nil {

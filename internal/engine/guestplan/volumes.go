@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -113,21 +114,23 @@ func (d *Draft) planVolumes() {
 	d.planRemovals()
 }
 
-// recordListedVolumes plans an update if the configuration newly lists a data disk of an adopted
-// guest, although the state already has its settings. A destroy has no configuration, and learns
-// from that update that the disk is known.
-func (d *Draft) recordListedVolumes() {
+// listsUnknownVolume reports whether an update has to record a configured volume as known, although the state may
+// already have its settings. A destroy has no configuration, and needs that record of an adopted guest's data disk.
+// A refresh needs it to keep a volume with on_removal = "destroy" in the state once it is moved or grown.
+func (d *Draft) listsUnknownVolume() bool {
 	for _, g := range d.Kind.Table.Groups {
 		if g.Volume == nil {
 			continue
 		}
-		for slot := range settings.Entries(d.Config.Values[g.Name]) {
-			isNew := !slices.Contains(d.Known, slot) && !d.Applied.Has(settings.At(g.Name).AtMapKey(slot))
-			if isNew && d.OwnVolume(slot) != "" {
-				d.forgets = true
+		for slot, device := range g.Devices(d.Config.Values[g.Name]) {
+			isNew := g.Slots != nil && !d.Applied.Has(g.PathOf(slot))
+			needsRecord := isNew || guestschema.DestroysOnRemoval(device)
+			if needsRecord && !slices.Contains(d.Known, slot) && d.OwnVolume(slot) != "" {
+				return true
 			}
 		}
 	}
+	return false
 }
 
 // forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The

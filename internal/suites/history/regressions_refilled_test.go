@@ -1,6 +1,9 @@
 package history
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestDiskInTheSlotOfAnUnseenDeletionIsKept(t *testing.T) {
 	for noun, guest := range map[outcome]struct {
@@ -56,4 +59,41 @@ func TestReinstallIsRepeatedAsPlannedIfOneOldDiskIsBack(t *testing.T) {
 		},
 		{Before: []act{{Do: "attach unused", On: a, Slot: "unused3", To: "scsi2"}}, Want: succeeded},
 	}})
+}
+
+func TestConfiguredVolumeStaysInTheStateWhenItIsMoved(t *testing.T) {
+	const a = "proxmox_vm.a"
+	vm := edit{Of: a, Value: `{"name":"a","template":9000,"power":"stopped"}`}
+	tpm := edit{Of: a, Path: "tpm", Value: `{"on_removal":"destroy"}`}
+	revertedDeletion := func(volume edit) []step {
+		return []step{
+			{Edits: []edit{vm, volume}, Want: succeeded},
+			{Edits: []edit{{Of: a, Path: volume.Path}}, Troubles: []trouble{{Is: taskFails}, {Is: outage}}, Want: failed + "Cannot update VM: timed out"},
+			{Edits: []edit{volume}, Want: succeeded},
+		}
+	}
+	for name, each := range map[string]struct {
+		slot  string
+		steps []step
+	}{
+		"added by an operator": {"tpmstate0", []step{
+			{Edits: []edit{vm}, Want: succeeded},
+			{Before: []act{{Do: "add a disk", On: a, Slot: "tpmstate0"}}, Edits: []edit{tpm}, Want: succeeded},
+		}},
+		"added by a killed apply": {"tpmstate0", []step{
+			{Edits: []edit{vm}, Want: succeeded},
+			{Edits: []edit{tpm}, Troubles: []trouble{{Is: killedAfter}}, Want: killed},
+			{Want: succeeded},
+		}},
+		"disk whose deletion has failed":      {"scsi1", revertedDeletion(edit{Of: a, Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`})},
+		"TPM state whose deletion has failed": {"tpmstate0", revertedDeletion(tpm)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			moved := step{Before: []act{{Do: "move", On: a, Slot: each.slot, To: "local-zfs"}}, Want: succeeded}
+			r := replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: append(each.steps, moved)})
+			if _, later, _ := strings.Cut(strings.Join(r.diary, "\n"), "operator: {move"); later == "" || strings.Contains(later, ": update") {
+				t.Errorf("want an empty plan after the move, got%s", later)
+			}
+		})
+	}
 }
