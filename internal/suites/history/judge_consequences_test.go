@@ -61,7 +61,7 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 	}
 	effects := r.effectsOn(s, before, after)
 	for _, c := range allConsequences {
-		if c == pendingChange && r.hasUnrecorded(after.vmid) && len(after.pendingKeys()) == 0 {
+		if c == pendingChange && r.awaitsOnlyUnrecorded(after) {
 			continue
 		}
 		switch e := effects[c.name]; {

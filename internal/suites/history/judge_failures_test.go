@@ -184,7 +184,7 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
-		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && strings.Contains(g.config[name], "cloudinit")
+		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name)
 		switch {
 		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g):
 		case slices.Contains(o.written[name], is):

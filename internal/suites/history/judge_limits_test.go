@@ -34,11 +34,10 @@ func addsCloudInitDrive(slot string, before, after *guest) bool {
 // was lost with a killed apply. No plan knows what the container works with until its next start.
 type unrecordedChange struct {
 	vmid int
+	slot string
 	// powerChanges is the length of the lab's record after that apply.
 	powerChanges int
 }
-
-var aboutPendingInterface = regexp.MustCompile(`whether (anything|net\w+) is pending`)
 
 func (r *run) noteUnrecorded() {
 	for vmid, after := range r.now.guests {
@@ -46,17 +45,44 @@ func (r *run) noteUnrecorded() {
 		if !r.network.isKilled() || before == nil || after.kind != "lxc" || !before.running || !r.firstStop(vmid).IsZero() {
 			continue
 		}
-		if slices.ContainsFunc(before.facts.changedTo(after.facts), func(name string) bool { return strings.HasSuffix(name, ".mtu") }) {
-			r.unrecorded = append(r.unrecorded, unrecordedChange{vmid, r.now.powerChanges})
+		for _, name := range before.facts.changedTo(after.facts) {
+			if slot, isMTU := strings.CutSuffix(name, ".mtu"); isMTU {
+				r.unrecorded = append(r.unrecorded, unrecordedChange{vmid, slot, r.now.powerChanges})
+			}
 		}
 	}
 }
 
-// hasUnrecorded reports whether a container has been running since an [unrecordedChange].
-func (w *world) hasUnrecorded(vmid int) bool {
-	return slices.ContainsFunc(w.unrecorded, func(c unrecordedChange) bool {
-		return c.vmid == vmid && !slices.ContainsFunc(w.lab.PowerChanges()[c.powerChanges:], func(p pvelab.PowerChange) bool { return p.VMID == vmid })
-	})
+// unrecordedSlots returns the slots with an [unrecordedChange] since which a container has been running.
+func (w *world) unrecordedSlots(vmid int) (slots []string) {
+	for _, c := range w.unrecorded {
+		hasRestarted := slices.ContainsFunc(w.lab.PowerChanges()[c.powerChanges:], func(p pvelab.PowerChange) bool { return p.VMID == vmid })
+		if c.vmid == vmid && !hasRestarted {
+			slots = append(slots, c.slot)
+		}
+	}
+	return slots
+}
+
+// awaitsOnlyUnrecorded reports whether a container has an [unrecordedChange], and nothing else waits for its next start.
+func (w *world) awaitsOnlyUnrecorded(g *guest) bool {
+	slots := w.unrecordedSlots(g.vmid)
+	awaitsOther := slices.ContainsFunc(w.lab.AwaitingStart(g.vmid), func(key string) bool { return !slices.Contains(slots, key) })
+	return len(slots) > 0 && !awaitsOther && len(g.pendingKeys()) == 0
+}
+
+// dependsOnUnrecorded reports whether a part of a prediction cannot be known because of an [unrecordedChange].
+func (w *world) dependsOnUnrecorded(part string, g *guest) bool {
+	if strings.Contains(part, "whether anything is pending") {
+		return w.awaitsOnlyUnrecorded(g)
+	}
+	return slices.ContainsFunc(w.unrecordedSlots(g.vmid), func(slot string) bool { return strings.Contains(part, "whether "+slot+" is pending") })
+}
+
+// isOnlyCloudInitDrive reports whether a slot has the VM's cloud-init drive, and no other slot has one.
+func (g *guest) isOnlyCloudInitDrive(slot string) bool {
+	drives := slices.DeleteFunc(keys(g.config), func(key string) bool { return !strings.Contains(volumeIn(g.config[key]), "cloudinit") })
+	return slices.Equal(drives, []string{slot})
 }
 
 // staysNotReady reports whether a fact is the tag of a failed turn on a member that is stopped. Its checks and its

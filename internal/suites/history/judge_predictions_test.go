@@ -41,7 +41,7 @@ func (r *run) checkPredictions(start *predictions.Start) {
 			}
 		}
 		for _, fault := range r.plan.predicted[address].Judge(outcome, predictedParts) {
-			if aboutPendingInterface.MatchString(fault.Part) && r.hasUnrecorded(g.vmid) {
+			if r.dependsOnUnrecorded(fault.Part, g) {
 				continue
 			}
 			r.fail(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
