@@ -74,7 +74,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	}
 	d.keepNullEntries()
 	d.forgetImported()
-	d.forgets = d.forgets || d.listsUnknownVolume()
+	d.recordListedVolumes()
 	d.forgetVanishedVolumes()
 	if d.Creates() {
 		d.Predecessor = guests.PrivatePlanned.Get(ctx, req.Private, d.Diags)

@@ -73,7 +73,7 @@ func (d *Draft) planPaths() {
 		d.unchanged = d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
 	}
 	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(applied, d.Applied) || d.listsUnknownVolume() {
+	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(applied, d.Applied) || len(d.unrecordedVolumes()) > 0 {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }

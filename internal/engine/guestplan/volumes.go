@@ -114,23 +114,31 @@ func (d *Draft) planVolumes() {
 	d.planRemovals()
 }
 
-// listsUnknownVolume reports whether an update has to record a configured volume as known, although the state may
-// already have its settings. A destroy has no configuration, and needs that record of an adopted guest's data disk.
-// A refresh needs it to keep a volume with on_removal = "destroy" in the state once it is moved or grown.
-func (d *Draft) listsUnknownVolume() bool {
+// unrecordedVolumes returns the configured slots that an update has to record as known, although the state may
+// already have their settings. A destroy has no configuration, and needs that record of an adopted guest's data disk,
+// and of a volume that is created again. A refresh needs it to keep a volume with on_removal = "destroy" in the
+// state once it is moved or grown.
+func (d *Draft) unrecordedVolumes() (slots []string) {
 	for _, g := range d.Kind.Table.Groups {
 		if g.Volume == nil {
 			continue
 		}
 		for slot, device := range g.Devices(d.Config.Values[g.Name]) {
+			if settings.IsNull(device) || slices.Contains(d.Known, slot) {
+				continue
+			}
 			isNew := g.Slots != nil && !d.Applied.Has(g.PathOf(slot))
-			needsRecord := isNew || guestschema.DestroysOnRemoval(device)
-			if needsRecord && !slices.Contains(d.Known, slot) && d.OwnVolume(slot) != "" {
-				return true
+			if isNew || d.Device(slot) == "" || guestschema.DestroysOnRemoval(device) {
+				slots = append(slots, slot)
 			}
 		}
 	}
-	return false
+	return slots
+}
+
+// recordListedVolumes plans an update if one of the [Draft.unrecordedVolumes] already exists.
+func (d *Draft) recordListedVolumes() {
+	d.forgets = d.forgets || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
 }
 
 // forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The

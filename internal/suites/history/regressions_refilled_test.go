@@ -97,3 +97,17 @@ func TestConfiguredVolumeStaysInTheStateWhenItIsMoved(t *testing.T) {
 		})
 	}
 }
+
+func TestVolumeThatIsCreatedAgainIsRecordedAtOnce(t *testing.T) {
+	const a = "proxmox_vm.a"
+	for path, value := range map[string]string{"tpm": `{"on_removal":"destroy"}`, "disks.scsi1": `{"on_removal":"destroy","size_gib":1}`} {
+		t.Run(path, func(t *testing.T) {
+			volume := edit{Of: a, Path: path, Value: value}
+			replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+				{Edits: []edit{{Of: a, Value: `{"name":"a","template":9000,"power":"running"}`}, volume}, Want: succeeded},
+				{Edits: []edit{{Of: a, Path: path}}, Troubles: []trouble{{Is: taskHangs}}, Want: failed + "Cannot update VM: timed out"},
+				{Edits: []edit{volume, {Of: a, Path: "on_destroy.unknown_disks", Value: `"destroy"`}}, Want: succeeded},
+			}})
+		})
+	}
+}
