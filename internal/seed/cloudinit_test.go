@@ -87,7 +87,7 @@ func TestCloudInitAcceptsSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	nocloud := filepath.Join(dir, "seed", "nocloud")
-	run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+image, "-extract", "/", nocloud)
+	extract(t, image, nocloud)
 
 	run(t, "cloud-init", "schema", "--config-file", filepath.Join(nocloud, "user-data"))
 

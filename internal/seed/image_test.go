@@ -135,7 +135,7 @@ func TestImageIsReadByStandardTools(t *testing.T) {
 	t.Run("xorriso", func(t *testing.T) {
 		t.Parallel()
 		target := filepath.Join(t.TempDir(), "out")
-		said := run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+path, "-extract", "/", target)
+		said := extract(t, path, target)
 		if !strings.Contains(said, "Volume id    : 'cidata'") {
 			t.Errorf("want the volume id cidata, got from xorriso:\n%s", said)
 		}
@@ -163,12 +163,21 @@ func TestFurtherFilesKeepTheirNames(t *testing.T) {
 	if table := strings.Join(strings.Fields(run(t, "isoinfo", "-p", "-i", path)), " "); !strings.Contains(table, "size 10 1: 1 15") {
 		t.Errorf("want the root in sector 0x15, got the path table %s", table)
 	}
-	run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+path, "-extract", "/", target)
+	extract(t, path, target)
 	for name, content := range files.More {
 		if got, err := os.ReadFile(filepath.Join(target, name)); err != nil || string(got) != content {
 			t.Errorf("xorriso reads %d bytes of %s, want %d: %v", len(got), name, len(content), err)
 		}
 	}
+}
+
+// extract has xorriso copy an image's files into a new directory, and returns its output. That directory
+// is read-only at first, like the image's, so only root could clean it up.
+func extract(t *testing.T, image, directory string) string {
+	t.Helper()
+	said := run(t, "xorriso", "-osirrox", "on", "-indev", "stdio:"+image, "-extract", "/", directory)
+	run(t, "chmod", "-R", "u+w", directory)
+	return said
 }
 
 // run runs a tool that may not be installed, and returns its stdout and stderr combined.

@@ -35,7 +35,7 @@ func TestReadData(t *testing.T) {
 		err := readData([]byte(content), &got)
 		text := fmt.Sprint(got)
 		if err != nil {
-			text = err.Error()
+			text = strings.Replace(err.Error(), "end of JSON input", "EOF", 1) // Go 1.27 has other words for it.
 		}
 		if !strings.Contains(text, want) {
 			t.Errorf("%s: %s, want %s", content, text, want)
