@@ -126,7 +126,7 @@ var mutants = []mutant{
 	}},
 	{name: "failed-update-forgets-the-seed", edits: []edit{
 		{"resources/vm/seed_apply.go", "!= wanted.VolumeID.ValueString()", "OLD || PLANTED"},
-	}},
+	}, only: test{"suites/history", "TestSeedOfAFailedUpdateIsRecorded"}},
 
 	// Reinstalls.
 	{name: "old-disks-go-without-readiness", edits: []edit{
