@@ -126,14 +126,16 @@ func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 	return err
 }
 
-// asUnused returns free unused slots for the volumes that a configuration does not refer to.
+// asUnused returns free unused slots for the volumes that a configuration does not refer to. It takes the highest
+// ones. On a running VM such an entry is pending, and the next start writes it over any disk that PVE has detached
+// into the same slot. PVE takes the lowest slot that is free among the current values.
 func asUnused(config *guestconfig.Config, volids []string) map[string]string {
-	refs, set, number := referencesOf(config), map[string]string{}, 0
+	refs, set, number := referencesOf(config), map[string]string{}, guestconfig.UnusedSlotCount-1
 	for _, volid := range volids {
 		if key := keyOf(volid); refs.attached[key] || refs.unused[key] != "" {
 			continue
 		}
-		for ; ; number++ {
+		for ; ; number-- {
 			if slot := "unused" + strconv.Itoa(number); config.Get(slot)+config.Pending[slot]+set[slot] == "" {
 				set[slot] = volid
 				break

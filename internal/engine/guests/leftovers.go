@@ -133,7 +133,8 @@ func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxm
 func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Document) {
 	applied, known := settings.AppliedIn(state)
 	attached := slices.DeleteFunc(LeftoversIn(known), func(volid string) bool {
-		return DriveWith(f.Inspection.Config, volid) == "" || codec.Disk{Volume: volid}.IsCloudInit()
+		drive, _ := codec.ParseDisk(DriveWith(f.Inspection.Config, volid)) // What cannot be parsed is checked again by the apply.
+		return drive.Volume == "" || drive.IsCloudInit() && drive.IsCDROM()
 	})
 	if len(attached) == 0 {
 		return

@@ -14,8 +14,11 @@ import (
 var slotCounts = map[string]int{
 	"scsi": 31, "virtio": 16, "sata": 6, "ide": 4, "efidisk": 1, "tpmstate": 1,
 	"net": 32, "ipconfig": 32, "serial": 4, "parallel": 3, "usb": 14, "hostpci": 16, "virtiofs": 10, "numa": 8,
-	"mp": 256, "dev": 256, "unused": 256,
+	"mp": 256, "dev": 256, "unused": UnusedSlotCount,
 }
+
+// UnusedSlotCount is the number of slots for a guest's unused volumes.
+const UnusedSlotCount = 256
 
 // Slots is a set of numbered keys, given by their prefixes: "scsi" means scsi0 to scsi30.
 type Slots []string

@@ -1,0 +1,32 @@
+package history
+
+import "testing"
+
+// besidePendingLeftover returns a history in which an operator displaces scsi2 while a leftover is a pending unused
+// disk of the running VM. The displaced disk stays in the configuration, so that the destroy is refused for it.
+func besidePendingLeftover(acts ...act) history {
+	return history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "reboot", Value: `"auto"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.ssd", Value: "true"},
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Want:     failed + "Cannot update VM: volumes are left on the storage",
+		},
+		{Before: acts, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}}
+}
+
+func TestPendingLeftoverOverwritesNoDetachedDisk(t *testing.T) {
+	replay(t, besidePendingLeftover(act{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}, act{Do: "stop", On: "proxmox_vm.a"}))
+}
+
+func TestLeftoverCloudInitVolumeIsAttachedAsADisk(t *testing.T) {
+	replay(t, besidePendingLeftover(act{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused255", To: "scsi2"}))
+}
