@@ -83,3 +83,27 @@ func TestUnusedEntryIsPendingBesideItsAttachedVolume(t *testing.T) {
 		{Edits: []edit{{Of: vm, Path: "power", Value: `"stopped"`}}, Want: succeeded},
 	}})
 }
+
+func TestOldDiskReturnsOnItsOwnStorage(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi2.storage", Value: `"ceph"`},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2.storage"},
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+		}, Want: succeeded},
+	}})
+}

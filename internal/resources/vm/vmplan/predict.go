@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -81,7 +82,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 	}
 }
 
-// addNewDisks marks the volumes that a reinstall replaces or copies.
+// addNewDisks marks the volumes that a reinstall replaces or copies. An old disk returns on the storage that it is on.
 func addNewDisks(c *guestplan.Change, steps *predict.Steps) {
 	effects := c.Plan.Values[vmmodel.ReinstallationName]
 	for slot := range c.State.Devices() {
@@ -93,6 +94,11 @@ func addNewDisks(c *guestplan.Change, steps *predict.Steps) {
 			volume.Replaced = predict.Maybe
 		case settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
 			volume.Replaced = predict.Yes.Unless(c.Swap.Least == 0) // An earlier run may have swapped it in.
+		}
+		if old := c.NewDisks[slot]; c.Swap.Restores == predict.Yes && old != "" {
+			volume.Storage = cmp.Or(volume.Storage, c.Decided.StorageMap.Of(codec.Disk{Volume: old}.Storage()))
+		} else if c.Swap.Restores == predict.Maybe && volume.Replaced != predict.No && volume.Storage == "" {
+			volume.HasUnknownStorage = true
 		}
 		steps.Volumes[slot] = volume
 	}
