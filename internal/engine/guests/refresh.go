@@ -128,6 +128,9 @@ func (f *Refresh) Gone() bool {
 	return f.Inspection.Ownership == proxmox.Gone || f.Inspection.Ownership == proxmox.Unmanaged
 }
 
+// RestoreRemedy follows the [Refresh.GoneReason] of a VM or container.
+const RestoreRemedy = " If it is still configured, the apply creates a new one without its data, unless restore_from names a backup."
+
 // GoneReason describes what happened to a guest that is gone, in sentences that name it.
 func (f *Refresh) GoneReason() string {
 	reason := f.kind.Describe(f.State) + " is in the state, but no longer in the cluster."
@@ -159,6 +162,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.refreshLeftovers(ctx, state)
 	f.warnOfUndeleted()
 	f.forgetUsedCopies(state)
+	f.releaseDeletedSlots(ctx, state)
 	f.omitRefilledSlots(r.Values)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)

@@ -86,7 +86,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+ctmodel.Kind.Describe(f.State)+" in a temporary container", err)
 	case len(holders) == 0 && f.KeepForLeftovers(ctx):
 	case len(holders) == 0:
-		f.Diags.AddWarning("A container is gone", f.GoneReason())
+		f.Diags.AddWarning("A container is gone", f.GoneReason()+guests.RestoreRemedy)
 		resp.State.RemoveResource(ctx)
 	default:
 		f.Diags.AddWarning("A container is being reinstalled",

@@ -26,7 +26,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		if f.KeepForLeftovers(ctx) {
 			return
 		}
-		f.Diags.AddWarning("A VM no longer exists", f.GoneReason())
+		f.Diags.AddWarning("A VM no longer exists", f.GoneReason()+guests.RestoreRemedy)
 		if !leavesSeeds(ctx, f) && !vmmodel.LoadReinstalls(ctx, f.Private, f.Diags).Saved.Copies {
 			resp.State.RemoveResource(ctx)
 			return

@@ -37,7 +37,8 @@ func (s said) knows(slot string) bool {
 	if isClaimed, isDecided := s.claims[slot]; isDecided {
 		return isClaimed
 	}
-	isFromSource := slot == "scsi0" || slot == "rootfs" || s.source.has(slot) || s.had("restore_from", nil) && diskSlot.MatchString(slot)
+	isRestored := s.had("restore_from", nil) || get(s.Before, "restore_from") != nil // A backup stays the source once the attribute is removed.
+	isFromSource := slot == "scsi0" || slot == "rootfs" || s.source.has(slot) || isRestored && diskSlot.MatchString(slot)
 	return isFromSource || s.had(s.attributeOf(slot), nil)
 }
 

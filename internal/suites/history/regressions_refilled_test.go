@@ -111,3 +111,31 @@ func TestVolumeThatIsCreatedAgainIsRecordedAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestSlotIsFreeAfterItsPendingDeletion(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"tpm":{"on_removal":"destroy"}}`}}, Want: succeeded},
+		{Before: []act{{Do: "back up", On: vm}}, Edits: []edit{{Of: vm, Path: "tpm"}}, Want: succeeded},
+		{Before: []act{{Do: "restore", On: vm}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
+
+func TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"disks":{"sata1":{"on_removal":"destroy","size_gib":1}}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "disks"}}, Want: succeeded},
+		{Before: []act{{Do: "stop", On: vm}, {Do: "add a disk", On: vm, Slot: "sata1"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
+
+func TestDiskOfABackupGoesWithTheRestoredVM(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"tpm":{"on_removal":"destroy"}}`}}, Want: succeeded},
+		{Before: []act{{Do: "back up", On: vm}}, Edits: []edit{{Of: vm, Path: "tpm"}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "restore_from", Value: lastBackup}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "restore_from"}}, Want: succeeded},
+	}})
+}

@@ -106,6 +106,9 @@ var mutants = []mutant{
 	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
 		{"engine/guestapply/failed.go", "a.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
+	{name: "slot-stays-claimed-after-its-pending-deletion", edits: []edit{
+		{"engine/guests/outgoing.go", "!isConfigured", "OLD && !PLANTED"},
+	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if a.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
 	}},
