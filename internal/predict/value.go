@@ -109,6 +109,19 @@ func (v Value) Storage() string {
 	return ""
 }
 
+// HasOtherOptions reports whether an option of a drive or mount point is known to differ from that of an earlier
+// value. The volume, its size and its format are no options.
+func (v Value) HasOtherOptions(earlier Value) bool {
+	props, _ := codec.ParseProps(v.Text) // An invalid text has no known option.
+	earlierProps, _ := codec.ParseProps(earlier.Text)
+	return slices.ContainsFunc(slices.Concat(props.All(), earlierProps.All()), func(p codec.Prop) bool {
+		is, knowsNew := v.Property(p.Key)
+		was, knowsOld := earlier.Property(p.Key)
+		isOption := p.Key != "" && p.Key != "size" && p.Key != "format" && !slices.Contains(volumeProperties, p.Key)
+		return isOption && knowsNew && knowsOld && is != was
+	})
+}
+
 // IsCloudInit reports whether a device is Proxmox VE's own cloud-init drive.
 func (v Value) IsCloudInit() bool { return codec.Disk{Volume: v.Volume()}.IsCloudInit() }
 

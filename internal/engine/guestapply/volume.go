@@ -47,7 +47,7 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string
 		switch {
 		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size), guests.IsOutgoing(config, slot):
 		case size < *actual:
-			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink", slot, *actual, size)
+			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink. Configure at least size_gib = %v", slot, *actual, size, settings.InGiB(*actual))
 		default:
 			slots = append(slots, slot)
 		}

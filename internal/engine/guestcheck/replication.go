@@ -22,7 +22,8 @@ import (
 )
 
 // ReplicatedVolumes rejects what would fail a replication job: one volume that cannot be replicated does, and so
-// does having none. For an existing job it checks the volumes that enter replication, move or are unused.
+// does having none. For an existing job it checks the volumes that enter replication, move or are unused, and
+// those that get other options, which PVE writes only for a volume that it can replicate.
 func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(guests.ReplicaTargets(c.Config), func(target string) bool { return prior[target] == nil })
@@ -35,7 +36,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		had := before.Wanted.Get(slot)
 		// PVE would refuse the swap of a reinstall.
 		enters := addsJob || c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage() || isExcluded(had) != predict.No
-		if enters && isExcluded(device) != predict.Yes && !device.IsCDROM() {
+		if (enters || device.HasOtherOptions(had)) && isExcluded(device) != predict.Yes && !device.IsCDROM() {
 			entering[slot] = device
 		}
 	}

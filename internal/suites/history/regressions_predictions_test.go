@@ -78,7 +78,7 @@ func TestUnusedEntryIsPendingBesideItsAttachedVolume(t *testing.T) {
 			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
 			Want:     failed + "Cannot update VM: timed out",
 		},
-		{Between: []act{{Do: "attach unused", On: vm, Slot: "unused0", To: "scsi1"}}, Want: succeeded},
+		{Between: []act{{Do: "attach unused", On: vm, Slot: "unused255", To: "scsi1"}}, Want: succeeded},
 		{Edits: []edit{{Of: vm, Path: "disks.scsi0.storage", Value: `"local-dir"`}}, Want: succeeded},
 		{Edits: []edit{{Of: vm, Path: "power", Value: `"stopped"`}}, Want: succeeded},
 	}})

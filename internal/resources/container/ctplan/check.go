@@ -16,6 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -227,13 +229,17 @@ func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestpla
 }
 
 // checkSizes rejects shrinking a volume, and resizing another guest's volume.
-func checkSizes(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if len(c.Replaces) > 0 {
 		return
 	}
 	for slot, want := range ctmodel.VolumeValues(c.Config, "size_gib") {
 		actual, size, here := codec.ParseMount(deviceOf(c, slot)), settings.BytesOf(want), ctmodel.VolumeAt(slot).AtName("size_gib")
 		prior := ctmodel.VolumeValues(c.State, "size_gib")[slot]
+		stops := !c.KeepsRunning() || c.Decided.StopsToMove // Otherwise a size for a pending volume is rejected anyway.
+		if stops && actual.Size == nil && settings.IsKnown(want) && c.OwnVolume(slot) != "" && c.Before().IsIncoming(slot) {
+			actual.Size = listedSize(ctx, c, f, actual.Volume)
+		}
 		switch {
 		case codec.RequestsVolume(deviceOf(c, slot)) && keepsVolume(c, slot) && settings.IsKnown(want) && !want.Equal(prior):
 			f.AddAttributeError(here, slot+" cannot be resized: its new volume is pending",
@@ -247,4 +253,14 @@ func checkSizes(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 					actual.Size, size, settings.InGiB(*actual.Size)))
 		}
 	}
+}
+
+// listedSize returns the size that a volume's storage lists, or nil. PVE writes the size of a pending mount point
+// only when it takes effect.
+func listedSize(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) *codec.Size {
+	listed, err := lifecycle.LookUpVolume(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}, volid)
+	if f.CouldNotCheck("the size of "+volid, err) || listed.Size == 0 {
+		return nil
+	}
+	return &listed.Size
 }

@@ -277,8 +277,8 @@ func checkByID(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkKept rejects entries of reinstall.keep that do not exist, or whose configured volume ID
-// would change.
+// checkKept rejects entries of reinstall.keep that do not exist, that a pending change gives another volume, or
+// whose configured volume ID would change.
 func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At("reinstall").AtName("keep")
 	configured := c.Config.MountPoints()
@@ -289,6 +289,10 @@ func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 			rejectUnlistedKept(slot, &f.Diagnostics)
 		case deviceOf(c, slot) == "":
 			rejectMissingKept(slot, &f.Diagnostics)
+		case c.Outgoing()[slot] != "":
+			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
+				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, or revert the pending change in Proxmox VE.",
+					c.Outgoing()[slot], codec.VolumeIn(deviceOf(c, slot))))
 		case codec.IsForeign(codec.VolumeIn(deviceOf(c, slot)), c.State.VMID()):
 		case codec.ParseMount(deviceOf(c, slot)).IsDirectorySubvolume():
 			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",

@@ -1,0 +1,73 @@
+package history
+
+import "testing"
+
+// The plan rejects these updates, which would fail after their first changes.
+
+func TestOptionOfAVolumeThatCannotBeReplicated(t *testing.T) {
+	for address, values := range map[string]struct{ block, slot, device string }{
+		"proxmox_vm.a":        {`{"name":"a","template":9000}`, "scsi1", `{"size_gib":1}`},
+		"proxmox_container.c": {container("c"), "mp0", `{"path":"/mp0","size_gib":1,"backup":true}`},
+	} {
+		t.Run(typeOf(address), func(t *testing.T) {
+			device := said{}.attributeOf(values.slot)
+			replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+				{Edits: []edit{
+					{Of: address, Value: values.block},
+					{Of: address, Path: "power", Value: `"stopped"`},
+					{Of: address, Path: "replication", Value: `{"pve3":{}}`},
+					{Of: address, Path: device, Value: values.device},
+				}, Want: succeeded},
+				{
+					Before: []act{{Do: "move", On: address, Slot: values.slot, To: "local-lvm"}},
+					Edits:  []edit{{Of: address, Path: device + ".backup", Value: "false"}},
+					Want:   refused + "Volumes on local-lvm cannot be replicated",
+				},
+				{Edits: []edit{{Of: address, Path: device + ".backup", Value: "false"}, {Of: address, Path: device + ".replicate", Value: "false"}}, Want: succeeded},
+			}})
+		})
+	}
+}
+
+func TestPendingMountPointIsLargerThanConfigured(t *testing.T) {
+	const ct = "proxmox_container.c"
+	stopWith := func(size string) []edit {
+		return []edit{
+			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":` + size + `}`},
+			{Of: ct, Path: "power", Value: `"stopped"`},
+		}
+	}
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			{Of: ct, Path: "reboot", Value: `"auto"`},
+			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: ct, Path: "mount_points"}}, Want: succeeded},
+		{
+			Before: []act{{Do: "add a disk", On: ct, Slot: "mp0"}, {Do: "attach unused", On: ct, Slot: "unused0", To: "mp0"}},
+			Edits:  stopWith("1"),
+			Want:   refused + "mp0 cannot shrink: it is larger than configured",
+		},
+		{Edits: stopWith("2"), Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}
+
+func TestKeptMountPointHasAPendingVolume(t *testing.T) {
+	const ct = "proxmox_container.c"
+	reinstall := []edit{{Of: ct, Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"v1"}`}}
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":2}`},
+			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
+			{Of: ct, Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Before: []act{{Do: "swap", On: ct, Slot: "mp1", To: "mp0"}},
+			Edits:  reinstall,
+			Want:   refused + "Cannot keep mp0 in a reinstall: it has a pending volume change",
+		},
+		{Before: []act{{Do: "stop", On: ct}, {Do: "start", On: ct}}, Edits: reinstall, Want: succeeded},
+	}})
+}
