@@ -221,7 +221,7 @@ func (a *Apply) saveVolumes(state *failedState, before, after *guestconfig.Confi
 	for _, slot := range a.Decided.Touches {
 		switch device := after.Get(slot); {
 		case device == before.Get(slot):
-		case device == "" && (a.Latest == nil || !slices.Contains(a.Latest.PendingDestroy, slot)): // A later disk in this slot is not ours.
+		case device == "": // A later disk in this slot is not ours.
 			state.known = slices.DeleteFunc(state.known, func(known string) bool { return known == slot })
 		case device != "" && a.Kind.DeviceIn(state.Document, slot) != nil:
 			if a.Kind.IsVolume(slot, device) {

@@ -183,12 +183,9 @@ func (a *Apply) writtenVolumes() (slots []string) {
 // knownDisks returns the slots of the volumes that are destroyed with the guest. Until
 // [Apply.recordCreatedVolumes], that includes all from the creation of a new guest.
 func (a *Apply) knownDisks() []string {
-	// A later disk in the slot of a removed one is not ours, even if the detachment is still pending.
+	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
 	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
-		if a.Latest == nil || slices.Contains(a.Latest.PendingDestroy, slot) {
-			return false
-		}
-		return a.givesUp(slot) || slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == ""
+		return a.Latest != nil && (a.givesUp(slot) || slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == "")
 	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {

@@ -51,6 +51,9 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	hasVolumes := false
 	for _, slot := range slices.Sorted(maps.Keys(entering)) {
 		hasVolumes = checkReplicatedDevice(c, f, storages, slot, entering[slot]) || hasVolumes
+		if !addsJob && !c.Recreates() {
+			checkForeignWrite(c, f, storages, slot, entering[slot])
+		}
 	}
 	for _, v := range unused {
 		hasVolumes = checkReplicatedUnused(c, f, storages, v) || hasVolumes
@@ -115,6 +118,19 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 		return false // Replication skips a shared storage, which all nodes can reach.
 	}
 	return true
+}
+
+// checkForeignWrite rejects attaching another guest's volume that cannot be replicated to a replicated guest, or
+// changing its options. The job skips such a volume, but PVE refuses the write whoever owns it.
+func checkForeignWrite(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) {
+	had := c.Before().Wanted.Get(slot)
+	isWritten := had.Volume() != device.Volume() || device.HasOtherOptions(had)
+	storage, isListed := storages.Lookup(device.Storage())
+	isRefused := isListed && !bool(storage.Shared) && !storage.Features().Replicates && isExcluded(device) == predict.No
+	if isWritten && isRefused && codec.IsForeign(device.Volume(), c.State.VMID()) {
+		f.AddAttributeError(replicatedAt(c, slot), fmt.Sprintf("Volumes on %s cannot be replicated", device.Storage()),
+			fmt.Sprintf("Proxmox VE does not attach or change such a volume in a replicated %s, even if it belongs to another guest. Set replicate = false for %s.", c.Kind, slot))
+	}
 }
 
 // unusedVolume is a volume that a job finds unused. It has no options then, so it cannot be excluded.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -63,18 +62,6 @@ func SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconf
 		return
 	}
 	PrivatePendingVolumes.Set(ctx, to, PendingVolumes{Deleted: config.PendingDestroy, Incoming: incoming, Foreign: foreign}, diags)
-}
-
-// releaseDeletedSlots drops from a refreshed state the claim on each slot whose pending deletion has ended. A volume
-// that is in the slot from then on is somebody else's, or has come back by a restore or by a revert in PVE.
-func (f *Refresh) releaseDeletedSlots(ctx context.Context, state settings.Document) {
-	for _, slot := range PrivatePendingVolumes.Get(ctx, f.Private, f.Diags).Deleted {
-		applied, known := settings.AppliedIn(state)
-		isConfigured := slices.ContainsFunc(f.kind.Table.Groups, func(g *settings.Group) bool { return g.Has(slot) && applied.Has(g.PathOf(slot)) })
-		if slices.Contains(known, slot) && !isConfigured && !slices.Contains(f.Inspection.Config.PendingDestroy, slot) {
-			state.Values[settings.AppliedName] = applied.Value(slices.DeleteFunc(known, func(each string) bool { return each == slot }))
-		}
-	}
 }
 
 // outgoingDevices returns the entries of the devices attribute for a guest's own outgoing volumes.

@@ -52,11 +52,12 @@ func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, kno
 }
 
 func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) error {
+	known = slices.Concat(known, config.PendingDestroy) // PVE deletes these volumes at the next stop anyway.
 	var detaching []string
 	for _, slot := range k.DetachedByAStop(config) {
 		volid := codec.VolumeIn(config.Get(slot))
 		if config.Wanted(slot) == "" {
-			known = append(slices.Clip(known), slot) // Its volume is reported as a detached one.
+			known = append(known, slot) // Its volume is reported as a detached one.
 		}
 		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(known, volid) {
 			detaching = append(detaching, slot+UntilReboot+"="+volid)

@@ -71,3 +71,55 @@ func TestKeptMountPointHasAPendingVolume(t *testing.T) {
 		{Before: []act{{Do: "stop", On: ct}, {Do: "start", On: ct}}, Edits: reinstall, Want: succeeded},
 	}})
 }
+
+// lender returns a step that creates container 20001 with a volume for others to mount.
+func lender(storage string) step {
+	const ct = "proxmox_container.d"
+	return step{Edits: []edit{
+		{Of: ct, Value: container("d")},
+		set(ct, "power", "stopped"),
+		{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":2,"storage":"` + storage + `"}`},
+	}, Want: succeeded}
+}
+
+func TestKeptMountPointHasAnotherGuestsVolumeUntilAReboot(t *testing.T) {
+	const ct = "proxmox_container.c"
+	own := func(slot string) edit {
+		return edit{Of: ct, Path: "mount_points." + slot, Value: `{"backup":true,"path":"/own","size_gib":2}`}
+	}
+	lent := func(slot string) edit {
+		return edit{Of: ct, Path: "mount_points." + slot, Value: `{"backup":true,"path":"/lent","volume":"local-thick:vm-20001-disk-1"}`}
+	}
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		lender("local-thick"),
+		{Edits: []edit{{Of: ct, Value: container("c")}, lent("mp0"), own("mp1"), set(ct, "reinstall.trigger", "first")}, Want: succeeded},
+		{
+			Before: []act{{Do: "swap", On: ct, Slot: "mp1", To: "mp0"}},
+			Edits:  []edit{own("mp0"), lent("mp1"), {Of: ct, Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"v1"}`}},
+			Want:   refused + "Cannot keep mp0 in a reinstall: it has a pending volume change",
+		},
+		{
+			Before: []act{{Do: "stop", On: ct}, {Do: "start", On: ct}},
+			Edits:  []edit{own("mp0"), lent("mp1"), {Of: ct, Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"v1"}`}},
+			Want:   succeeded,
+		},
+		{Edits: []edit{{Of: ct}}, Want: succeeded},
+	}})
+}
+
+func TestOptionOfAnotherGuestsVolumeThatCannotBeReplicated(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		lender("local-lvm"),
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			set(ct, "power", "stopped"),
+			{Of: ct, Path: "replication", Value: `{"pve3":{}}`},
+			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","volume":"local-lvm:vm-20001-disk-0"}`},
+		}, Want: succeeded},
+		{Edits: []edit{set(ct, "description", "other")}, Want: succeeded},
+		{Edits: []edit{set(ct, "mount_points.mp0.backup", false)}, Want: refused + "Volumes on local-lvm cannot be replicated"},
+		{Edits: []edit{set(ct, "mount_points.mp0.backup", false), set(ct, "mount_points.mp0.replicate", false)}, Want: succeeded},
+		{Edits: []edit{{Of: ct}}, Want: succeeded},
+	}})
+}

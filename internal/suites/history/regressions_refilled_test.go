@@ -121,13 +121,37 @@ func TestSlotIsFreeAfterItsPendingDeletion(t *testing.T) {
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
 
+// pendingDeletion returns the steps after which a running VM is to delete sata1 at its next stop.
+func pendingDeletion() []step {
+	return []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"sata1":{"on_removal":"destroy","size_gib":1}}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks"}}, Want: succeeded},
+	}
+}
+
 func TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept(t *testing.T) {
 	const vm = "proxmox_vm.a"
-	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
-		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"disks":{"sata1":{"on_removal":"destroy","size_gib":1}}}`}}, Want: succeeded},
-		{Edits: []edit{{Of: vm, Path: "disks"}}, Want: succeeded},
-		{Before: []act{{Do: "stop", On: vm}, {Do: "add a disk", On: vm, Slot: "sata1"}}, Want: succeeded},
-	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+	for name, ending := range map[string]step{
+		"operator stops":   {Before: []act{{Do: "stop", On: vm}}, Want: succeeded},
+		"apply stops":      {Edits: []edit{set(vm, "power", "stopped")}, Want: succeeded},
+		"apply reboots":    {Edits: []edit{set(vm, "reboot", "auto")}, Want: succeeded},
+		"no refresh of it": {Before: []act{{Do: "stop", On: vm}}, NoRefresh: true, Edits: []edit{set(vm, "description", "b")}, Want: succeeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			refill := step{Before: []act{{Do: "add a disk", On: vm, Slot: "sata1"}}, Want: succeeded}
+			replay(t, history{
+				Version: "9.2", Storage: "local-lvm", Steps: append(pendingDeletion(), ending, refill),
+				Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"},
+			})
+		})
+	}
+}
+
+func TestPendingDeletionBlocksNoDestroy(t *testing.T) {
+	for _, noRefresh := range []bool{false, true} {
+		destroy := step{NoRefresh: noRefresh, Edits: []edit{{Of: "proxmox_vm.a"}}, Want: succeeded}
+		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: append(pendingDeletion(), destroy)})
+	}
 }
 
 func TestDiskOfABackupGoesWithTheRestoredVM(t *testing.T) {

@@ -106,8 +106,8 @@ var mutants = []mutant{
 	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
 		{"engine/guestapply/failed.go", "a.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
-	{name: "slot-stays-claimed-after-its-pending-deletion", edits: []edit{
-		{"engine/guests/outgoing.go", "!isConfigured", "OLD && !PLANTED"},
+	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
+		{"engine/guestapply/save.go", "return a.Latest != nil", "OLD && !PLANTED"},
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if a.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},

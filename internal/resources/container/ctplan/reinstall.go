@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -163,11 +164,24 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
 			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
+	checkPendingKept(c, f, config)
 	checkUnmanagedVolumes(c, config, &f.Diagnostics)
 	checkSnapshots(ctx, c, f, config)
 	checkRawLines(ctx, c, f)
 	checkUnmanagedHA(ctx, c, f)
 	checkACL(ctx, c, f)
+}
+
+// checkPendingKept rejects keeping a slot that a pending change gives another volume. The plan shows that one, but
+// the reinstall would keep the present one.
+func checkPendingKept(c *guestplan.Change, f *guestplan.Findings, config *guestconfig.Config) {
+	for _, slot := range ctmodel.KeptSlots(c.Plan) {
+		if guests.IsOutgoing(config, slot) && guests.IsIncoming(config, slot) {
+			f.AddAttributeError(settings.At("reinstall").AtName("keep"), "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
+				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, or revert the pending change in Proxmox VE.",
+					codec.VolumeIn(config.Get(slot)), codec.VolumeIn(config.Wanted(slot))))
+		}
+	}
 }
 
 // checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
@@ -277,8 +291,8 @@ func checkByID(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkKept rejects entries of reinstall.keep that do not exist, that a pending change gives another volume, or
-// whose configured volume ID would change.
+// checkKept rejects entries of reinstall.keep that do not exist, or whose configured volume ID
+// would change.
 func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At("reinstall").AtName("keep")
 	configured := c.Config.MountPoints()
@@ -289,10 +303,6 @@ func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 			rejectUnlistedKept(slot, &f.Diagnostics)
 		case deviceOf(c, slot) == "":
 			rejectMissingKept(slot, &f.Diagnostics)
-		case c.Outgoing()[slot] != "":
-			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
-				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, or revert the pending change in Proxmox VE.",
-					c.Outgoing()[slot], codec.VolumeIn(deviceOf(c, slot))))
 		case codec.IsForeign(codec.VolumeIn(deviceOf(c, slot)), c.State.VMID()):
 		case codec.ParseMount(deviceOf(c, slot)).IsDirectorySubvolume():
 			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
