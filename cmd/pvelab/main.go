@@ -19,6 +19,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"terraform-provider-proxmox/pvelab"
@@ -173,6 +174,11 @@ func variablesOf(lab *pvelab.Lab, options pvelab.Options, ca string) []variable 
 	export("PVELAB_LEAST_TOKEN_ID", leastID)
 	export("PVELAB_LEAST_TOKEN_SECRET", leastSecret)
 	export("PVELAB_ROOT_PASSWORD", lab.RootPassword())
+	var others []string
+	for _, node := range options.Nodes[1:] {
+		others = append(others, lab.NodeURL(node))
+	}
+	export("PVELAB_OTHER_ENDPOINTS", strings.Join(others, ","))
 	export("PVELAB_ADMIN_URL", lab.AdminURL())
 	export("PVELAB_ADMIN_TOKEN", lab.AdminToken())
 	return variables

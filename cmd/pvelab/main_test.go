@@ -11,10 +11,13 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"terraform-provider-proxmox/pvelab"
 )
 
 // syncBuffer collects the program's output and is safe for concurrent use.
@@ -113,6 +116,24 @@ func TestPrintedVariablesReachTheLab(t *testing.T) {
 	}
 	if _, err := os.Stat(v["PROXMOX_CA_FILE"]); !os.IsNotExist(err) {
 		t.Errorf("the CA file was not removed: %v", err)
+	}
+}
+
+func TestOtherEndpointsAreTheNodesAfterTheFirst(t *testing.T) {
+	t.Parallel()
+	options, _, err := parse([]string{"--listen", "127.0.0.1:0", "--nodes", "3"}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = withLab(options, func(lab *pvelab.Lab, variables []variable) error {
+		want := variable{"PVELAB_OTHER_ENDPOINTS", lab.NodeURL("pve2") + "," + lab.NodeURL("pve3")}
+		if !slices.Contains(variables, want) {
+			t.Errorf("%s is not %s", want.name, want.value)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
