@@ -95,6 +95,7 @@ func (d *Draft) planRemovals() {
 		return
 	}
 	var detached []string
+	wayBack := ""
 	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
 	for _, r := range d.Removals() {
 		volid := d.OwnVolume(r.Slot)
@@ -114,12 +115,15 @@ func (d *Draft) planRemovals() {
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
 		default:
 			detached = append(detached, r.Slot+" ("+volid+")")
+			if guestconfig.DiskSlots.Has(r.Slot) {
+				wayBack = ", unless you set attach to the volume's ID"
+			}
 		}
 	}
 	if len(detached) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
 		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
-			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
-				`on_destroy = { unknown_disks = "destroy" }. %s`, d.Kind.Describe(d.State), strings.Join(detached, ", "), remedy))
+			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one%s. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
+				`on_destroy = { unknown_disks = "destroy" }. %s`, d.Kind.Describe(d.State), strings.Join(detached, ", "), wayBack, remedy))
 	}
 }
 
