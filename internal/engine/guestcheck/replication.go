@@ -94,7 +94,7 @@ func isExcluded(device predict.Value) predict.Fact {
 // its volume to replicate.
 func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) bool {
 	name, at := device.Storage(), replicatedAt(c, slot)
-	storage, isListed := storages.Lookup(name)
+	storage, _ := storages.Lookup(name)
 	switch isOwn := c.After().Owns(slot, device) || slot == failover.SourceKey; {
 	case isExcluded(device) == predict.Maybe, device.Volume() == "":
 	case strings.HasPrefix(device.Volume(), "/"):
@@ -108,16 +108,22 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 			fmt.Sprintf("Proxmox VE would fail the %s's whole replication job. Set replicate = false for it.", c.Kind))
 	case !isOwn:
 		return false
-	case !isListed, storage.Features().Replicates: // Or that is not known.
-	case !bool(storage.Shared):
+	case failsReplication(storages, name):
 		f.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", name),
 			fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
 				"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type))
 		f.Halt()
-	default:
-		return false // Replication skips a shared storage, which all nodes can reach.
+	case bool(storage.Shared) && !storage.Features().Replicates:
+		return false
 	}
 	return true
+}
+
+// failsReplication reports whether a storage is known to have volumes that PVE neither replicates nor skips. It
+// skips those on a shared storage, which all nodes can reach.
+func failsReplication(storages proxmox.NodeStorages, name string) bool {
+	storage, isListed := storages.Lookup(name)
+	return isListed && !bool(storage.Shared) && !storage.Features().Replicates
 }
 
 // checkForeignWrite rejects attaching another guest's volume that cannot be replicated to a replicated guest, or
@@ -125,8 +131,7 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 func checkForeignWrite(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) {
 	had := c.Before().Wanted.Get(slot)
 	isWritten := had.Volume() != device.Volume() || device.HasOtherOptions(had)
-	storage, isListed := storages.Lookup(device.Storage())
-	isRefused := isListed && !bool(storage.Shared) && !storage.Features().Replicates && isExcluded(device) == predict.No
+	isRefused := failsReplication(storages, device.Storage()) && isExcluded(device) == predict.No
 	if isWritten && isRefused && codec.IsForeign(device.Volume(), c.State.VMID()) {
 		f.AddAttributeError(replicatedAt(c, slot), fmt.Sprintf("Volumes on %s cannot be replicated", device.Storage()),
 			fmt.Sprintf("Proxmox VE does not attach or change such a volume in a replicated %s, even if it belongs to another guest. Set replicate = false for %s.", c.Kind, slot))
@@ -184,8 +189,7 @@ func isOldDisk(c *guestplan.Change, slot string) bool {
 // that fails without the plan too, so that the guest can still be repaired.
 func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, v unusedVolume) bool {
 	name := codec.Disk{Volume: v.volid}.Storage()
-	storage, isListed := storages.Lookup(name)
-	if isListed && !bool(storage.Shared) && !storage.Features().Replicates {
+	if failsReplication(storages, name) {
 		report := f.AddAttributeError
 		if v.predatesPlan {
 			report = f.AddAttributeWarning
@@ -194,6 +198,7 @@ func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages 
 			fmt.Sprintf("%s would have %s (%s) as an unused volume, which fails its whole replication job: Proxmox VE replicates only volumes on ZFS, "+
 				"and replicate = false applies only to attached ones. %s", c.Kind.Describe(c.State), v.slot, v.volid, v.remedy))
 	}
+	storage, _ := storages.Lookup(name)
 	return !bool(storage.Shared)
 }
 

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -99,6 +100,15 @@ func (c *Change) OwnVolume(slot string) string {
 		return ""
 	}
 	return codec.VolumeIn(c.Device(slot))
+}
+
+// ListedSize returns the size that the storage lists for one of the guest's volumes, or nil.
+func (c *Change) ListedSize(ctx context.Context, f *Findings, volid string) *codec.Size {
+	listed, err := lifecycle.LookUpVolume(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}, volid)
+	if f.CouldNotCheck("the size of "+volid, err) || listed.Size == 0 {
+		return nil
+	}
+	return &listed.Size
 }
 
 // planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the

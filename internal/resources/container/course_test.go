@@ -261,7 +261,7 @@ func TestDeletedContainerLeavesState(t *testing.T) {
 	apply(t, guest, placed(object{"node": "pve1", "power": "stopped"}))
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/lxc/20000", nil))
 	lab.NextRun(t)
-	guest.Refresh(t).Warnings().WantContains(t, "is gone")
+	guest.Refresh(t).Warnings().WantContains(t, "is gone", "unless restore_from names a backup")
 	if guest.State != nil {
 		t.Errorf("state is %v, want the container removed from it", guest.State)
 	}

@@ -105,8 +105,8 @@ func TestSeedOfAVMThatIsGone(t *testing.T) {
 			if test.after != nil {
 				test.after(t, d, volid)
 			}
-			if said := d.Refresh(t).String(); !strings.Contains(said, "no longer exists") || strings.Contains(said, volid) != test.kept {
-				t.Errorf("want the refresh to report the deleted VM, and its seed only if the VM stays in the state, got %s", said)
+			if said := d.Refresh(t).String(); !strings.Contains(said, "no longer exists") || !strings.Contains(said, "restore_from") || strings.Contains(said, volid) != test.kept {
+				t.Errorf("want the refresh to report the deleted VM with restore_from, and its seed only if the VM stays in the state, got %s", said)
 			}
 			if kept := d.State != nil; kept != test.kept {
 				t.Fatalf("in the state: %t, want %t", kept, test.kept)

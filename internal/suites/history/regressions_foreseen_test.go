@@ -123,3 +123,21 @@ func TestOptionOfAnotherGuestsVolumeThatCannotBeReplicated(t *testing.T) {
 		{Edits: []edit{{Of: ct}}, Want: succeeded},
 	}})
 }
+
+func TestOptionOfAHeldVolumeThatCannotBeReplicated(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-lvm"}`},
+			{Of: vm, Value: `{"name":"a","template":9000}`},
+			set(vm, "power", "stopped"),
+			{Of: vm, Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+		}, Want: succeeded},
+		{
+			Before: []act{{Do: "replicate", On: vm, To: "pve3"}},
+			Edits:  []edit{set(vm, "disks.scsi3.backup", false)},
+			Want:   refused + "Volumes on local-lvm cannot be replicated",
+		},
+		{Edits: []edit{set(vm, "disks.scsi3.backup", false), set(vm, "disks.scsi3.replicate", false)}, Want: succeeded},
+	}})
+}

@@ -16,8 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
-	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -238,7 +236,7 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		prior := ctmodel.VolumeValues(c.State, "size_gib")[slot]
 		stops := !c.KeepsRunning() || c.Decided.StopsToMove // Otherwise a size for a pending volume is rejected anyway.
 		if stops && actual.Size == nil && settings.IsKnown(want) && c.OwnVolume(slot) != "" && c.Before().IsIncoming(slot) {
-			actual.Size = listedSize(ctx, c, f, actual.Volume)
+			actual.Size = c.ListedSize(ctx, f, actual.Volume) // PVE writes the size of a pending mount point only when it takes effect.
 		}
 		switch {
 		case codec.RequestsVolume(deviceOf(c, slot)) && keepsVolume(c, slot) && settings.IsKnown(want) && !want.Equal(prior):
@@ -253,14 +251,4 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 					actual.Size, size, settings.InGiB(*actual.Size)))
 		}
 	}
-}
-
-// listedSize returns the size that a volume's storage lists, or nil. PVE writes the size of a pending mount point
-// only when it takes effect.
-func listedSize(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) *codec.Size {
-	listed, err := lifecycle.LookUpVolume(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}, volid)
-	if f.CouldNotCheck("the size of "+volid, err) || listed.Size == 0 {
-		return nil
-	}
-	return &listed.Size
 }

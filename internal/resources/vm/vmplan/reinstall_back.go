@@ -3,12 +3,9 @@ package vmplan
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -32,12 +29,8 @@ func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 		if old == "" || !settings.IsKnown(disk["size_gib"]) {
 			continue
 		}
-		listed, err := c.Client.Storage.VolumesOf(ctx, c.State.Node(), codec.Disk{Volume: old}.Storage(), c.Kind.Kind, c.State.VMID())
-		if f.CouldNotCheck("the size of "+old, err) {
-			continue
-		}
-		if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == old }); i >= 0 {
-			checkGrowth(c, f, settings.At("disks").AtMapKey(slot), slot, disk["size_gib"], codec.Size(listed[i].Size), old+", which the slot gets back, is")
+		if size := c.ListedSize(ctx, f, old); size != nil {
+			checkGrowth(c, f, settings.At("disks").AtMapKey(slot), slot, disk["size_gib"], *size, old+", which the slot gets back, is")
 		}
 	}
 }
