@@ -106,7 +106,7 @@ func (a *Apply) checkPower(ctx context.Context) error {
 func (a *Apply) neededPower() string {
 	movesOrDeletes := a.Moves() || len(a.Decided.DeletedSlots) > 0 || a.movesVolume()
 	switch {
-	case guests.Stops(a.Plan, a.State), a.Unprovisioned:
+	case guests.Stops(a.Plan, a.State), a.Unprovisioned && !a.Decided.UndoesReinstall:
 		return ""
 	case a.Decided.StopsToMove:
 		return guests.PowerRunning

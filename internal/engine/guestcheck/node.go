@@ -76,6 +76,9 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	switch {
 	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
 		return
+	case apierrors.IsNotFound(err) && c.IsLost():
+		f.AddAttributeError(here, "Cannot migrate "+c.Kind.Describe(c.State)+": it does not exist until its reinstall is finished",
+			fmt.Sprintf("The reinstall creates it on %s, where its kept volumes are. First %s, and apply. You can migrate it in the apply after that.", from, c.HowToStay()))
 	case apierrors.IsNotFound(err) && c.HasLeft(ctx):
 		changed := &guests.ChangedError{Changes: []string{"it is no longer on " + from}}
 		changed.Report("migrate "+c.Kind.Describe(c.State), &f.Diagnostics)

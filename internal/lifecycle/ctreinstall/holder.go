@@ -21,7 +21,7 @@ func keepsLine(guest proxmox.Guest, running bool) string {
 }
 
 // keepsVolumesOf reports whether a description belongs to a holder of the guest's volumes, and whether
-// the guest was running when the holder was created.
+// the guest was running before the reinstall stopped it.
 func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) {
 	for _, keeps := range records.KeepsIn(description) {
 		if keeps.UID == guest.UID && keeps.VMID == guest.VMID {
@@ -162,6 +162,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
 			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
+			r.recordsStopped = !holder.WasRunning
 			continue
 		}
 		if len(holder.Slots) > 0 {
@@ -174,6 +175,19 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// fetchHolder migrates the holder to a container that has left its node, because PVE reassigns volumes only
+// within a node.
+func (r *reinstallation) fetchHolder(ctx context.Context) error {
+	if r.holder.VMID == 0 || r.holder.Node == r.guest.Node {
+		return nil
+	}
+	if _, err := lifecycle.Migrate(ctx, r.c, r.holder, nil, r.guest.Node, "", r.spec.Power); err != nil {
+		return fmt.Errorf("the temporary %s has to be on the container's node. Migrate one of them in Proxmox VE, and apply again: %w", r.holder, err)
+	}
+	r.holder.Node = r.guest.Node
 	return nil
 }
 
@@ -209,6 +223,27 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 	_, err = r.c.Complete(ctx, r.holder, nil)
 	r.holdsAccess = err == nil
 	return err
+}
+
+// recordRunning corrects the holder's record if the container has been started since an earlier run wrote it.
+func (r *reinstallation) recordRunning(ctx context.Context) error {
+	if !r.wasRunning || !r.recordsStopped {
+		return nil
+	}
+	_, err := lifecycle.Configure(ctx, r.c, r.holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		lines := strings.Split(config.Description(), "\n")
+		i := slices.Index(lines, keepsLine(r.guest, false))
+		if i < 0 {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		lines[i] = keepsLine(r.guest, true)
+		return proxmox.ConfigUpdate{Set: map[string]string{"description": strings.Join(lines, "\n")}}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot record in the temporary %s that the container is running: %w", r.holder, err)
+	}
+	r.recordsStopped = false
+	return nil
 }
 
 // restoreAccess copies the firewall and the ACL from the holder to the new container.

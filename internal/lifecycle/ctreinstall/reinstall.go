@@ -91,6 +91,8 @@ type reinstallation struct {
 	created       lifecycle.Created
 	// wasRunning reports whether the container was running when the reinstall started.
 	wasRunning bool
+	// recordsStopped is set while an earlier run's holder says that the container was not running.
+	recordsStopped bool
 	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
 	holdsAccess bool
 	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
@@ -181,7 +183,13 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	marker, _ := config.Marker()
 	toRun := marker.Creating && !marker.Stopped // It has not been started yet.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
+	if err := r.fetchHolder(ctx); err != nil {
+		return err
+	}
 	if err := r.prepareHolder(ctx, marker); err != nil {
+		return err
+	}
+	if err := r.recordRunning(ctx); err != nil {
 		return err
 	}
 	if err := r.tag(ctx, r.holder); err != nil {
@@ -332,6 +340,9 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
 		r.created.Own = nil // The moves below make this permission stale.
+		if err := r.fetchHolder(ctx); err != nil {
+			return err
+		}
 		if err := r.restoreAccess(ctx); err != nil {
 			return err
 		}

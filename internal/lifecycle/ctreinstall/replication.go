@@ -37,13 +37,18 @@ func (r *reinstallation) stopReplicas(ctx context.Context) error {
 	return lifecycle.StopReplicating(ctx, r.c, r.guest, targets, targets)
 }
 
-// restoreReplicas recreates the jobs recorded in the holder.
+// restoreReplicas recreates the jobs recorded in the holder. PVE reverses a job whose container migrates to its
+// target, and the job keeps its number.
 func (r *reinstallation) restoreReplicas(ctx context.Context) error {
 	for _, job := range r.replicas {
 		err := lifecycle.ChangeJobs(ctx, r.c, &r.guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			if slices.ContainsFunc(all, func(has proxmox.ReplicationJob) bool {
-				return int(has.Guest) == r.guest.VMID && has.Target == job.Target
+				return int(has.Guest) == r.guest.VMID && (has.Target == job.Target || has.Number() == job.Number)
 			}) {
+				return nil
+			}
+			if job.Target == own.Node() {
+				r.created.Warnings = append(r.created.Warnings, fmt.Sprintf("the replication job to %s was not recreated, because the container is on that node now", job.Target))
 				return nil
 			}
 			return r.c.Replication.Create(ctx, own, job.Number, job.Target, proxmox.ConfigUpdate{Set: job.Settings})

@@ -39,18 +39,33 @@ func hasItsVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 // errUndoTooLate reports that the old container of a reinstall has gone since the plan.
 var errUndoTooLate = errors.New("the old container has been destroyed since the plan, in whole or in part: plan again")
 
-// UndoReinstall gives the volumes in a holder back to the old container, recreates its replication
-// jobs, and destroys the holder. If start is set, it starts a container that was running before. It
-// can be repeated after any error.
-func UndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
+// BeginUndo gives the volumes in a holder back to the old container, and recreates its replication jobs.
+// [FinishUndo] follows it. Both can be repeated after any error.
+func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, o lifecycle.PowerOptions) (warnings []string, _ error) {
 	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
-	if err := r.undo(ctx, holder.Slots, start && holder.WasRunning); err != nil {
+	err := r.undo(ctx, holder.Slots)
+	return r.created.Warnings, undoError(guest, err)
+}
+
+// FinishUndo destroys the holder. If start is set, it first starts a container that was running before, which
+// only the holder records.
+func FinishUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
+	if start && holder.WasRunning {
+		if _, err := lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, o); err != nil {
+			return undoError(guest, err)
+		}
+	}
+	return undoError(guest, destroyEmpty(ctx, c, holder.Guest))
+}
+
+func undoError(guest proxmox.Guest, err error) error {
+	if err != nil {
 		return fmt.Errorf("undo the reinstall of %s: %w", guest, err)
 	}
 	return nil
 }
 
-func (r *reinstallation) undo(ctx context.Context, held []string, start bool) error {
+func (r *reinstallation) undo(ctx context.Context, held []string) error {
 	// After a killed run, PVE may still be destroying the container.
 	if _, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node); err != nil {
 		return err
@@ -62,18 +77,12 @@ func (r *reinstallation) undo(ctx context.Context, held []string, start bool) er
 		return errUndoTooLate
 	}
 	for _, slot := range held {
+		if err := r.fetchHolder(ctx); err != nil {
+			return err
+		}
 		if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
 			return err
 		}
 	}
-	if err := r.restoreReplicas(ctx); err != nil {
-		return err
-	}
-	// Only the holder records that the container was running.
-	if start {
-		if _, err := lifecycle.Power(ctx, r.c, r.guest, nil, lifecycle.PowerRunning, r.spec.Power); err != nil {
-			return err
-		}
-	}
-	return r.destroyHolder(ctx)
+	return r.restoreReplicas(ctx)
 }

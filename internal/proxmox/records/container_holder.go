@@ -25,7 +25,7 @@ func valuesOf(description, key string) iter.Seq[string] {
 type Keeps struct {
 	UID  string
 	VMID int
-	// Running is set if the container was running when the holder was created.
+	// Running is set if the container was running before the reinstall stopped it.
 	Running bool
 }
 

@@ -2,23 +2,62 @@ package container
 
 import (
 	"context"
+	"errors"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// undoReinstall restores the old container, and applies the rest of the plan as in any update.
+// undoReinstall restores the old container, and applies the rest of the plan as in any update. A container that
+// the plan showed as stopped is changed before it starts, and starts even if a change fails.
 func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
-	mayStart := a.Plan.Power() != guests.PowerStopped
 	for _, holder := range holders {
-		if err := ctreinstall.UndoReinstall(ctx, a.Client, a.Guest, holder, mayStart, a.PowerOptions(ctx)); err != nil {
+		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.PowerOptions(ctx))
+		for _, warning := range warnings {
+			a.Diags.AddWarning("The reinstall was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	a.TakePermission() // Its configuration lacks the volumes that have come back.
+	a.Unprovisioned = false
+	if guests.WasSeenUp(a.State) {
+		if err := a.finishUndo(ctx, holders); err != nil {
+			return err
+		}
+		return a.change(ctx)
+	}
+	err := a.Prepare(ctx)
+	if err == nil {
+		err = a.configure(ctx)
+	}
+	if err != nil {
+		ctx, cancel := a.Afterwards(ctx)
+		defer cancel()
+		return errors.Join(err, a.finishUndo(ctx, holders))
+	}
+	if err := a.finishUndo(ctx, holders); err != nil {
+		return err
+	}
+	if _, err := a.BringUp(ctx); err != nil {
+		return err
+	}
+	return a.wait(ctx)
+}
+
+// finishUndo starts the container if it was running before the reinstall, and destroys its holders.
+func (a *containerApply) finishUndo(ctx context.Context, holders []ctreinstall.Holder) error {
+	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
+	for _, holder := range holders {
+		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.PowerOptions(ctx)); err != nil {
 			return err
 		}
 		if mayStart && holder.WasRunning {
 			a.RecordPower(lifecycle.PowerRunning)
 		}
 	}
-	a.Unprovisioned = false
-	return a.change(ctx)
+	return nil
 }

@@ -39,6 +39,7 @@ var remedies = []struct {
 	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`until its reinstall is finished.* configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
 	{regexp.MustCompile(`(?s)cannot migrate.*re-create the whole job`), func(r refusal) {
 		r.postponed = append(r.postponed, set(r.address, "node", r.block["node"]))
 		r.edit("node", r.guest.node)
