@@ -185,7 +185,7 @@ func (a *Apply) writtenVolumes() (slots []string) {
 func (a *Apply) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
 	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
-		return a.Latest != nil && (a.givesUp(slot) || slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == "")
+		return a.givesUp(slot) || a.Latest != nil && slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == ""
 	})
 	for _, g := range a.Kind.Table.Groups {
 		if g.Volume != nil {

@@ -163,3 +163,22 @@ func TestDiskOfABackupGoesWithTheRestoredVM(t *testing.T) {
 		{Edits: []edit{{Of: vm, Path: "restore_from"}}, Want: succeeded},
 	}})
 }
+
+func TestSlotIsGivenUpAlthoughTheLastWriteOfAReinstallFails(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+			set(ct, "reinstall.trigger", "first"),
+			set(ct, "power", "stopped"),
+		}, Want: succeeded},
+		{
+			Edits:    []edit{set(ct, "protection", true), set(ct, "reinstall.trigger", "v2"), {Of: ct, Path: "mount_points.mp1"}},
+			Troubles: []trouble{{Is: "a call fails", After: 4}},
+			Want:     succeeded,
+		},
+		{Edits: []edit{set(ct, "protection", false)}, Want: succeeded},
+		{Before: []act{{Do: "add a disk", On: ct, Slot: "mp1"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}
