@@ -129,7 +129,9 @@ func (r *run) deleteUnusedEntry(volid string) {
 		return
 	}
 	for _, slot := range r.unusedSlotsOf(volid) {
-		r.set(slot, Value{})
+		if !r.isUp || !r.isAlsoAttached(slot) {
+			r.set(slot, Value{})
+		}
 	}
 }
 

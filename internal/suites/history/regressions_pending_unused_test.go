@@ -30,3 +30,17 @@ func TestPendingLeftoverOverwritesNoDetachedDisk(t *testing.T) {
 func TestLeftoverCloudInitVolumeIsAttachedAsADisk(t *testing.T) {
 	replay(t, besidePendingLeftover(act{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused255", To: "scsi2"}))
 }
+
+func TestPendingUnusedEntryStaysWhenItsAttachedDiskIsWritten(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","on_destroy":{"unknown_disks":"destroy"},"power":"running","reboot":"auto","template":9000}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: vm, Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v3\n"}`}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Want:     failed + "Cannot update VM: volumes are left on the storage",
+		},
+		{Before: []act{{Do: "attach unused", On: vm, Slot: "unused255", To: "scsi2"}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "disks.scsi2", Value: `{"backup":false}`}}, Want: succeeded},
+	}})
+}
