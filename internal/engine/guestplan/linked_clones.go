@@ -57,7 +57,8 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags 
 		diags.AddWarning("The template has linked clones, which must be destroyed first",
 			fmt.Sprintf("Template %d has linked clones, which must be destroyed first:\n", vmid)+
 				strings.Join(managed, "\n")+"\n\nThe apply fails unless it replaces or destroys all of them. "+
-				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template. "+
+				"If the clones set the reinstall attribute, set lifecycle { create_before_destroy = true } on the template, "+
+				"or reinstall them in an earlier apply that keeps the template. "+
 				"A disk that a reinstall keeps stays linked until it is moved to another storage.")
 	}
 }

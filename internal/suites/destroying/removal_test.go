@@ -198,7 +198,7 @@ func TestPendingDetachBlocksADestroyBeforeTheStop(t *testing.T) {
 				steps = append(steps, step{Config: with(d.config, object{"reinstall": object{"trigger": "b"}})})
 			}
 			for _, s := range steps {
-				r.Run(t, s).Planning.Errors().WantContains(t, d.first+"_until_reboot="+volid, "unknown_disks")
+				r.Run(t, s).Planning.Errors().WantContains(t, d.first+"_until_reboot="+volid, "stopped or rebooted", "unknown_disks")
 			}
 			run(t, r, step{Config: with(d.config, object{"on_destroy": object{"unknown_disks": "destroy"}})})
 			run(t, r, step{})

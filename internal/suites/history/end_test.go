@@ -128,7 +128,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			isLent := g.kind == "lxc" && isDisk(slot, g.config[slot]) && strings.Contains(volid, fmt.Sprintf("-%d-disk", namesake))
 			if isLent && failedToStart(errors, g) { // A VM's disk has no file system to mount, and may be on another node.
 				do(g, "take the lent disk from", func(o operator) error {
-					_ = o.call("PUT", "/cluster/ha/resources/ct:"+strconv.Itoa(g.vmid), params{"state": "disabled"}) // It may have no HA.
+					_ = o.call("PUT", g.service(), params{"state": "disabled"}) // It may have no HA.
 					o.settle()
 					return o.configure(params{"protection": "0", "delete": slot})
 				})
@@ -181,7 +181,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if strings.Contains(errors, "qm cloudinit update") {
 			do(g, "regenerate the cloud-init drive of", func(o operator) error { return o.do("PUT", "/cloudinit", nil) })
 		}
-		service := "/cluster/ha/resources/" + map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
+		service := g.service()
 		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
 			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", service, nil) })
 		}
@@ -290,6 +290,12 @@ func (o operator) deleteDisk(slot string) error {
 	if o.guest.running {
 		_ = o.do("POST", "/status/stop", nil)
 		o.settle()
+		if o.read(o.guest.path()+"/status/current", nil)["status"] != "stopped" { // HA has given up on it.
+			_ = o.call("PUT", o.guest.service(), params{"state": "disabled"})
+			o.settle()
+			_ = o.do("POST", "/status/stop", nil)
+			o.settle()
+		}
 	}
 	if storage, name, _ := strings.Cut(o.guest.config[slot], ":"); unusedSlot.MatchString(slot) && o.now.in(o.guest, slot).ID == "" {
 		// On some storages PVE removes the line only if it can delete a volume.

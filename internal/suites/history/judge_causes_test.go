@@ -113,10 +113,10 @@ func (c complaint) anyGuest(is func(*guest) bool) bool {
 
 func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
 
-// reinstalledClonesOf returns the addresses of a replaced template's linked clones that set reinstall, if its plan has
+// reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall, if its plan has
 // warned of them. As templates/resources/vm.details.md says, they need create_before_destroy, which no provider can see.
 func (w *world) reinstalledClonesOf(template said) (addresses []string) {
-	if template.Verb != protocol.Replace || !template.Planning.Contains("create_before_destroy") {
+	if isDestroyed := template.Verb == protocol.Replace || template.Verb == protocol.Delete; !isDestroyed || !template.Planning.Contains("create_before_destroy") {
 		return nil
 	}
 	base := fmt.Sprintf("base-%d-disk-", number(template.Before, "vmid"))
@@ -232,5 +232,14 @@ func (c complaint) hasCause() bool {
 	}
 	after := c.now.guestOf(c.state.values(c.address))
 	isUntouched := after == nil || c.guest != nil && maps.Equal(c.guest.config, after.config)
-	return c.Verb == protocol.Refused || c.plan.hasUnknown(c.address) && isUntouched
+	return c.Verb == protocol.Refused || (c.plan.hasUnknown(c.address) || c.clonesUnfinishedTemplate()) && isUntouched
+}
+
+// clonesUnfinishedTemplate reports whether a new guest's template is finished by the same run, so that the
+// plan could not read it.
+func (c complaint) clonesUnfinishedTemplate() bool {
+	return c.Verb == protocol.Create && slices.ContainsFunc(c.plan.config.dependencies(c.address), func(address string) bool {
+		template := c.plan.said(address)
+		return typeOf(address) == templateType && template.Before["provisioned"] == false
+	})
 }

@@ -23,6 +23,8 @@ type run struct {
 	before *truth
 	// drifted is set if the prior state was not the truth by then.
 	drifted bool
+	// meddledFrom and meddledTo delimit the [world.serviceChanges] that an operator has caused during the apply.
+	meddledFrom, meddledTo int
 }
 
 func (r *run) judge() {

@@ -96,6 +96,7 @@ func hasAttached(t *truth, disk int) bool {
 const (
 	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
 	migrationSource = "excuses: a migration could not delete its source"
+	noTemporaryVM   = "excuses: a failed creation left a volume, and its temporary VM could not be created"
 	leftDrive       = "excuses: a failed update left a cloud-init drive's volume, and the VM was destroyed next"
 	abandonedSeed   = "excuses: a seed was uploaded by a killed run, and then no longer wanted"
 	abandonedJob    = "excuses: a replication job was created by a killed run, and then no longer wanted"
@@ -140,6 +141,7 @@ func (r *run) findAbandonedSeeds() {
 // that it was to delete, unless a warning names it.
 func (r *run) checkLeftovers() {
 	output := r.plan.output()
+	r.excuseReplicatedSources(output)
 	left := r.now.orphans()
 	for _, g := range r.now.guests {
 		for _, slot := range g.unused() {
@@ -154,6 +156,8 @@ func (r *run) checkLeftovers() {
 		switch {
 		case !isNew && r.destroysOwnerOfLeftDrive(v):
 			r.excusable[at] = leftDrive
+		case isNew && r.failsToCreateOwnerOf(v):
+			r.excusable[at] = noTemporaryVM
 		case !isNew || !r.network.lockTimedOut:
 		case r.network.interrupted[v.VMID]:
 			r.excusable[at] = killedInMove
@@ -176,6 +180,27 @@ func (r *run) checkLeftovers() {
 			r.fail("a volume is orphaned", "%s %s", v.Node, v.ID)
 		}
 	}
+}
+
+// excuseReplicatedSources excuses the source that a replicated guest's migration could not delete, if an error
+// names it. The lab lists it as a replica, and as an orphan only once its guest is back on that node.
+func (r *run) excuseReplicatedSources(output protocol.Diagnostics) {
+	for _, v := range r.lab.Replicas() {
+		wasAttached := r.before.isAttached(find(r.before.volumes, v.Node, v.ID))
+		if r.network.lockTimedOut && r.network.migrated[v.VMID] && wasAttached && names(output.Errors().String(), v) {
+			r.excusable[placeOf(v)] = migrationSource
+		}
+	}
+}
+
+// failsToCreateOwnerOf reports whether the error of a creation names a leftover that got no temporary VM.
+func (r *run) failsToCreateOwnerOf(v pvelab.Volume) bool {
+	for _, each := range r.plan.output().Errors() {
+		if strings.HasPrefix(each.Summary, "Cannot create") && strings.Contains(each.Detail, "cannot create a temporary VM") && names(each.Detail, v) {
+			return true
+		}
+	}
+	return false
 }
 
 // destroysOwnerOfLeftDrive reports whether the run destroys a VM whose state has a cloud-init volume as a leftover.

@@ -109,7 +109,8 @@ func (r *run) checkReadyURL() {
 	var lastTurn time.Time
 	for i, change := range changes {
 		own := group[change.VMID]
-		if i < r.before.serviceChanges || own == nil || change.Running || !serves(changes[:i], change.VMID, change.Time) {
+		isByProvider := i >= r.before.serviceChanges && (i < r.meddledFrom || i >= r.meddledTo)
+		if !isByProvider || own == nil || change.Running || !serves(changes[:i], change.VMID, change.Time) {
 			continue
 		}
 		r.counts[turnsWithURL]++

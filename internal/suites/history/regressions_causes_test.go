@@ -95,3 +95,30 @@ func TestRevertBringsBackTheCloudInitDriveThatASeedHasDisplaced(t *testing.T) {
 		{Edits: first, Want: succeeded},
 	}})
 }
+
+const importedTemplate = `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`
+
+func TestTemplateIsRemovedWhileItsLinkedCloneIsReinstalled(t *testing.T) {
+	const vm, template = "proxmox_vm.a", "proxmox_template.t"
+	start := step{Edits: []edit{
+		{Of: template, Value: importedTemplate},
+		{Of: vm, Value: `{"name":"a","template":"${proxmox_template.t.vmid}","linked_clone":true,"reinstall":{"trigger":"first"}}`},
+	}, Want: succeeded}
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		start,
+		{Edits: []edit{set(vm, "template", 9000), {Of: template}}, Want: failed + "Cannot destroy VM"},
+		{Edits: []edit{set(vm, "template", 9000), {Of: template, Value: importedTemplate}}, Want: succeeded},
+		{Edits: []edit{{Of: template}}, Want: succeeded},
+	}})
+}
+
+func TestCloneOfAnUnfinishedTemplateIsCheckedInTheApply(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{{
+		Edits: []edit{
+			{Of: "proxmox_template.t", Value: importedTemplate},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":"${proxmox_template.t.vmid}","linked_clone":true,"replication":{"pve3":{}}}`},
+		},
+		Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+		Want:     failed + "Cannot use VM as a template",
+	}}, Obstacles: []outcome{failed + "Cannot replicate the guest: there is nothing to replicate"}})
+}

@@ -111,3 +111,18 @@ func TestRevertOfAFailedStartTakesTheGuestOutOfItsGroup(t *testing.T) {
 		}})
 	}
 }
+
+func TestUnknownMountPointOfAContainerInTheErrorStateOfHA(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "root_volume.storage", "local-lvm")}, Want: succeeded},
+		{Before: []act{{Do: "add a disk", On: ct, Slot: "mp1"}}, Want: succeeded},
+		{Edits: []edit{{Of: ct, Path: "ha", Value: "{}"}, set(ct, "reboot", "auto")}, Want: succeeded},
+		{
+			Edits:    []edit{set(ct, "root_volume.storage", "local-zfs")},
+			Troubles: []trouble{{Is: "a task fails"}},
+			Want:     failed + "Cannot update container: the storage is full",
+		},
+		{Edits: []edit{set(ct, "root_volume.storage", "local-lvm")}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}

@@ -139,5 +139,5 @@ func TestOptionOfAHeldVolumeThatCannotBeReplicated(t *testing.T) {
 			Want:   refused + "Volumes on local-lvm cannot be replicated",
 		},
 		{Edits: []edit{set(vm, "disks.scsi3.backup", false), set(vm, "disks.scsi3.replicate", false)}, Want: succeeded},
-	}})
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}})
 }

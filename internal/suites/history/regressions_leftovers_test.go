@@ -295,3 +295,11 @@ func TestTemporaryCloneGoesAfterItsVMWasDeleted(t *testing.T) {
 		},
 	}})
 }
+
+func TestFailedCloneGetsNoTemporaryVM(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{{
+		Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}},
+		Troubles: []trouble{{Is: "a task fails", After: 1}, {Is: "a storage's lock times out", After: 1}},
+		Want:     failed + "Cannot create VM: volumes are left on the storage",
+	}}})
+}

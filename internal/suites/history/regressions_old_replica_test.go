@@ -38,3 +38,21 @@ func TestMigrationAwayFromAnOldReplicaDeletesNothing(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it is under HA or replicated"}})
 }
+
+func TestReplicatedGuestReturnsToTheCopyThatAMigrationLeft(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			set(ct, "power", "stopped"),
+			set(ct, "node", "pve3"),
+			{Of: ct, Path: "replication", Value: `{"pve1":{}}`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{set(ct, "node", "pve2")},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     failed + "Cannot update container",
+		},
+		{Edits: []edit{set(ct, "node", "pve3")}, Want: succeeded},
+	}})
+}

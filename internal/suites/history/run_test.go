@@ -37,7 +37,7 @@ func TestHistories(t *testing.T) {
 	if first == 0 {
 		first = uint64(begun.UnixMicro())
 	}
-	counted, kinds := counts{killedInMove: 0, migrationSource: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, reroutedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
+	counted, kinds := counts{killedInMove: 0, migrationSource: 0, noTemporaryVM: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, reroutedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
 	predictedParts = &predictions.Tally{}
 	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -46,6 +46,11 @@ type guest struct {
 
 func (g *guest) path() string { return fmt.Sprintf("/nodes/%s/%s/%d", g.node, g.kind, g.vmid) }
 
+// service returns the API path of the guest's HA resource.
+func (g *guest) service() string {
+	return "/cluster/ha/resources/" + map[string]string{"qemu": "vm:", "lxc": "ct:"}[g.kind] + strconv.Itoa(g.vmid)
+}
+
 func (g *guest) name() string { return g.config["name"] + g.config["hostname"] }
 
 var marker = regexp.MustCompile(`terraform-proxmox-uid=([0-9a-f-]{36})/(\d+)`)

@@ -266,6 +266,7 @@ func (w *world) take(s step) (*plan, outcome) {
 	w.notePlan(p)
 	if m.to != nil {
 		r.before, r.drifted, w.stale = m.backdate(r.before), true, true
+		r.meddledFrom, r.meddledTo = m.from.serviceChanges, m.to.serviceChanges
 		r.noteConsent()
 		w.counts[meddled]++
 	} else if s.During.Do != "" {
