@@ -107,7 +107,7 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "a.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
 	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
-		{"engine/guestapply/save.go", "return a.Latest != nil", "OLD && !PLANTED"},
+		{"engine/guestapply/save.go", "a.givesUp(slot) || a.Latest != nil && slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == \"\"", "(OLD) && !PLANTED"},
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if a.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
