@@ -161,7 +161,7 @@ func (l *Lab) bootSystem(g *guest) {
 		g.run.image = maps.Clone(g.image)
 	}
 	g.run.host = orDefault(g.run.image["name"], g.name())
-	g.run.system = l.systemOf(g)
+	g.run.system, g.run.isUnbootable = l.systemOf(g), !l.findsSystem(g)
 	clear(g.run.execs)
 	l.bootSeed(g)
 }

@@ -297,7 +297,7 @@ func (s *guestSeed) addressesOf(n int, dev guestconf.NIC) []netip.Prefix {
 // bootSeed runs cloud-init on the seed of a booting guest, and writes cloud-init's result files for
 // the agent to read.
 func (l *Lab) bootSeed(g *guest) {
-	if l.withoutCloudInit[g.vmid] {
+	if l.withoutCloudInit[g.vmid] || g.run.isUnbootable {
 		g.run.image, g.run.seed = nil, nil
 		return
 	}

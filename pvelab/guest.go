@@ -68,6 +68,8 @@ type guestProcess struct {
 	execCount int
 	// system is the operating system that has booted.
 	system *guestSystem
+	// isUnbootable is set if the boot order has no system. Neither cloud-init nor the agent runs then.
+	isUnbootable bool
 	// lostNICs are the slots of the network devices that failed changes have left disconnected.
 	lostNICs []string
 	// links has how a container's interfaces work, once it was changed since its start. startedAs is its

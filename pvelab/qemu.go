@@ -204,7 +204,9 @@ func (l *Lab) isUp(g *guest) bool {
 }
 
 // agentResponds reports whether the guest's agent responds.
-func (l *Lab) agentResponds(g *guest) bool { return l.isUp(g) && g.run.agent && !l.isAgentMuted(g) }
+func (l *Lab) agentResponds(g *guest) bool {
+	return l.isUp(g) && g.run.agent && !g.run.isUnbootable && !l.isAgentMuted(g)
+}
 
 // untilUp returns the remaining boot time, in simulated time.
 func (l *Lab) untilUp(g *guest) time.Duration {

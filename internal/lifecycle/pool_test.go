@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// TestJoinPool checks that a guest joins a pool once, even if the response is lost.
-func TestJoinPool(t *testing.T) {
+// TestMoveToPool checks that a guest joins a pool once, even if the response is lost.
+func TestMoveToPool(t *testing.T) {
 	t.Parallel()
 	in := func(pool string) pvetest.Step {
 		return pvetest.On(pvetest.ListGuests).Data([]any{map[string]any{"type": "qemu", "vmid": 10000, "node": "pve1", "pool": pool}})
@@ -28,7 +28,7 @@ func TestJoinPool(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if err := JoinPool(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), "new"); (err != nil) != test.fails {
+			if err := MoveToPool(t.Context(), clienttest.Script(t, test.steps...), ourGuest(), "new"); (err != nil) != test.fails {
 				t.Error(err)
 			}
 		})

@@ -274,7 +274,7 @@ func exerciseJoinPool(ctx context.Context, s *subject) error {
 	if err := s.bench.admin.Call(ctx, http.MethodPost, "/pools", byhand.Params{"poolid": target}, nil); err != nil {
 		return err
 	}
-	if err := lifecycle.JoinPool(ctx, s.Client, guest, target); err != nil {
+	if err := lifecycle.MoveToPool(ctx, s.Client, guest, target); err != nil {
 		return err
 	}
 	if listed, _, err := s.View.Guest(ctx, s.vmid); err != nil || listed.Pool != target {

@@ -51,11 +51,20 @@ func (s *PoolService) Delete(ctx context.Context, id string) error {
 // Join moves a guest from its current pool, if any, to another. PVE rejects a guest that is already
 // a member. It needs Pool.Allocate on both pools and VM.Allocate on the guest.
 func (s *PoolService) Join(ctx context.Context, own *Owned, id string) error {
+	return s.changeMember(ctx, own, id, "allow-move")
+}
+
+// Leave takes a guest out of a pool. PVE rejects a guest that is no member.
+func (s *PoolService) Leave(ctx context.Context, own *Owned, id string) error {
+	return s.changeMember(ctx, own, id, "delete")
+}
+
+func (s *PoolService) changeMember(ctx context.Context, own *Owned, id, flag string) error {
 	granted, err := own.spend()
 	if err != nil {
 		return err
 	}
-	params := url.Values{"poolid": {id}, "vms": {strconv.Itoa(granted.vmid)}, "allow-move": {codec.FormatBool(true)}}
+	params := url.Values{"poolid": {id}, "vms": {strconv.Itoa(granted.vmid)}, flag: {codec.FormatBool(true)}}
 	defer s.c.View.dropPermissions()
 	defer s.c.View.dropGuest(granted.node, granted.vmid)
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, at("pools"), params, nil)

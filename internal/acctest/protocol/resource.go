@@ -100,6 +100,15 @@ func (r *Resource) SetPrivate(t *testing.T, key string, kept any) {
 	Must(t, err)
 }
 
+// Private returns the JSON of a key in the private state, or "".
+func (r *Resource) Private(t testing.TB, key string) string {
+	t.Helper()
+
+	all := map[string][]byte{}
+	Must(t, json.Unmarshal(r.private, &all))
+	return string(all[key])
+}
+
 // LosePrivate drops the private state, as the CLI does when the provider is killed during an
 // update.
 func (r *Resource) LosePrivate() { r.private = nil }

@@ -127,8 +127,9 @@ type Outcome struct {
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
 	stoppedWaiting bool
 	// journal has the calls with which the apply has changed the guest.
-	journal proxmox.Journal
-	turn    turn
+	journal  proxmox.Journal
+	turn     turn
+	heritage heritage
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -166,6 +167,9 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
 	a.Unprovisioned = !a.State.Provisioned()
+	a.heritage.record = guests.PrivateInheritance.Get(ctx, req.Private, diags)
+	a.heritage.isImported = guests.PrivateImported.Get(ctx, req.Private, diags) || r.Kind.WasImported(a.State)
+	a.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, diags) })
 	if a.Unprovisioned {
 		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
 		a.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.configuredVolumes())
@@ -298,8 +302,8 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		a.Guest = created.Guest
 	}
 	a.permission = created.Own
-	if created.Own != nil && !a.State.Exists() { // The source may have changed since it was read.
-		a.ExpectVolumesOf(created.Own.Config())
+	if created.Own != nil && !a.State.Exists() {
+		a.recordCopy(created.Own.Config())
 	}
 	if a.placements != nil {
 		a.placements.RecordCreated(a.Guest.VMID)
@@ -378,10 +382,8 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err := a.dropInherited(ctx); err != nil {
 		return nil, err
 	}
-	if pool := a.Plan.Pool(); a.State.Exists() && pool != "" && pool != a.State.Pool() {
-		if err := lifecycle.JoinPool(ctx, a.Client, a.Guest, pool); err != nil {
-			return nil, fmt.Errorf("move it to the pool %s: %w", pool, err)
-		}
+	if err := a.movePool(ctx); err != nil {
+		return nil, err
 	}
 	if a.Moves() {
 		if err := a.migrate(ctx, storage); err != nil {

@@ -43,8 +43,8 @@ func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 	return a.Plan.Text("description")
 }
 
-// ExpectVolumesOf records that the new guest gets the volumes of a template, container or backup.
-func (a *Apply) ExpectVolumesOf(source *guestconfig.Config) {
+// expectVolumesOf records that the new guest gets the volumes of a template, container or backup.
+func (a *Apply) expectVolumesOf(source *guestconfig.Config) {
 	a.creationSlots = a.creationSlots.With(a.Kind.Attached(guests.AllValues(source)))
 }
 

@@ -7,6 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/placement"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -63,3 +65,15 @@ func (a *Apply) place(ctx context.Context) (*placement.Guest, error) {
 
 // Pool returns the pool that a new guest is created in, or "".
 func (a *Apply) Pool() string { return guests.PoolOf(a.Plan, a.Defaults) }
+
+// movePool moves an existing guest to its planned pool, or out of every pool.
+func (a *Apply) movePool(ctx context.Context) error {
+	planned := a.Plan.Values[guests.PoolName]
+	if !a.State.Exists() || !settings.IsKnown(planned) || planned.Equal(a.State.Values[guests.PoolName]) {
+		return nil
+	}
+	if err := lifecycle.MoveToPool(ctx, a.Client, a.Guest, a.Plan.Pool()); err != nil {
+		return fmt.Errorf("move it to %s: %w", guests.DescribePool(a.Plan.Pool()), err)
+	}
+	return nil
+}

@@ -118,7 +118,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
-	a.ExpectVolumesOf(backup)
+	a.CopyFrom(backup)
 	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),

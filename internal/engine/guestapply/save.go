@@ -137,6 +137,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	guests.PrivateKeptFor.Drop(ctx, a.Private, a.Diags)
 	guests.PrivateRemoved.Drop(ctx, a.Private, a.Diags)
 	privateNamesake.SetOrDrop(ctx, a.Private, a.hasNamesake, a.Diags)
+	a.saveInheritance(ctx)
 	a.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }

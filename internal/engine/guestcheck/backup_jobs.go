@@ -30,8 +30,11 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		old, _, _ = c.Client.View.Guest(ctx, vmid) // Other checks report the error.
 	}
 	planned := proxmox.KnownGuest{
-		Resource: proxmox.Resource{VMID: vmid, Node: c.Plan.Node(), Pool: cmp.Or(c.Plan.Pool(), old.Pool)},
+		Resource: proxmox.Resource{VMID: vmid, Node: c.Plan.Node(), Pool: old.Pool},
 		Name:     c.Config.Text(c.Kind.NameAttribute),
+	}
+	if settings.IsKnown(c.Plan.Values[guests.PoolName]) {
+		planned.Pool = c.Plan.Pool()
 	}
 	if isNew {
 		planned.VMID, planned.Pool = c.Config.VMID(), guests.PoolOf(c.Config, c.Defaults)

@@ -1,9 +1,11 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -68,28 +70,36 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// Pool checks that the guest can join the planned pool, and that the token can still see
-// it there.
+// Pool checks that the guest can join the planned pool or leave its own, and that the token can still see
+// it afterwards.
 func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	here := settings.At("pool")
 	pool := c.Plan.Pool()
-	if c.Creates() || pool == "" || !c.Differs("pool") {
+	if c.Creates() || !settings.IsKnown(c.Plan.Values[guests.PoolName]) || !c.Differs(guests.PoolName) {
 		return
 	}
 	listed, ok, err := c.Client.View.Guest(ctx, c.State.VMID())
-	if f.CouldNotCheck("whether the guest can join its pool", err) || !ok || listed.Pool == pool {
+	if f.CouldNotCheck("whether the guest can change its pool", err) || !ok {
+		return
+	}
+	current := listed.Pool
+	if former := cmp.Or(c.State.Pool(), c.Defaults.Pool); pool+current == "" && former != "" && !c.Client.View.SeesPool(ctx, former) {
+		current = former // PVE hides a guest's pool from a token that cannot see that pool.
+	}
+	if current == pool {
 		return
 	}
 	checkPool(ctx, c, f)
-	pools := []string{pool}
-	if listed.Pool != "" {
-		pools = append(pools, listed.Pool)
-	}
-	if !Can(ctx, c, f, tfbase.Use{Capability: "pool.join", Action: "move the " + c.Kind.String() + " to another pool", Scope: privileges.Scope{"pool": pools}}) {
+	pools := slices.DeleteFunc([]string{pool, current}, func(name string) bool { return name == "" })
+	if !Can(ctx, c, f, tfbase.Use{Capability: "pool.join", Action: "change the pool of the " + c.Kind.String(), Scope: privileges.Scope{"pool": pools}}) {
 		return
 	}
 	granted, err := c.Client.View.Permissions(ctx)
-	if !f.CouldNotCheck("whether the token keeps its access in that pool", err) && !granted.Holds("/pool/"+pool, "VM.Audit") && !granted.Below("/vms", "VM.Audit") {
+	switch here := settings.At(guests.PoolName); {
+	case f.CouldNotCheck("whether the token keeps its access to the guest", err), granted.Below("/vms", "VM.Audit"):
+	case pool == "":
+		f.AddAttributeError(here, fmt.Sprintf("Cannot take the %s out of its pool: the token would lose access to it", c.Kind),
+			fmt.Sprintf("The token lacks VM.Audit on /vms, so it could not manage the %s outside a pool. Grant its role on /vms, or set pool to another pool.", c.Kind))
+	case !granted.Holds("/pool/"+pool, "VM.Audit"):
 		f.AddAttributeError(here, fmt.Sprintf("Cannot move the %s to that pool: the token would lose access to it", c.Kind),
 			fmt.Sprintf("The token lacks VM.Audit on /pool/%s, so it could not manage the %s there. Grant it, or choose another pool.", pool, c.Kind))
 	}

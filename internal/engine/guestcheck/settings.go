@@ -163,6 +163,11 @@ func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 	for _, removal := range c.KeptRemovals() {
 		removal.Warn(&f.Diagnostics, c.Kind.Describe(c.State))
 	}
+	if c.KeepsFormerPool() {
+		f.AddAttributeWarning(settings.At(guests.PoolName), "Removing pool does not move the guest",
+			fmt.Sprintf("%s stays in %s, which decides its permissions and backup jobs. A new guest would be in %s. To move it there, set pool = %q.",
+				c.Kind.Describe(c.State), guests.DescribePool(c.State.Pool()), guests.DescribePool(c.Defaults.Pool), c.Defaults.Pool))
+	}
 }
 
 // Protection rejects the changes of drives that PVE does not allow, if the guest stays protected.

@@ -38,6 +38,8 @@ type Draft struct {
 	offline []string
 	// mayReturn is the value of [guests.PrivateReturns].
 	mayReturn bool
+	// inheritance returns the value of [guests.PrivateInheritance], or nil. Only a plan with a deleted line decodes it.
+	inheritance func() *settings.Inheritance
 	// backup is the backup of a new guest, once a check has read it.
 	backup guests.BackupPlace
 	// loss is the guest that the plan replaces, if it can be destroyed.
@@ -68,6 +70,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
 	d.mayReturn = guests.PrivateReturns.Get(ctx, req.Private, d.Diags)
+	d.inheritance = func() *settings.Inheritance { return guests.PrivateInheritance.Get(ctx, req.Private, d.Diags) }
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil

@@ -3,27 +3,32 @@ package guestplan
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Origin is the template, container or backup that an existing guest would be copied from today.
+// Origin is the guest from before a line: what its record has or, for an unrecorded line, what its source has today.
 type Origin struct {
-	// IsNone is set for a guest that is created without one.
+	// IsNone is set for a guest that is created without a source.
 	IsNone bool
-	// Problem is a clause on why it cannot be read, or "".
+	// Source names the source for a message, if the values are not from the record.
+	Source string
+	// Problem is a clause on why the source is gone or not known, or "".
 	Problem string
 	// values is what a new guest would keep of it.
 	values map[string]string
 	// isOpen is set if it may be different by the time of the apply.
 	isOpen bool
+	// err is why a source that may still exist cannot be read.
+	err error
 }
 
 // has reports whether a new guest would inherit a device.
-func (o Origin) has(device settings.Omission) bool {
+func (o *Origin) has(device settings.Omission) bool {
 	value := o.values[device.Key]
 	if value == "" || device.Group.Slots == nil {
 		return value != ""
@@ -32,62 +37,91 @@ func (o Origin) has(device settings.Omission) bool {
 	return isOfGroup
 }
 
-// readOrigin reads the source of an existing guest. The clones of a template share the call.
-func (c *Change) readOrigin(ctx context.Context) Origin {
-	name := c.Kind.SourceAttribute
-	if guests.IsRestored(c.Config) || settings.IsNull(c.Plan.Values[name]) && guests.IsRestored(c.Plan) {
-		name = guestschema.RestoreFromName
+// origins finds the [Origin] of each deleted line of one plan.
+type origins struct {
+	c *Change
+	// record is nil for a guest without one.
+	record *settings.Inheritance
+	// recorded and lookedUp are nil until a line needs them.
+	recorded, lookedUp *Origin
+	// blocked are the lines whose result depends on a source that cannot be read.
+	blocked []settings.Omission
+}
+
+// of returns the origin of a line. It makes calls only for one that the record lacks.
+func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
+	r, unit := all.record, line.Unit()
+	// Deleting the entry of a device that stays is no request to unset its imported options.
+	if r == nil || r.Unrecorded[unit] || r.Repeated[unit] && !all.c.Stays(line.Key) {
+		if all.lookedUp == nil {
+			all.lookedUp = all.c.lookUpOrigin(ctx)
+		}
+		return all.lookedUp
 	}
-	planned := c.Plan.Values[name]
-	switch {
-	case settings.IsNull(planned):
-		return Origin{IsNone: true}
-	case c.Client == nil:
-		return Origin{isOpen: true}
+	if all.recorded == nil {
+		all.recorded = &Origin{IsNone: r.Start == settings.AtCreation, values: all.c.withoutDropped(r.Values)}
 	}
-	origin, named := Origin{isOpen: planned.IsUnknown() || settings.IsUnknown(c.Config.Values[name])}, c.Plan
-	if planned.IsUnknown() {
-		named = c.State // Its successor most likely has the same devices.
+	value, isReplaced := r.Replaced[unit]
+	if !isReplaced {
+		return all.recorded
 	}
-	var source *guestconfig.Config
-	if name == guestschema.RestoreFromName {
-		source, origin.Problem = c.readOriginalBackup(ctx, named.Text(name))
-	} else {
-		source, origin.Problem = c.readOriginalGuest(ctx, named.Integer(name))
-		origin.isOpen = origin.isOpen || c.Client.Facts.Guest(named.Integer(name)).Template.AwaitsChange
-	}
-	if source == nil {
-		return origin
-	}
-	// A copy gets no pending changes.
-	origin.values = guests.EffectiveValues(&guestconfig.Config{Kind: source.Kind, Current: source.Current})
-	for _, key := range c.Kind.Dropped(c.Config, source.Current) {
-		delete(origin.values, key)
+	replaced := *all.recorded
+	replaced.values = maps.Clone(replaced.values)
+	replaced.values[line.Key] = value
+	return &replaced
+}
+
+// require is [origins.of] for a line whose result cannot be planned without its origin.
+func (all *origins) require(ctx context.Context, line settings.Omission) *Origin {
+	origin := all.of(ctx, line)
+	if origin.err != nil {
+		all.blocked = append(all.blocked, line)
 	}
 	return origin
 }
 
-func (c *Change) readOriginalBackup(ctx context.Context, volid string) (source *guestconfig.Config, problem string) {
-	source, err := guests.ReadBackup(ctx, c.Client, c.State.Node(), volid)
-	if err != nil {
-		return nil, fmt.Sprintf("its backup %s cannot be read: %v", volid, err)
+// lookUpOrigin reads the source of an existing guest.
+func (c *Change) lookUpOrigin(ctx context.Context) *Origin {
+	name := c.Kind.SourceName(c.Config, c.Plan)
+	planned := c.Plan.Values[name]
+	switch {
+	case settings.IsNull(planned):
+		return &Origin{IsNone: true}
+	case c.Client == nil:
+		return &Origin{isOpen: true}
 	}
-	return source, ""
+	origin, named := &Origin{isOpen: planned.IsUnknown() || settings.IsUnknown(c.Config.Values[name])}, c.Plan
+	if planned.IsUnknown() {
+		named = c.State // Its successor most likely has the same devices.
+	}
+	origin.isOpen = origin.isOpen || c.Client.Facts.Guest(named.Integer(name)).Template.AwaitsChange
+	var guest *guestconfig.Config
+	if mayReinstall := !settings.IsNull(c.Plan.Values["reinstall"]) && c.Differs(name, "reinstall"); named.Integer(name) != 0 && !mayReinstall {
+		guest, _ = c.peek(ctx) // The refresh or the apply reports a guest that cannot be read.
+	}
+	source, err := c.Kind.ReadSource(ctx, c.Client, named, name, c.State.Node(), c.Kind.Resembling(guest, c.State, c.Applied))
+	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, c.withoutDropped(source.Values), err
+	return origin
 }
 
-func (c *Change) readOriginalGuest(ctx context.Context, vmid int) (source *guestconfig.Config, problem string) {
-	if vmid == 0 {
-		return nil, "its template is not known"
+// withoutDropped returns the values of a source without the devices in drop_inherited.
+func (c *Change) withoutDropped(source map[string]string) map[string]string {
+	dropped, values := c.Kind.Dropped(c.Config, source), map[string]string{}
+	maps.Copy(values, source)
+	maps.DeleteFunc(values, func(key, _ string) bool { return slices.Contains(dropped, key) })
+	return values
+}
+
+// rejectBlocked fails a plan that would have to guess what a deleted line returns to.
+func (d *Draft) rejectBlocked(all *origins) {
+	if len(all.blocked) == 0 {
+		return
 	}
-	listed, exists, err := c.Client.View.Guest(ctx, vmid)
-	if err == nil && exists && listed.Type == string(c.Kind.Kind) {
-		source, err = c.Client.View.GuestConfig(ctx, c.Kind.Kind, listed.Node, vmid)
+	var lines []string
+	for _, line := range all.blocked {
+		lines = append(lines, line.String())
 	}
-	switch {
-	case err != nil:
-		return nil, fmt.Sprintf("its template %d cannot be read: %v", vmid, err)
-	case source == nil, c.Kind.Kind == guestconfig.KindVM && !source.Template():
-		return nil, fmt.Sprintf("its template %d is gone, or the token lacks VM.Audit on it", vmid)
-	}
-	return source, ""
+	d.Diags.AddError(fmt.Sprintf("Cannot revert removed settings of %s: its %s cannot be read", d.Kind.Describe(d.State), all.lookedUp.Source),
+		fmt.Sprintf("Keep these lines until the source can be read, or set each to the value that you want:\n%s\n\n"+
+			"The state has no record of what they have replaced, so the plan has to read that from the source.\n\n%v", losses.Bullets(lines), all.lookedUp.err))
 }

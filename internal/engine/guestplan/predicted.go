@@ -83,7 +83,7 @@ func (d *Draft) planPaths() {
 // unknown if it cannot. A listed slot that turns out empty would be "" until the next refresh.
 func (d *Draft) planDevices(after predict.Result) {
 	prior, devices := guests.DevicesIn(d.State), map[string]attr.Value{}
-	isKnown := after.Wanted.KnowsSlots(guestconfig.UnusedSlots)
+	isKnown := after.Wanted.KnowsSlots(guestconfig.UnusedSlots) && !d.reverts.hasOpenDevices
 	for _, g := range d.Kind.Table.Groups {
 		isKnown = isKnown && (!g.InDevices || g.Slots == nil || after.Wanted.KnowsSlots(g.Slots.Names))
 	}

@@ -25,9 +25,9 @@ type Predictor interface {
 	Copy(c *Change) *predict.Copy
 	// NewDevice returns the initial value of a slot that the apply fills.
 	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
-	// WriteBaseline turns the values of an existing guest's source into those of a new guest with its configuration.
+	// WriteBaseline turns the values of an existing guest's origin into those of a new guest with its configuration.
 	// write puts the settings of the table over them.
-	WriteBaseline(c *Change, values *predict.Values, write func())
+	WriteBaseline(c *Change, origin *Origin, values *predict.Values, write func())
 	// AddSteps adds what the kind does beyond the settings of its table.
 	AddSteps(c *Change, start predict.Guest, steps *predict.Steps)
 }

@@ -2,42 +2,44 @@ package guestplan
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // A guest is its source with today's configuration written over it. So what leaves the configuration returns to that
-// baseline. Nothing of it is stored: each plan with such a removal reads the source. The results are planned in the
-// attribute "reverted", to which the CLI holds the plan that the apply repeats.
+// baseline, which starts from the guest's record (origin.go). The results are planned in the attribute "reverted", to
+// which the CLI holds the plan that the apply repeats.
+//
+// The results are not planned at their own attributes. They would have to stay in the state, where a later manual
+// change would be drift and ignore_changes would pass them on as configured. An entry that leaves a map can show no
+// value at all.
 
 // Reverts is what becomes of the settings and devices that are no longer configured.
 type Reverts struct {
 	// Settings lacks those of removed devices, and those that Proxmox VE keeps.
 	Settings []Revert
-	// LostDevices are removed although a new guest would inherit them, and ExtraDevices stay although it would not.
-	// If the source cannot be read, only the last network devices count as lost.
-	LostDevices, ExtraDevices []settings.Omission
-	Origin                    Origin
+	// LostDevices are removed although the guest has inherited them, and ExtraDevices stay although it has not.
+	// If the source is gone, only the last network devices count as lost.
+	LostDevices, ExtraDevices []Revert
 	// forgotten are the items that only leave the state.
 	forgotten []string
+	// hasOpenDevices is set if an unknown value decides whether a device stays, and isOpen if the source may change.
+	hasOpenDevices, isOpen bool
 }
 
-// Revert is a setting that returns to the baseline.
+// Revert is a setting that returns to the baseline, or a device whose entry is deleted.
 type Revert struct {
 	settings.Omission
-	// Result may be null or unknown.
+	// Result may be null or unknown. It is nil for a device.
 	Result attr.Value
+	Origin *Origin
 }
 
 // Changed returns the settings that get another value, or may.
@@ -57,17 +59,19 @@ func (c *Change) Reverts() Reverts { return c.reverts }
 func (c *Change) Stays(slot string) bool { return slices.Contains(c.Decided.Baseline.Staying, slot) }
 
 // PlanReverts decides what the settings and devices return to that are no longer configured. It follows the plan of
-// the settings and of the source, and makes no call unless there are any.
+// the settings and of the source, and reads the source only for a line that the guest's record lacks.
 func (d *Draft) PlanReverts(ctx context.Context) {
 	if !d.UpdatesInPlace() || !d.Changes() {
 		return
 	}
 	omitted := d.Kind.Table.Omissions(d.Applied, d.Config, d.State)
 	d.planUnlistedNames()
-	if len(omitted.Settings)+len(omitted.Devices)+len(omitted.Entries) > 0 {
-		d.reverts.Origin = d.readOrigin(ctx)
-		d.planOmittedDevices(ctx, omitted.Devices)
-		d.planOmittedSettings(omitted)
+	if len(omitted.Settings)+len(omitted.Devices) > 0 {
+		all := &origins{c: d.Change, record: d.inheritance()}
+		d.planOmittedDevices(ctx, all, omitted)
+		d.planOmittedSettings(ctx, all, omitted)
+		d.rejectBlocked(all)
+		d.reverts.isOpen = all.lookedUp != nil && all.lookedUp.isOpen
 	}
 	d.Plan.Values[guestschema.RevertedName] = d.reverted(omitted)
 }
@@ -91,67 +95,10 @@ func (d *Draft) planUnlistedNames() {
 	d.Decided.Baseline.Unlisted = unlisted
 }
 
-// planOmittedDevices keeps the boot disk, and an inherited network device beside which the guest has no other.
-func (d *Draft) planOmittedDevices(ctx context.Context, devices []settings.Omission) {
-	origin := d.reverts.Origin
-	nics := slices.DeleteFunc(slices.Collect(maps.Keys(d.State.Devices())), func(slot string) bool {
-		isTakenBack := slices.Contains(d.Removed(d.Kind.Network.Name), slot) && origin.values[slot] == ""
-		return !d.Kind.Network.Has(slot) || isTakenBack
-	})
-	for _, device := range devices {
-		isGone := device.Group.InDevices && d.State.Devices() != nil && d.Device(device.Key) == ""
-		if d.Kind.OnlyTemplates || isGone {
-			continue
-		}
-		isInherited, isLastNIC := origin.has(device), d.Kind.Network.Has(device.Key) && len(nics)+len(d.Config.Network()) == 0
-		isOnlyNIC, isBootDisk := slices.Equal(nics, []string{device.Key}), device.Group.Name == "disks" && d.bootsFrom(ctx, device.Key)
-		stays := isInherited && isOnlyNIC || isBootDisk
-		if stays {
-			d.Decided.Baseline.Staying = append(d.Decided.Baseline.Staying, device.Key)
-		}
-		switch {
-		case isInherited && !stays, origin.Problem != "" && isLastNIC:
-			d.reverts.LostDevices = append(d.reverts.LostDevices, device)
-		case stays && !isInherited && origin.Problem == "" && !origin.isOpen:
-			d.reverts.ExtraDevices = append(d.reverts.ExtraDevices, device)
-		}
-	}
-}
-
-// bootsFrom reports whether a VM boots from a disk now, at its next start, or with the boot order that it returns to.
-func (d *Draft) bootsFrom(ctx context.Context, slot string) bool {
-	all := []map[string]string{{guests.BootKey: d.hotplugInputs[guests.BootKey]}}
-	maps.Copy(all[0], guests.DevicesIn(d.State))
-	if d.Client != nil { // The state lacks the legacy key bootdisk.
-		config, err := d.peek(ctx)
-		if err != nil {
-			explain.AddError(d.Diags, "read the VM's boot order", err)
-			return true
-		}
-		all = []map[string]string{config.Current, config.WantedValues()}
-	}
-	if order := settings.At("boot_order"); d.Applied.Has(order) && settings.IsNull(d.Config.At(order)) {
-		all = append(all, d.reverts.Origin.values)
-	}
-	return slices.ContainsFunc(all, func(values map[string]string) bool {
-		boot, _ := (&guestconfig.Config{Current: values}).BootDisk()
-		return boot == slot
-	})
-}
-
-// peek returns the guest's configuration without caching it. Otherwise the plan that an apply repeats would reject
-// what has changed since the first one, which the apply itself explains better.
-func (c *Change) peek(ctx context.Context) (*guestconfig.Config, error) {
-	if config, isCached := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID()); isCached {
-		return config, nil
-	}
-	return c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
-}
-
 // baselineValues returns a new guest with the configuration, as far as its settings go.
-func (d *Draft) baselineValues() predict.Values {
-	values := predict.ValuesOf(d.reverts.Origin.values)
-	d.predictor.WriteBaseline(d.Change, &values, func() {
+func (d *Draft) baselineValues(origin *Origin) predict.Values {
+	values := predict.ValuesOf(origin.values)
+	d.predictor.WriteBaseline(d.Change, origin, &values, func() {
 		new(settings.Writer).Predict(d.Kind.Table, &values, d.Config.Object(), d.Config.Object(), func(g *settings.Group, slot string) predict.Value {
 			if g.Volume != nil {
 				return predict.NewVolume("") // Its storage does not matter here.
@@ -162,37 +109,41 @@ func (d *Draft) baselineValues() predict.Values {
 	return values
 }
 
-func (d *Draft) planOmittedSettings(omitted settings.Omissions) {
-	values, baseline := d.baselineValues(), &d.Decided.Baseline
+func (d *Draft) planOmittedSettings(ctx context.Context, all *origins, omitted settings.Omissions) {
+	baseline, guestsBy := &d.Decided.Baseline, map[*Origin]predict.Values{}
 	baseline.Values, baseline.Returning = map[string]predict.Value{}, settings.Applied{}
-	take := func(key string) {
-		if baseline.Values[key] = values.Get(key); d.reverts.Origin.isOpen {
-			baseline.Values[key] = predict.Value{Text: values.Get(key).Text, Open: true}
-		}
-	}
-	for _, o := range omitted.Entries {
-		take(o.Key)
-	}
 	for _, o := range omitted.Settings {
 		isRemoved := !d.Stays(o.Key) && slices.ContainsFunc(omitted.Devices, func(device settings.Omission) bool { return device.Key == o.Key })
-		if isRemoved {
+		if isRemoved || o.Row.Filled || o.Row.AlwaysRecorded { // No copy has its source's MAC address or volume.
 			continue
 		}
-		take(o.Key)
-		r := Revert{o, baseline.Of(o)}
-		if !o.Row.Kept || d.planReturn(r) {
+		originOf := all.require
+		if o.Row.Kept && !o.Row.Returns { // The guest does not change.
+			originOf = all.of
+		}
+		origin := originOf(ctx, o)
+		if _, isKnown := guestsBy[origin]; !isKnown {
+			guestsBy[origin] = d.baselineValues(origin)
+		}
+		value := guestsBy[origin].Get(o.Key)
+		if origin.isOpen {
+			value = predict.Value{Text: value.Text, Open: true}
+		}
+		for _, each := range o.WithPartners(d.Config) {
+			baseline.Values[each.At.String()] = value
+		}
+		if r := (Revert{o, baseline.Of(o), origin}); !o.Row.Kept || d.planReturn(r, value) {
 			d.reverts.Settings = append(d.reverts.Settings, r)
 		}
 	}
 }
 
 // planReturn reports whether a setting that Proxmox VE would keep has a value to return to, and plans that.
-func (d *Draft) planReturn(r Revert) bool {
-	_, isSet := r.Row.Place.Get(d.Decided.Baseline.Values[r.Key].Text)
+func (d *Draft) planReturn(r Revert, baseline predict.Value) bool {
+	_, isSet := r.Row.Place.Get(baseline.Text)
 	mayChange := r.Row.Returns && (d.mayReturn || d.Stays(r.Key))
 	mayBeSame := r.Result.IsUnknown() || r.Result.Equal(r.Prior)
-	isOwn := r.Row.Filled || r.Row.AlwaysRecorded // No copy has its source's MAC address or volume.
-	if !isSet || isOwn || d.reverts.Origin.Problem != "" || !mayChange && !mayBeSame {
+	if !isSet || r.Origin.Problem != "" || !mayChange && !mayBeSame {
 		return false
 	}
 	if mayChange {
@@ -224,7 +175,7 @@ func (d *Draft) reverted(omitted settings.Omissions) attr.Value {
 			results[at] = result
 		}
 	}
-	if omitted.IsUndecided || d.reverts.Origin.isOpen {
+	if omitted.IsUndecided || d.reverts.isOpen || d.reverts.hasOpenDevices {
 		return unknown
 	}
 	for _, device := range omitted.Devices {

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
@@ -96,9 +97,16 @@ func (c *Change) KeptRemovals() []settings.KeptRemoval {
 	return removals
 }
 
+// KeepsFormerPool reports whether pool leaves the configuration with this plan, and the guest stays in another pool
+// than a new one would get.
+func (c *Change) KeepsFormerPool() bool {
+	isDeleted := c.Applied.Has(settings.At(guests.PoolName)) && settings.IsNull(c.Config.Values[guests.PoolName])
+	return isDeleted && c.Client != nil && c.State.Pool() != c.Defaults.Pool
+}
+
 // planKeptRemovals plans the update that records such a removal.
 func (d *Draft) planKeptRemovals() {
-	if len(d.KeptRemovals()) > 0 {
+	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -23,7 +25,16 @@ func (k *Kind) ConfiguredPaths(config settings.Document) settings.Applied {
 	if HasServices(config) {
 		maps.Copy(given, guestschema.Services.ConfiguredPaths(config))
 	}
+	if !settings.IsNull(config.Values[PoolName]) {
+		given[PoolName] = true
+	}
 	return given
+}
+
+// WrittenPaths is [Kind.ConfiguredPaths] for the configuration of an apply. Only that one lacks the values which
+// ignore_changes takes from the state.
+func (k *Kind) WrittenPaths(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) settings.Applied {
+	return k.ConfiguredPaths(settings.Load(ctx, config, diags))
 }
 
 // ReplicaTargets returns a document's replication target nodes.

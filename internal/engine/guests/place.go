@@ -1,7 +1,6 @@
 package guests
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -47,10 +46,21 @@ func NodeOfClone(config settings.Document, sourceNode string) string {
 	return sourceNode
 }
 
+// PoolName is the attribute for a guest's pool. The value "" stands for no pool.
+const PoolName = "pool"
+
 // PoolOf returns the pool that a new guest is created in, or "" if there is none or it is unknown.
 func PoolOf(d settings.Document, defaults tfbase.Defaults) string {
-	if d.Values["pool"].IsUnknown() {
-		return ""
+	if settings.IsNull(d.Values[PoolName]) {
+		return defaults.Pool
 	}
-	return cmp.Or(d.Pool(), defaults.Pool)
+	return d.Pool()
+}
+
+// DescribePool names a pool, or the lack of one, for messages.
+func DescribePool(pool string) string {
+	if pool == "" {
+		return "no pool"
+	}
+	return "the pool " + pool
 }

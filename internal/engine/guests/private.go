@@ -52,6 +52,10 @@ const (
 	// PrivateDiskStorages contains [Decision.DiskStorages] of the last apply, so that the refresh and the plan know
 	// without a call which configured defaults it has left out.
 	PrivateDiskStorages tfbase.PrivateKey[map[string]settings.DiskStorage] = "disk_storages"
+	// PrivateInheritance has what the guest's lines have replaced, for the plan that deletes one. An import and each
+	// apply write it. No other refresh does, because the CLI would report that as drift. Without it, the plan reads
+	// the guest's [Source].
+	PrivateInheritance tfbase.PrivateKey[*settings.Inheritance] = "inherited"
 	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
 	// Nothing writes them, and [AppliedIn] reads them.
 	privateApplied tfbase.PrivateKey[[]string] = "applied"

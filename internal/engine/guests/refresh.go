@@ -223,6 +223,10 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	f.kind.Identify(state)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	saveIdentityOf(ctx, f.Private, f.Inspection.Config, f.Diags)
+	if f.Importing {
+		imported := f.kind.Table.NewInheritance(settings.AtImport, EffectiveValues(f.Inspection.Config), settings.Omissions{})
+		PrivateInheritance.Set(ctx, f.Private, &imported, f.Diags)
+	}
 	f.resource.RecordRefreshed(ctx, state, f.Private, f.Diags)
 }
 
@@ -261,7 +265,7 @@ func (f *Refresh) power(ctx context.Context) string {
 // callers that may see it.
 func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	prior := state.Pool()
-	if prior == "" && !f.Importing && !f.Inherited {
+	if settings.IsNull(state.Values[PoolName]) && !f.Importing && !f.Inherited {
 		return
 	}
 	listed, ok, err := f.Client.View.Guest(ctx, f.Guest.VMID)

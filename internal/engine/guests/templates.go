@@ -21,7 +21,7 @@ func IsUnfinishedTemplate(source *guestconfig.Config) bool {
 // and format, because a migration in PVE can change both, and a difference would replace the template
 // and its clones.
 func (f *Refresh) ReadTemplatePlace(ctx context.Context, state settings.Document) {
-	if state.Pool() != "" {
+	if !settings.IsNull(state.Values[PoolName]) {
 		f.findPool(ctx, state)
 	}
 	applied, _ := settings.AppliedIn(state)

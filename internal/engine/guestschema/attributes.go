@@ -72,9 +72,9 @@ func Attributes(w Texts) map[string]schema.Attribute {
 		AntiAffinityName: antiAffinityAttribute(w.Kind),
 		RollingName:      rollingAttribute(w.Kind),
 		"pool": schema.StringAttribute{
-			Optional: true, Computed: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The guest's resource pool. Defaults to the provider's `defaults.pool` at creation. " +
-				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool.",
+			Optional: true, Computed: true, Validators: []validator.String{validators.PoolNameOrNone()},
+			MarkdownDescription: "The guest's resource pool, or `\"\"` for none. Defaults to the provider's `defaults.pool` at creation. " +
+				"Changing this moves the guest, running or not, and requires `Pool.Allocate` on both pools. Removing it leaves the guest in its pool, with a warning.",
 		},
 		"id":  ID(),
 		"uid": computed.String("The random id in the guest's marker, the line in the guest's notes that proves that this resource owns the guest."),

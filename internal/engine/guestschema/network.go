@@ -30,11 +30,15 @@ func AddressGroups(live settings.Live, ipv4, ipv6 Methods) []*settings.Group {
 
 func addressGroup(live settings.Live, name, title, example, suffix string, address, gateway validator.String, methods Methods) *settings.Group {
 	ip, gw := settings.Prop{Name: "ip" + suffix}, "gw"+suffix
+	static := settings.IPAddress{Prop: ip}
+	if isOfVM := live == settings.AtCloudInit; isOfVM {
+		static.Gateway = gw
+	}
 	return &settings.Group{
 		Name: name, Arrange: arrangeAddress, Doc: "The " + title + " address.",
 		Settings: []settings.Setting{
 			{
-				Name: "address", Live: live, Place: settings.IPAddress{Prop: ip}, Form: settings.Text{Validators: []validator.String{address}},
+				Name: "address", Live: live, Place: static, Form: settings.Text{Validators: []validator.String{address}},
 				Doc: "A static address with its prefix length, such as `" + example + "`.",
 			},
 			{

@@ -28,7 +28,7 @@ const (
 // Description returns the description setting.
 func Description(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.Immediate,
+		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.Immediate, Confidential: true,
 		// PVE trims trailing whitespace.
 		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
 		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+

@@ -43,7 +43,7 @@ func (a Applied) namesIn(at path.Path) []string {
 
 // Take makes a path applied if it is in from, and otherwise removes it.
 func (a Applied) Take(from Applied, at string) {
-	for _, each := range []string{at, at + emptyMark} {
+	for _, each := range []string{at, at + EmptyMark} {
 		delete(a, each)
 		if from[each] {
 			a[each] = true
@@ -55,7 +55,7 @@ func (a Applied) Take(from Applied, at string) {
 func (a Applied) Forget(at path.Path) {
 	maps.DeleteFunc(a, func(each string, _ bool) bool {
 		rest, found := strings.CutPrefix(each, at.String())
-		return found && (rest == "" || rest == emptyMark || rest[0] == '.')
+		return found && (rest == "" || rest == EmptyMark || rest[0] == '.')
 	})
 }
 
@@ -71,23 +71,23 @@ func (a Applied) hasBelow(at string) bool {
 	return false
 }
 
-// emptyMark follows the path of a slot that is configured without any setting. Earlier releases
+// EmptyMark follows the path of a slot that is configured without any setting. Earlier releases
 // applied a null entry like an empty one, and recorded neither with the mark.
-const emptyMark = "{}"
+const EmptyMark = "{}"
 
 // MarkEmptySlots marks the slots that have no settings, except those of null entries.
 func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 	for _, each := range slices.Collect(maps.Keys(a)) {
 		isNull := func(at path.Path) bool { return at.String() == each }
 		if strings.HasSuffix(each, `"]`) && !a.hasBelow(each) && !slices.ContainsFunc(nullEntries, isNull) {
-			a[each+emptyMark] = true
+			a[each+EmptyMark] = true
 		}
 	}
 }
 
 // IsUnmarkedEmptySlot reports whether an earlier release may have applied a slot for a null entry.
 func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
-	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+emptyMark]
+	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+EmptyMark]
 }
 
 // AppliedIn reads from a state the applied paths, and the slots of the volumes that are destroyed

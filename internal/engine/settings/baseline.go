@@ -2,8 +2,10 @@ package settings
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -11,10 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// Baseline is what a new guest with the same configuration would have in place of the settings and devices that
-// are no longer configured. The plan works it out, and the apply writes it.
+// Baseline is what a guest had in place of the settings and devices that are no longer configured, with the rest of
+// its configuration written over that. The plan works it out, and the apply writes it.
 type Baseline struct {
-	// Values has the keys of those settings.
+	// Values has, by the path of each of those settings, the value of its key.
 	Values map[string]predict.Value `json:",omitempty"`
 	// Staying are the slots that keep their devices, although their entries are deleted.
 	Staying []string `json:",omitempty"`
@@ -31,7 +33,7 @@ func (b Baseline) Clone() Baseline {
 
 // Of returns the baseline's value of an omitted setting, which may be null or unknown.
 func (b Baseline) Of(o Omission) attr.Value {
-	value := o.Row.Predicted(b.Values[o.Key])
+	value := o.Row.Predicted(b.Values[o.At.String()])
 	if o.Row.ByName && IsKnown(value) {
 		return onlyNamed(value, b.Unlisted[o.Key])
 	}
@@ -46,7 +48,7 @@ type sharedPlace interface {
 
 // revert gives a setting that is no longer configured the value of the baseline.
 func (w *Writer) revert(to target) {
-	baseline := w.Baseline.Values[to.key]
+	baseline := w.Baseline.Values[to.at.String()]
 	shared, isShared := to.row.Place.(sharedPlace)
 	switch {
 	case w.predicted != nil && to.row.Predicted(baseline).IsUnknown():
@@ -70,24 +72,65 @@ type Omission struct {
 	Prior attr.Value
 }
 
+// String returns the line that was deleted. For a device, that is the shortest entry which keeps it.
+func (o Omission) String() string {
+	if o.Row != nil {
+		return fmt.Sprintf("%s = %s", o.At, Abridged(o.Prior))
+	}
+	var required []string
+	for _, s := range o.Group.Settings {
+		if s.Source == Required {
+			required = append(required, fmt.Sprintf("%s = %s", s.Name, Field(o.Prior, s.Name)))
+		}
+	}
+	entry := "{}"
+	if len(required) > 0 {
+		entry = "{ " + strings.Join(required, ", ") + " }"
+	}
+	if o.Group.Slots == nil {
+		return o.Group.Name + " = " + entry
+	}
+	return fmt.Sprintf("%s = %s in %s", o.Key, entry, o.Group.Name)
+}
+
+// Abridged returns a value as it is configured. A long one, such as an SSH key, is cut off.
+func Abridged(value attr.Value) string {
+	const longest = 60
+	if IsNull(value) {
+		return "null"
+	}
+	if text := []rune(value.String()); len(text) > longest {
+		return string(text[:longest]) + "…"
+	}
+	return value.String()
+}
+
 // Omissions is what a configuration no longer has.
 type Omissions struct {
 	// Settings includes those of the Devices, and those that only lose names.
 	Settings, Devices []Omission
-	// Entries are those of maps whose slots are no devices. They return as a whole.
-	Entries []Omission
 	// IsUndecided is set if an unknown value may turn out to omit more.
 	IsUndecided bool
+}
+
+// Setting returns the omitted setting at a path, if there is one.
+func (o Omissions) Setting(at path.Path) (Omission, bool) {
+	i := slices.IndexFunc(o.Settings, func(each Omission) bool { return each.At.Equal(at) })
+	if i < 0 {
+		return Omission{}, false
+	}
+	return o.Settings[i], true
 }
 
 // Omissions compares a configuration with what was applied.
 func (g *Group) Omissions(applied Applied, config, state Document) Omissions {
 	var found Omissions
-	found.addObject(applied, Omission{Group: g, At: path.Empty(), Prior: state.Object()}, config.Object())
+	addOmissions(&found, applied, Omission{Group: g, At: path.Empty(), Prior: state.Object()}, config.Object())
 	return found
 }
 
-func (o *Omissions) addObject(applied Applied, in Omission, config attr.Value) {
+// addOmissions adds what is omitted in one object.
+func addOmissions(o *Omissions, applied Applied, in Omission, config attr.Value) {
 	if !IsKnown(in.Prior) {
 		return
 	}
@@ -96,10 +139,7 @@ func (o *Omissions) addObject(applied Applied, in Omission, config attr.Value) {
 		return
 	}
 	g, given, had := in.Group, sharedFields(config), sharedFields(in.Prior)
-	switch isOmitted := IsNull(config) && applied.Has(in.At); {
-	case isOmitted && g.Slots != nil && g.Slots.MayBeEmpty:
-		o.Entries = append(o.Entries, in)
-	case isOmitted && !g.NeverRemoved:
+	if isRemovable := !g.NeverRemoved && (g.Slots == nil || !g.Slots.MayBeEmpty); isRemovable && IsNull(config) && applied.Has(in.At) {
 		o.Devices = append(o.Devices, in)
 	}
 	for i := range g.Settings {
@@ -117,12 +157,12 @@ func (o *Omissions) addObject(applied Applied, in Omission, config attr.Value) {
 	for _, sub := range g.Groups {
 		at, value := in.At.AtName(sub.Name), given[sub.Name]
 		if sub.Slots == nil || IsUnknown(value) {
-			o.addObject(applied, Omission{Group: sub, At: at, Key: cmp.Or(sub.Device, in.Key), Prior: had[sub.Name]}, value)
+			addOmissions(o, applied, Omission{Group: sub, At: at, Key: cmp.Or(sub.Device, in.Key), Prior: had[sub.Name]}, value)
 			continue
 		}
 		entries := Entries(had[sub.Name])
 		for _, slot := range slices.Sorted(maps.Keys(entries)) {
-			o.addObject(applied, Omission{Group: sub, At: at.AtMapKey(slot), Key: sub.Slots.KeyOf(slot), Prior: entries[slot]}, Entries(value)[slot])
+			addOmissions(o, applied, Omission{Group: sub, At: at.AtMapKey(slot), Key: sub.Slots.KeyOf(slot), Prior: entries[slot]}, Entries(value)[slot])
 		}
 	}
 }

@@ -36,7 +36,7 @@ func onlyNamed(value attr.Value, names []string) attr.Value {
 
 // merge writes the items of a target over those of the same names, and reverts the names that are no longer listed.
 func (w *Writer) merge(to target) {
-	s, baseline, unlisted := to.row, w.Baseline.Values[to.key], w.Baseline.Unlisted[to.key]
+	s, baseline, unlisted := to.row, w.Baseline.Values[to.at.String()], w.Baseline.Unlisted[to.key]
 	if w.predicted != nil && (!w.predicted.Get(to.key).IsKnown() || !baseline.IsKnown()) {
 		w.predictSetting(s, to.key, false)
 		return

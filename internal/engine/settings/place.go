@@ -131,7 +131,11 @@ func Render(props codec.Props) string {
 // name of a method.
 type (
 	// IPAddress is the static address.
-	IPAddress struct{ Prop }
+	IPAddress struct {
+		Prop
+		// Gateway is the property that PVE rejects without a static address, or "" if it accepts that.
+		Gateway string
+	}
 	// IPMethod is how the address is assigned.
 	IPMethod struct {
 		Prop
@@ -184,9 +188,15 @@ func (p IPMethod) Drop(value string) (string, error) {
 }
 
 // Revert gives the property its address or method in the baseline.
-func (p IPAddress) Revert(value, baseline string) (string, error) { return p.copyFrom(value, baseline) }
+func (p IPAddress) Revert(value, baseline string) (string, error) {
+	value, err := p.copyFrom(value, baseline)
+	if _, isStatic := p.Get(value); isStatic || p.Gateway == "" || err != nil {
+		return value, err
+	}
+	return Prop{Name: p.Gateway}.Drop(value)
+}
 
-// Revert is like [IPAddress.Revert], and brings back the gateway that another method has removed.
+// Revert gives the property its address or method in the baseline, and brings back the gateway that another method has removed.
 func (p IPMethod) Revert(value, baseline string) (string, error) {
 	gateway := Prop{Name: p.Gateway}
 	value, err := p.copyFrom(value, baseline)

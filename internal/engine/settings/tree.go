@@ -48,6 +48,9 @@ type Setting struct {
 	Returns bool
 	// ByName marks a set of NAME=value items, which manages only the names that it lists.
 	ByName bool
+	// Confidential marks a top-level setting of a guest whose text may contain a secret. An [Inheritance] has it only
+	// while it is configured.
+	Confidential bool
 	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
 	AlwaysRecorded bool
 	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured

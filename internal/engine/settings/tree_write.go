@@ -91,31 +91,22 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	case w.Applied.Has(at) && g.NeverRemoved:
 		w.Object(g, at, g.Device, nil, planned)
 	case w.Applied.Has(at):
-		w.replace(g.Device, predict.Value{})
+		w.remove(g.Device)
 	}
 }
 
-// omittedSlot writes a slot whose entry was deleted.
+// omittedSlot writes a slot whose entry was deleted. Unless that removes a device, only the entry's own settings return.
 func (w *Writer) omittedSlot(g *Group, at path.Path, key string) {
-	switch {
-	case g.Slots.MayBeEmpty:
-		w.replace(key, w.Baseline.Values[key])
-	case slices.Contains(w.Baseline.Staying, key):
+	if g.Slots.MayBeEmpty || slices.Contains(w.Baseline.Staying, key) {
 		w.Object(g, at, key, nil, nil)
-	default:
-		w.replace(key, predict.Value{})
+		return
 	}
+	w.remove(key)
 }
 
-func (w *Writer) replace(key string, value predict.Value) {
-	w.Desired[key] = value.Text
-	switch {
-	case w.predicted == nil:
-		return
-	case value.IsKnown():
-		w.predicted.Set(key, value)
-	default:
-		w.predicted.Write(key, predict.Unknown)
+func (w *Writer) remove(key string) {
+	if w.Desired[key] = ""; w.predicted != nil {
+		w.predicted.Set(key, predict.Value{})
 	}
 }
 

@@ -73,6 +73,12 @@ var deviceRules = []rule{
 			return g.text("vga.clipboard") != "" && (g.text("vga.type") == "none" || strings.HasPrefix(g.text("vga.type"), "serial"))
 		}, "Set vga.type to a display such as std, or remove vga.clipboard."),
 	},
+	{at: "vga.type", summary: "The display uses a serial port that the VM lacks", then: failsInGuest, check: func(g *guest) string {
+		if port := g.text("vga.type"); strings.HasPrefix(port, "serial") && !slices.Contains(g.allSlots("serial"), port) {
+			return fmt.Sprintf("The VM has no console. Set %s = {} in serial, or set vga.type to a display such as std.", port)
+		}
+		return ""
+	}},
 	{
 		at: "usb.*", summary: "USB slots above usb4 need a newer operating system and machine type", check: when(lacksUSBPort,
 			"They require os_type l26, win8, win10 or win11, and a machine type of version 7.1 or newer. Set those, or use usb0 to usb4."),

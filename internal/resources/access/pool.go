@@ -22,7 +22,7 @@ import (
 var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
-		"A guest joins with its `pool` attribute, and a storage with `proxmox_pool_storage`. Only an empty pool can be destroyed.",
+		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`. Only an empty pool can be destroyed.",
 	List: "/pools", Item: poolPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
 	HideInQuery: func(pool proxmox.Object) bool { return records.IsReservation(pool["poolid"]) },

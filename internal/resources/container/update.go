@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
 // Update changes the container in place, reinstalls it, or resumes an unfinished run.
@@ -17,6 +18,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := &containerApply{begun}
+	if a.Decided.ReplacesVolumes {
+		a.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
+	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		switch {
 		case a.Unprovisioned:

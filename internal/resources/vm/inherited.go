@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"context"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -30,12 +31,13 @@ func reportEffective(state settings.Document, config *guestconfig.Config) {
 
 // readInherited refreshes the VM-specific attributes that are reported even if they are not
 // configured.
-func readInherited(f *guests.Refresh, state settings.Document) {
+func readInherited(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	reportEffective(state, f.Inspection.Config)
 	if storage := vmmodel.BootStorage(f.Inspection.Config); f.Inherited && storage != "" && settings.IsNull(state.Values["storage"]) {
 		state.Values["storage"] = types.StringValue(storage)
 	}
-	if !f.Inherited && importedOnly(state) {
+	// In the state of a guest with a record, only ignore_changes can have kept the attribute.
+	if !f.Inherited && importedOnly(state) && guests.PrivateInheritance.Get(ctx, f.Private, f.Diags) == nil {
 		state.SetNullAt(vmsettings.CloudInitGroup.Name)
 	}
 }

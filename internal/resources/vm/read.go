@@ -45,7 +45,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	state.SetStatus(shownStatus(state.Status(), state))
 	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags)
 	saveImportedPassword(ctx, f)
-	readInherited(f, state)
+	readInherited(ctx, f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
 	readDeferredSeeds(ctx, f)

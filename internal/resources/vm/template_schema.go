@@ -40,9 +40,9 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				" The template is kept if its volumes are already on that storage.",
 		},
 		"pool": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{validators.PoolName()},
-			MarkdownDescription: "The template's resource pool. Defaults to the provider's `defaults.pool` at creation. Changing this moves the template, " +
-				"and requires `Pool.Allocate` on both pools. Removing it leaves the template in its pool.",
+			Optional: true, Validators: []validator.String{validators.PoolNameOrNone()},
+			MarkdownDescription: "The template's resource pool, or `\"\"` for none. Defaults to the provider's `defaults.pool` at creation. Changing this moves the template, " +
+				"and requires `Pool.Allocate` on both pools. Removing it leaves the template in its pool, with a warning.",
 		},
 		vmmodel.CustomizeName: customizeAttribute(),
 		"id":                  guestschema.ID(),

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -79,8 +78,8 @@ func TestARevertUndoesACommit(t *testing.T) {
 		"settings":       do(auto, reverts(set("memory.mib", 4096, "cpu.type", "host"), showsReverted("memory.mib", "2048"), announces(restarted))),
 		"pending":        do(reverts(set("memory.mib", 4096, "bios", "ovmf"), announces()), waitsFor()),
 		"spelled":        do(apply, defaults, apply, applied("cpu.numa", true, "cloud_init.upgrade", false), defaults, announces(), appliesQuietly, waitsFor()),
-		"only device":    do(stopped, reverts(set("network.net0", object{"vlan": 20, "bridge": "vmbr1"}), showsReverted("network.net0", "(the device stays)"), announces())),
-		"second device":  do(stopped, reverts(set("network.net0.vlan", 20, "network.net1.bridge", "vmbr1"), announces())),
+		"only device":    do(stopped, reverts(set("network.net0", object{"vlan": 20, "bridge": "vmbr1"}), showsReverted("network.net0", "(the device stays)"), announces(`net0 of VM 20000 "web"`))),
+		"second device":  do(stopped, reverts(set("network.net0.vlan", 20, "network.net1.bridge", "vmbr1"), announces(`net0 of VM 20000 "web"`))),
 		"boot disk":      do(stopped, reverts(set("disks.scsi0", object{"cache": "unsafe", "on_removal": "destroy"}), announces()), destroy),
 		"DHCP":           do(templateHas(params{"ipconfig0": "ip=dhcp"}), reverts(set(address, static), showsReverted(address+".method", "dhcp"))),
 		"static address": do(templateHas(params{"ipconfig0": "ip=10.0.0.7/24,gw=10.0.0.1"}), set(address, object{}), reverts(set(address+".method", "dhcp"))),
@@ -99,20 +98,20 @@ func TestALegacyBootOrderReturnsAsAList(t *testing.T) {
 	story(t, vm, templateHas(params{"boot": "c", "bootdisk": "scsi0"}), stopped, applied("boot_order", list{"net0"}), omit("boot_order"), ends, stores("boot", "order=scsi0"))
 }
 
-func TestWithoutItsSourceAGuestGetsDefaults(t *testing.T) {
+func TestWithoutRecordAndSourceAGuestGetsDefaults(t *testing.T) {
 	t.Parallel()
 	isNamed := do(omit("cpu.type"), announces(resets+`cpu.type = "kvm64"`), planSays(`cpu.type = "host"`), appliesQuietly, stores("cpu", ""))
-	story(t, vm, stopped, applied("cpu.type", "host"), templateDeleted, isNamed)
-	story(t, vm, stopped, apply, reimported, omit("template"), applied("cpu.type", "host"), isNamed)
-	story(t, vm, stopped, applied("tags", list{"web"}), templateDeleted, omit("tags"), announces(resets+"tags = null"))
+	story(t, vm, stopped, applied("cpu.type", "host"), withoutRecord, templateDeleted, isNamed)
+	story(t, vm, stopped, apply, reimported, omit("template"), applied("cpu.type", "host"), withoutRecord, isNamed)
+	story(t, vm, stopped, applied("tags", list{"web"}), withoutRecord, templateDeleted, omit("tags"), announces(resets+"tags = null"))
 	story(t, container, applied("memory.mib", 1024), omit("memory"), showsReverted("memory.mib", "512"), announces())
-	follow(t, vm, []remedy{{"A possibly inherited device", do(stopped, applied("network.net0.vlan", 20), templateDeleted, omit("network")), either(set("network.net0", object{}))}})
+	follow(t, vm, []remedy{{"A possibly inherited device", do(stopped, applied("network.net0.vlan", 20), withoutRecord, templateDeleted, omit("network")), either(set("network.net0", object{}))}})
 }
 
 func TestTheApplyRevertsOnlyToWhatThePlanShowed(t *testing.T) {
 	t.Parallel()
 	for _, meanwhile := range []action{templateHas(params{"memory": 1024}), templateDeleted} {
-		story(t, vm, stopped, applied("memory.mib", 4096), omit("memory"), func(u *user) {
+		story(t, vm, stopped, applied("memory.mib", 4096), withoutRecord, omit("memory"), func(u *user) {
 			saved := u.plan()
 			meanwhile(u)
 			u.finish(saved).Errors().WantContains(u.t, protocol.SourceChanged)
@@ -120,11 +119,11 @@ func TestTheApplyRevertsOnlyToWhatThePlanShowed(t *testing.T) {
 	}
 }
 
-func TestASettingMovesToTheTemplateInOneRun(t *testing.T) {
+func TestAnUnrecordedSettingMovesToTheTemplateInOneRun(t *testing.T) {
 	t.Parallel()
 	story(t, vm, func(u *user) {
 		base := u.another(template, set("memory.mib", 1024))
-		do(later, applied("template", 9100, "memory.mib", 4096, "reboot", "auto"), omit("memory"))(u)
+		do(later, applied("template", 9100, "memory.mib", 4096, "reboot", "auto"), withoutRecord, omit("memory"))(u)
 		set("memory.mib", 4096)(base)
 		first, starts := base.plan(), len(u.lab.PowerChanges())
 		second := u.managed.Save(u.t, protocol.Step{Config: u.config})
@@ -133,21 +132,6 @@ func TestASettingMovesToTheTemplateInOneRun(t *testing.T) {
 			u.t.Error("the VM was restarted")
 		}
 	}, stores("memory", "4096"), isSettled)
-}
-
-func TestOnlyARemovalReadsTheTemplate(t *testing.T) {
-	t.Parallel()
-	reads := func(want int) action {
-		return func(u *user) {
-			count := func() int { return strings.Count(fmt.Sprint(u.lab.Requests()), "/qemu/9000/") }
-			before := count()
-			if u.plan(); count()-before != want {
-				u.t.Errorf("the plan reads the template %d times, want %d", count()-before, want)
-			}
-		}
-	}
-	story(t, vm, stopped, applied("memory.mib", 4096, "disks.scsi0.size_gib", 9), omit("disks.scsi0.size_gib"), reads(0),
-		set("memory.mib", 1024), reads(0), omit("memory"), reads(1), apply, reads(0))
 }
 
 // Early releases planned nothing when a bridge left the configuration, and kept it among the applied settings.

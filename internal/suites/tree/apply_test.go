@@ -36,7 +36,8 @@ func TestApplyReadsOnlyWriteOnlyValues(t *testing.T) {
 			ast.Inspect(function.Body, func(node ast.Node) bool {
 				switch node := node.(type) {
 				case *ast.CallExpr:
-					return types.ExprString(node.Fun) != "tfbase.WriteOnlyOf"
+					// The second one returns no values.
+					return types.ExprString(node.Fun) != "tfbase.WriteOnlyOf" && types.ExprString(node.Fun) != "r.Kind.WrittenPaths"
 				case *ast.SelectorExpr:
 					if types.ExprString(node) == applyRequest(function)+".Config" {
 						t.Errorf("%s reads the configuration: use the plan, tfbase.TakeDecision and tfbase.WriteOnlyOf", positions.Position(node.Pos()))

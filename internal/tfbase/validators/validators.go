@@ -52,8 +52,15 @@ func ConfigName() validator.String {
 
 // PoolName accepts a pool ID. Pools can be nested up to three levels, separated by slashes.
 func PoolName() validator.String {
-	return matching("a pool's name: letters, digits, hyphens, underscores and dots, at most three levels with slashes between them", poolName.MatchString)
+	return matching(poolNameForm, poolName.MatchString)
 }
+
+// PoolNameOrNone is like [PoolName], and also accepts "".
+func PoolNameOrNone() validator.String {
+	return matching(`"" or `+poolNameForm, func(name string) bool { return name == "" || poolName.MatchString(name) })
+}
+
+const poolNameForm = "a pool's name: letters, digits, hyphens, underscores and dots, at most three levels with slashes between them"
 
 // Tag accepts one tag.
 func Tag() validator.String {

@@ -211,12 +211,17 @@ func renamedSlots(c *guestplan.Change) []string {
 // warnOfLostImageSettings warns that removing a setting does not bring back the value of an OCI image.
 func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := c.State.Text("template")
-	if !c.Reverts().Origin.IsNone || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
+	if ctmodel.IsClone(c.Plan) || guests.IsRestored(c.Plan) || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
 		return
 	}
 	for _, s := range ctmodel.ImageSettings {
-		isLost := func(r guestplan.Revert) bool { // PATH is the one variable that every image has.
-			return r.At.Equal(s.At) && (!r.Row.ByName || slices.Contains(c.Decided.Baseline.Unlisted[r.Key], "PATH"))
+		isLost := func(r guestplan.Revert) bool {
+			if !r.Row.ByName {
+				return r.At.Equal(s.At) && c.Decided.Baseline.Values[r.At.String()].Text == ""
+			}
+			// PATH is the one variable that every image has.
+			returns := slices.ContainsFunc(settings.ItemsOf(r.Result), func(item string) bool { return strings.HasPrefix(item, "PATH=") })
+			return r.At.Equal(s.At) && slices.Contains(c.Decided.Baseline.Unlisted[r.Key], "PATH") && !returns
 		}
 		if at := s.At; slices.ContainsFunc(c.Reverts().Settings, isLost) {
 			f.AddAttributeWarning(at, fmt.Sprintf("Removing %s does not restore the value of an OCI image", at.String()),

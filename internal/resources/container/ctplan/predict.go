@@ -57,7 +57,9 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 }
 
 // WriteBaseline adds nothing, because the API does not tell what an OS template sets.
-func (predictor) WriteBaseline(_ *guestplan.Change, _ *predict.Values, write func()) { write() }
+func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *predict.Values, write func()) {
+	write()
+}
 
 // AddSteps adds what a container gets from its OS template, and a reinstall.
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {

@@ -14,22 +14,53 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// WriteBaseline adds the controller of a VM without a template, and the boot order.
-func (*vmFacts) WriteBaseline(c *guestplan.Change, values *predict.Values, write func()) {
-	if c.Reverts().Origin.IsNone {
+// WriteBaseline adds the controller of a VM without a template, and the boot order. It keeps the VM able to boot, and
+// its display on a port that exists.
+func (*vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values, write func()) {
+	if origin.IsNone && values.Get(vmmodel.ControllerKey).Text == "" {
 		values.Set(vmmodel.ControllerKey, predict.Value{Text: vmmodel.NewController})
+	}
+	if origin.Problem != "" {
+		keepBootHardware(c, values)
 	}
 	source := values.Texts()
 	write()
 	if order := settings.At("boot_order"); c.Applied.Has(order) && settings.IsNull(c.Config.At(order)) {
-		values.Set(guests.BootKey, baselineBootOrder(c, source, values))
+		values.Set(guests.BootKey, baselineBootOrder(c, origin, source, values))
+	}
+	values.Set(vmsettings.DisplayKey, baselineDisplay(c, values.Get(vmsettings.DisplayKey)))
+}
+
+// keepBootHardware leaves a VM whose source is gone its UEFI firmware and its SCSI controller. An installed system may
+// not boot with Proxmox VE's defaults, SeaBIOS and an LSI controller.
+func keepBootHardware(c *guestplan.Change, values *predict.Values) {
+	if hasDeviceAfter(c, vmsettings.EFIGroup.Device) {
+		values.Set("bios", predict.Value{Text: c.State.Text("bios")})
+	}
+	if slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
+		values.Set(vmmodel.ControllerKey, predict.Value{Text: c.State.Text("scsi_controller")})
 	}
 }
 
+// baselineDisplay returns the inherited display, or the default one in place of a serial port that the VM lacks.
+func baselineDisplay(c *guestplan.Change, inherited predict.Value) predict.Value {
+	port, _ := vmsettings.DisplayType.Get(inherited.Text)
+	switch {
+	case !vmsettings.SerialGroup.Has(port):
+		return inherited
+	case guests.HasUnknownEntry(c.Config.Values[vmsettings.SerialGroup.Name]):
+		return predict.Unknown
+	case !hasDeviceAfter(c, port):
+		inherited.Text, _ = vmsettings.DisplayType.Drop(inherited.Text) // It was just parsed.
+	}
+	return inherited
+}
+
 // baselineBootOrder returns the boot order of a new VM, without the devices that the existing one lacks.
-func baselineBootOrder(c *guestplan.Change, source map[string]string, values *predict.Values) predict.Value {
+func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map[string]string, values *predict.Values) predict.Value {
 	isUnknown := func(name string) bool { return !settings.IsFullyKnown(c.Config.Values[name]) }
 	if slices.ContainsFunc([]string{"disks", "cdrom", "network", "usb", "pci", "cloud_init"}, isUnknown) {
 		return predict.Unknown
@@ -41,18 +72,58 @@ func baselineBootOrder(c *guestplan.Change, source map[string]string, values *pr
 			order = append(order, slot)
 		}
 	}
-	if c.Reverts().Origin.IsNone {
+	disks := disksAfter(c, source)
+	systems := disks
+	if origin.IsNone && len(order) == 0 {
 		for _, slot := range c.Decided.Baseline.Staying {
 			values.Set(slot, predict.Value{Text: c.Device(slot)})
 		}
 		writeCloudInitDrive(c, values)
 		order, _ = vmmodel.FirstBootOrder(values.Texts(), c.Plan)
+		systems = slices.Collect(maps.Keys(vmmodel.ConfiguredImages(c.Plan))) // The first disk may be empty.
 	}
-	order = slices.DeleteFunc(order, func(slot string) bool { return !hasDeviceAfter(c, slot) })
+	order = withBootDisk(slices.DeleteFunc(order, func(slot string) bool { return !hasDeviceAfter(c, slot) }), c.State.List("boot_order"), disks, systems)
 	if len(order) == 0 {
 		return predict.Value{}
 	}
 	return predict.Value{Text: "order=" + strings.Join(order, ";")}
+}
+
+// withBootDisk adds the disk that a VM boots from with its present order, unless the next one has a disk with a system.
+// Proxmox VE has no default: a VM never reads a disk that its order does not name.
+func withBootDisk(next, present, disks, systems []string) []string {
+	boot := slices.IndexFunc(present, func(slot string) bool { return slices.Contains(disks, slot) })
+	switch {
+	case slices.ContainsFunc(next, func(slot string) bool { return slices.Contains(systems, slot) }):
+		return next
+	case boot >= 0 && !slices.Contains(next, present[boot]):
+		return append(next, present[boot])
+	case len(next) == 0 && len(disks) > 0:
+		return slices.Concat(disks[:1], present)
+	}
+	return next
+}
+
+// disksAfter returns the slots that have a disk after the update, the one that Proxmox VE prefers for booting first.
+// The state of a template has only its configured disks, so those of its source count too.
+func disksAfter(c *guestplan.Change, source map[string]string) []string {
+	devices := guests.DevicesIn(c.State)
+	if c.Kind.OnlyTemplates {
+		devices = source
+	}
+	disks := (&guestconfig.Config{Current: devices}).Disks()
+	maps.DeleteFunc(disks, func(slot string, disk codec.Disk) bool {
+		return disk.IsCloudInit() || c.Config.CDROMs()[slot] != nil || !hasDeviceAfter(c, slot)
+	})
+	for slot := range c.Config.Disks() {
+		disks[slot] = codec.Disk{}
+	}
+	if len(disks) == 0 {
+		return nil
+	}
+	first := vmmodel.FirstToBoot(disks)
+	delete(disks, first)
+	return slices.AppendSeq([]string{first}, maps.Keys(disks))
 }
 
 // hasDeviceAfter reports whether a slot has a device after the update.
@@ -68,11 +139,11 @@ func inheritedBootOrder(source map[string]string) (order []string) {
 	if listed, isListed := (settings.Prop{Name: "order"}).Get(source[guests.BootKey]); isListed {
 		return codec.SplitList(listed)
 	}
-	if source["bootdisk"] == "" {
+	if source[settings.LegacyBootKey] == "" {
 		return nil
 	}
 	vm := &guestconfig.Config{Current: source}
-	devices := map[rune][]string{'c': {source["bootdisk"]}, 'd': slices.Sorted(maps.Keys(vm.CDROMs())), 'n': slices.Sorted(maps.Keys(vm.NICs()))}
+	devices := map[rune][]string{'c': {source[settings.LegacyBootKey]}, 'd': slices.Sorted(maps.Keys(vm.CDROMs())), 'n': slices.Sorted(maps.Keys(vm.NICs()))}
 	for _, letter := range cmp.Or(strings.TrimPrefix(source[guests.BootKey], "legacy="), "cdn") {
 		order = append(order, devices[letter]...)
 	}

@@ -1,6 +1,8 @@
 package vmplan
 
 import (
+	"strings"
+
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -76,8 +78,8 @@ func predictEffective(c *guestplan.Change) map[string]attr.Value {
 	values := predict.ValuesOf(w.Desired)
 	values.Set(vmmodel.OsTypeKey, c.LastKnown(vmmodel.OsTypeKey))
 	c.WriteSettings(&values, nil)
-	for key, value := range c.Decided.Baseline.Values {
-		if c.Kind.IsCloudInitKey(key) && !value.IsKnown() {
+	for at, value := range c.Decided.Baseline.Values {
+		if strings.HasPrefix(at, g.Name+".") && !value.IsKnown() {
 			return nil
 		}
 	}

@@ -125,21 +125,27 @@ func smbiosSetting(name, doc string) settings.Setting {
 	}
 }
 
+// DisplayKey is PVE's key for the display.
+const DisplayKey = "vga"
+
+// DisplayType is the place of the adapter in that key.
+var DisplayType = settings.Prop{Name: "type", Bare: true}
+
 var vgaGroup = &settings.Group{
 	Name: "vga", Uses: []settings.Use{hardware},
 	Doc: "The display.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "vga", Implied: impliedDisplay, Place: settings.Prop{Name: "type", Bare: true}, Absent: types.StringValue("std"),
+			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Place: DisplayType, Absent: types.StringValue("std"),
 			Form: settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
-			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist.",
+			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set.",
 		},
 		{
-			Name: "memory_mib", Key: "vga", Place: settings.Prop{Name: "memory"}, Form: settings.Integer{Least: 4, Most: 512},
+			Name: "memory_mib", Key: DisplayKey, Place: settings.Prop{Name: "memory"}, Form: settings.Integer{Least: 4, Most: 512},
 			Doc: "The adapter's memory in MiB.",
 		},
 		{
-			Name: "clipboard", Key: "vga", Place: settings.Prop{Name: "clipboard"}, Form: settings.Choice("vnc"),
+			Name: "clipboard", Key: DisplayKey, Place: settings.Prop{Name: "clipboard"}, Form: settings.Choice("vnc"),
 			Doc: "`vnc` shares the clipboard with the console.",
 		},
 	},

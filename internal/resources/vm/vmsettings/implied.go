@@ -1,6 +1,8 @@
 package vmsettings
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +32,11 @@ func impliedVCPUs(text string, vm settings.Surroundings) bool {
 		n, _ := strconv.Atoi(vm.Get(key)) // An omitted one is 1.
 		return max(n, 1)
 	}
-	return text == strconv.Itoa(count("cores")*count("sockets"))
+	sockets := "sockets"
+	if vm.Get(sockets) == "" {
+		sockets = "smp"
+	}
+	return text == strconv.Itoa(count("cores")*count(sockets))
 }
 
 // impliedMachine does not hold for Windows, which gets a fixed version.
@@ -38,9 +44,49 @@ func impliedMachine(text string, vm settings.Surroundings) bool {
 	return text == "pc" && !isWindows(vm) && isX86(vm)
 }
 
-// impliedDisplay does not hold for Windows before Vista, which gets cirrus.
+// hasPrimaryGPU reports whether a PCI device is the VM's primary GPU.
+func hasPrimaryGPU(vm settings.Surroundings) bool {
+	const slots = 16
+	for n := range slots {
+		text, _ := settings.Prop{Name: "x-vga"}.Get(vm.Get("hostpci" + strconv.Itoa(n)))
+		if isPrimary, _ := codec.ParseBool(text); isPrimary {
+			return true
+		}
+	}
+	return false
+}
+
+// oldMachine matches the machine versions before 2.9.
+var oldMachine = regexp.MustCompile(`pc(-i440fx|-q35)?-(1\.\d+|2\.[0-8])\b`)
+
+// impliedDisplay does not hold for Windows before Vista or an old machine version, which get cirrus. Beside a primary
+// GPU, a VM has no display unless the key has another option.
 func impliedDisplay(text string, vm settings.Surroundings) bool {
-	return text == "std" && !slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) && isX86(vm)
+	if text != "std" || !isX86(vm) || slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) {
+		return false
+	}
+	if !isWindows(vm) && oldMachine.MatchString(vm.Get("machine")) {
+		return false
+	}
+	if !hasPrimaryGPU(vm) {
+		return true
+	}
+	options, err := DisplayType.Drop(vm.Get(DisplayKey))
+	return err == nil && options != ""
+}
+
+// impliedHidden does not hold beside a primary GPU, which hides KVM, or for a custom CPU model, which may.
+func impliedHidden(text string, vm settings.Surroundings) bool {
+	if text != "0" || hasPrimaryGPU(vm) {
+		return false
+	}
+	model, _ := CPUType.Get(vm.Get("cpu"))
+	return !strings.HasPrefix(model, "custom-")
+}
+
+// impliedSockets does not hold if the legacy key smp has another number.
+func impliedSockets(text string, vm settings.Surroundings) bool {
+	return text == "1" && cmp.Or(vm.Get("smp"), "1") == "1"
 }
 
 // impliedTablet does not hold for SPICE or a serial console, which get no tablet.

@@ -27,7 +27,7 @@ var cpuGroup = &settings.Group{
 			Doc: "The number of cores per socket.",
 		},
 		{
-			Name: "sockets", Key: "sockets", Place: settings.Whole{}, Absent: types.Int64Value(1), Form: settings.Integer{Least: 1},
+			Name: "sockets", Key: "sockets", Implied: impliedSockets, Place: settings.Whole{}, Absent: types.Int64Value(1), Form: settings.Integer{Least: 1},
 			Doc: "The number of CPU sockets.",
 		},
 		{
@@ -47,8 +47,8 @@ var cpuGroup = &settings.Group{
 			Doc: "CPU flags to enable or disable, such as `[\"+aes\", \"-pcid\"]`. PVE allows only certain flags, and its error lists them.",
 		},
 		{
-			Name: "hidden", Key: "cpu", Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether to hide from the guest that it runs under KVM.",
+			Name: "hidden", Key: "cpu", Implied: impliedHidden, Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether to hide from the guest that it runs under KVM. Defaults to `false`, except with a `primary_gpu` or a custom CPU model that hides it.",
 		},
 		{
 			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &CPUType},

@@ -110,7 +110,7 @@ var Table = &settings.Group{
 		},
 		guestschema.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),
 		{
-			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always,
+			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always, Confidential: true,
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "Extra arguments for QEMU's command line, for experts.",
 		},
