@@ -63,7 +63,7 @@ type Effect struct {
 	Consequence string
 	// Remedy follows the list.
 	Remedy string
-	// IfStranded is [Blocked.Advice] for the users that are stranded.
+	// IfStranded is [Blocked.Advice] for the users that block the deletion.
 	IfStranded string
 }
 
@@ -84,6 +84,17 @@ func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+c.kind.describe(c.State), err)
 		return users, Effect{}
 	}}
+}
+
+// WithAdvice returns the use with sentences on how its users leave the object.
+func (u Use) WithAdvice(advice string) Use {
+	find := u.Find
+	u.Find = func(ctx context.Context, c *Change) ([]User, Effect) {
+		users, effect := find(ctx, c)
+		effect.IfStranded = advice
+		return users, effect
+	}
+	return u
 }
 
 // Parts is [GuardedByPVE] for users that cannot leave the object, and so are removed with it. The plan of a removal does

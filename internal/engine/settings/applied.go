@@ -12,7 +12,8 @@ import (
 
 // AppliedName is the attribute that records which settings were applied from the configuration. It
 // is not in private state, because Terraform keeps the state but drops private state if the
-// provider is killed during an update.
+// provider is killed during an update. It also cannot be a constant: turning it unknown is how a
+// plan forces an update, and earlier releases read from it which volumes a destroy may delete.
 const AppliedName = "applied"
 
 // volumeMark distinguishes the slots of a guest's own volumes from paths.

@@ -6,8 +6,9 @@
 // # Inherited and removed settings
 //
 // A setting that is not configured is inherited from the template or PVE, and is null in plan and
-// state. It is reverted only if it was configured before, which [Applied] records. [Load] drops the
-// null entries of maps, and [Document.Save] puts them back.
+// state. It is reverted only if it was configured before, which [Applied] records, and returns to the
+// value in the guest's [Inheritance]. [Load] drops the null entries of maps, and [Document.Save] puts
+// them back.
 //
 // # Writes
 //

@@ -98,7 +98,8 @@ var vmCases = []planCase{
 	{o{"os_type": "win11", "efi_disk": o{"type": "4m"}, "tpm": o{"version": "v2.0"}}, ""},
 	{o{"os_type": "win11"}, ""},
 
-	{o{"vga": o{"type": "serial0", "clipboard": "vnc"}}, "graphical display"},
+	{o{"vga": o{"type": "serial0", "clipboard": "vnc"}, "serial": o{"serial0": o{}}}, "graphical display"},
+	{o{"vga": o{"type": "serial1"}, "serial": o{"serial0": o{}}}, "serial port that the VM lacks"},
 	{o{"usb": o{"usb5": o{"host": "spice"}}}, "above usb4"},
 	{o{"usb": o{"usb5": o{"host": "spice"}}, "os_type": "l26"}, ""},
 	{o{"usb": o{"usb5": o{"host": "spice"}}, "os_type": "l26", "machine": o{"type": "pc-q35-7.0"}}, "above usb4"},

@@ -34,8 +34,10 @@ var pool = objects.Kind{
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool)}},
+	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool).WithAdvice(leavingAPool)}},
 }
+
+const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none.`
 
 // checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {

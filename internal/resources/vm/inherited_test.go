@@ -113,5 +113,6 @@ func TestImportedCloudInitThatIsNotConfigured(t *testing.T) {
 
 	vm.State["cloud_init"] = cloudInit // As release 0bfcfaf stored it.
 	vm.Forget(t)
+	vm.SetPrivate(t, "inherited", nil)
 	vm.WantEmpty(t, config(nil))
 }

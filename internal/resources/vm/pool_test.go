@@ -58,9 +58,13 @@ func TestPoolMoves(t *testing.T) {
 		d.apply(t, pooled("two"))
 		in("two")
 
-		d.apply(t, pooled(nil))
+		d.run(t, protocol.Step{Config: pooled(nil)}).Planning.Single(t, "stays in the pool two")
 		in("two")
 		d.State.Want(t, block{"pool": "two"})
+
+		d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: "/pools", Drop: pvelab.DropAfter})
+		d.apply(t, pooled(""))
+		in("")
 	})
 }
 

@@ -72,7 +72,7 @@ func TestKilledInAnUpdate(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"cpu": block{"cores": 3}, "tags": []any{"a"}, "disks": block{"scsi1": block{"size_gib": 1}}}))
 	d.LosePrivate()
-	d.apply(t, config(block{"disks": block{"scsi1": block{"size_gib": 1}}}))
+	d.run(t, protocol.Step{Config: config(block{"disks": block{"scsi1": block{"size_gib": 1}}})}).Planning.Single(t, "today's values of the template 9000")
 	d.has(t, map[string]string{"cores": "2", "tags": ""})
 	d.LosePrivate()
 	if diagnostics := d.Refresh(t); len(diagnostics) != 0 {

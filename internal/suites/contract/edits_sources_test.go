@@ -21,7 +21,8 @@ func TestRevertsOutliveTheSource(t *testing.T) {
 			continue
 		}
 		for _, life := range slices.Sorted(maps.Keys(lives)) {
-			if life != imported && sourceAttributes[a.subject.kind] == "" {
+			isInNoBackup := life == restored && rowOf(a).Name == "backup"
+			if life != imported && sourceAttributes[a.subject.kind] == "" || isInNoBackup {
 				continue
 			}
 			name := a.name() + "/" + life
@@ -40,7 +41,7 @@ func TestRevertsOutliveTheSource(t *testing.T) {
 // configuration without the line.
 type life func(t testing.TB, w *world, e editPair) o
 
-const imported = "imported"
+const imported, restored = "imported", "restored"
 
 var lives = map[string]life{
 	"source edited":  cloned(func(kind string) setup { return put(sourcePath(kind)+"/config", otherValues[kind]...) }),
@@ -54,8 +55,8 @@ var lives = map[string]life{
 	"source on a dead node": cloned(func(kind string) setup {
 		return all(deleteSource(kind), createOther(kind, "pve3"), func(t testing.TB, lab *protocol.Lab) { protocol.Must(t, lab.Faults().NodeOffline("pve3")) })
 	}),
-	imported:   importAndEdit,
-	"restored": restoreWithLine,
+	imported: importAndEdit,
+	restored: restoreWithLine,
 }
 
 var (
@@ -109,13 +110,13 @@ func importAndEdit(t testing.TB, w *world, e editPair) o {
 func restoreWithLine(t testing.TB, w *world, e editPair) o {
 	post("/nodes/pve1/vzdump", "vmid="+plain(w.driver.(*harness).State["vmid"]), "storage=local")(t, w.lab)
 	backup := plain(list(get(t, w.lab, "/nodes/pve1/storage/local/content?content=backup"))[0]["volid"])
-	restored := func(config o) o {
+	fromBackup := func(config o) o {
 		return config.With(t, sourceAttributes[e.subject.kind], protocol.Omitted).With(t, "restore_from", backup)
 	}
 	w.destroy(t, e.without)
-	w.mustApply(t, restored(e.with))
+	w.mustApply(t, fromBackup(e.with))
 	all(deleteSource(e.subject.kind), call(http.MethodDelete, "/nodes/pve1/storage/local/content/"+backup))(t, w.lab)
-	return restored(e.without)
+	return fromBackup(e.without)
 }
 
 func (w *world) mustApply(t testing.TB, config o) {
@@ -140,10 +141,12 @@ func (s stand) revertAfter(t *testing.T, e editPair, live life) []string {
 			return []string{refusal}
 		}
 		before := w.result(rec)
-		r := w.play(rec, protocol.Step{Config: live(rec, w, e)}, false)
+		step := protocol.Step{Config: live(rec, w, e)}
+		r := &round{Saved: w.run(rec, step)}
 		if r.refusal() != "" {
 			return []string{r.refusal()}
 		}
+		r.next = w.planAgain(rec, step)
 		after := w.result(rec)
 		for _, path := range differing(after, before) {
 			faults = append(faults, fmt.Sprintf("%s is %v, but %v in a new one. %s", path, after[path].value, before[path].value, r.Planning))

@@ -1,6 +1,7 @@
 package remedies
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"strings"
@@ -257,4 +258,19 @@ func TestTheRecordHasNoUnconfiguredSecrets(t *testing.T) {
 	story(t, vm, stopped, templateHas(params{"cipassword": "hunter22", "description": "a password in the notes"}), apply, secrets,
 		reverts(set("description", "web")), secrets, reimported, secrets)
 	story(t, container, clonedContainer, stopped, applied("environment", list{"A=3"}), secrets, reverts(set("environment", list{"A=3", "B=3"})), secrets)
+}
+
+// The CLI encodes the private state with base64, and the framework each key in it.
+func TestTheRecordOfAVMIsSmall(t *testing.T) {
+	t.Parallel()
+	const limit = 1200
+	isSmall := func(u *user) {
+		inState := base64.StdEncoding.EncodedLen(len(`"inherited":"",`) + base64.StdEncoding.EncodedLen(len(u.managed.Private(u.t, "inherited"))))
+		if u.t.Logf("the record takes %d bytes", inState); inState > limit {
+			u.t.Errorf("the record takes more than %d bytes", limit)
+		}
+	}
+	configured := applied("cpu", object{"cores": 4, "type": "host"}, "memory.mib", 4096, "disks.scsi0.size_gib", 20, "network.net0.vlan", 20,
+		"cloud_init", object{"user": "ops", "interfaces": object{"net0": object{"ipv4": object{"address": "10.0.0.9/24", "gateway": "10.0.0.1"}}}})
+	story(t, vm, configured, isSmall, withoutRecord, applied("tags", list{"web"}), isSmall, reimported, applied("tags", list{"db"}), isSmall)
 }
