@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -188,6 +189,9 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 		if file, err = v.nameOn(s); err != nil {
 			return nil, err
 		}
+		if v.format == "qcow2" && (v.storage.isLVM() || s.isLVM()) { // Such an image is sent as if it had snapshots, and LVM has no stream for those.
+			return nil, fail("cannot migrate from storage type '%s' to '%s'", v.storage.kind, s.kind)
+		}
 	}
 	name, err := s.parse(s.volumePath(m.vmid, file))
 	if file == "" || err == nil && s.at(m.to)[s.id+":"+name.name] != nil {
@@ -196,7 +200,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 		}
 	}
 	if err == nil {
-		err = s.checkSpace(name)
+		err = cmp.Or(s.checkSpace(name), s.checkSize(m.to, name, v.size))
 	}
 	if err != nil {
 		return nil, err

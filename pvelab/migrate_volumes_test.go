@@ -125,3 +125,25 @@ func TestLiveMigrationNamesDisksBySlot(t *testing.T) {
 	a.wantLine(100, "scsi2", "local-lvm:vm-100-disk-2,size=3G")
 	a.wantLine(100, "virtio0", "local-lvm:vm-100-disk-3,size=1G")
 }
+
+func TestMigrationNeedsRoomOnAThickStorage(t *testing.T) {
+	a := newStorageAdmin(t, "9.2")
+	a.must("POST qemu vmid=100&scsi0=local-lvm:300&scsi1=local-lvm:200")
+	const migrate = "POST qemu/100/migrate target=pve2&online=1&with-local-disks=1&targetstorage="
+	a.wantError(migrate+"local-thick", "insufficient free space")
+	a.must("POST qemu/100/status/start")
+	a.wantError(migrate+"local-thick", "insufficient free space")
+	a.must("POST /nodes/pve2/qemu vmid=101&scsi0=local-thick:400", migrate+"local-lvm") // No copy was left, and a thin pool takes more than its size.
+}
+
+func TestOnlyARunningVMTakesQcow2ToOrFromLVM(t *testing.T) {
+	for _, route := range [][2]string{{"chain", "chain"}, {"chain", "local-dir"}, {"local-dir", "chain"}} {
+		t.Run(route[0]+" to "+route[1], func(t *testing.T) {
+			a := newStorageAdmin(t, "9.2")
+			a.must("POST /storage storage=chain&type=lvm&vgname=chain&content=images&snapshot-as-volume-chain=1", "POST qemu vmid=100&scsi0="+route[0]+":1,format=qcow2")
+			migrate := "POST qemu/100/migrate target=pve2&online=1&with-local-disks=1&targetstorage=" + route[1]
+			a.wantError(migrate, "cannot migrate from storage type")
+			a.must("POST qemu/100/status/start", migrate)
+		})
+	}
+}
