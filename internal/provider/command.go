@@ -106,14 +106,22 @@ func stateFileIn(args []string, getenv func(string) string) string {
 	return fileOption(flags, "-state")
 }
 
-// planFileIn returns the path that a plan is saved to, or applied from. For an apply without a saved plan it may be the value of
-// the last option, to which no plan has been saved.
+// valuedOptions are the options of an apply whose value may be the next argument. That of any other is treated as a saved plan.
+var valuedOptions = []string{
+	"backup", "deprecation", "exclude", "exclude-file", "invoke", "lock-timeout", "parallelism", "replace", "state", "state-out",
+	"target", "target-file", "var", "var-file",
+}
+
+// planFileIn returns the path that a plan is saved to, or applied from.
 func planFileIn(args []string, getenv func(string) string) (file string, onlyPlans bool) {
 	command, flags := splitArguments(args, getenv)
 	if onlyPlans = command == "plan"; onlyPlans {
 		file = fileOption(flags, "-out")
 	} else if last := len(flags) - 1; command == "apply" && last >= 0 && !strings.HasPrefix(flags[last], "-") {
-		file = flags[last]
+		isValue := last > 0 && strings.HasPrefix(flags[last-1], "-") && slices.Contains(valuedOptions, strings.TrimLeft(flags[last-1], "-"))
+		if !isValue {
+			file = flags[last]
+		}
 	}
 	if absolute, err := filepath.Abs(file); file != "" && err == nil {
 		file = absolute

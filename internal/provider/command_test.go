@@ -52,3 +52,15 @@ func TestStateFileIsFoundInTheArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanFileIsFoundInTheArguments(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"plan -out p": "p", "apply p": "p", "apply -auto-approve p": "p", "apply -var a=1 p": "p", "apply -var=a=1 p": "p",
+		"plan": "", "apply": "", "apply -var a=1": "", "apply --var-file p": "",
+	} {
+		if got, _ := planFileIn(strings.Fields(line), func(string) string { return "" }); (got == "") != (want == "") || !strings.HasSuffix(got, want) {
+			t.Errorf("%q: got %q, want %q", line, got, want)
+		}
+	}
+}

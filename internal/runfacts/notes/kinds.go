@@ -24,8 +24,8 @@ var (
 	// processes have planned and warned of. Package server/repeats writes and reads it.
 	Shown = Kind{Name: "shown", TTL: 12 * time.Hour, OfCommand: true}
 	// Recreated lets a create go first: a plan destroys this thing, and creates it again at another address.
-	// Its content is that destroy, without secrets. Package server/claims writes and reads it.
-	Recreated = Kind{Name: "recreated", TTL: 14 * day, InDataDir: true}
+	// Its content is that destroy, without secrets. It serves only an apply that plans by itself. Package server/claims writes and reads it.
+	Recreated = Kind{Name: "recreated", TTL: 14 * day}
 	// VMID avoids a collision: a plan creates a guest with this configured VMID, so allocation skips it.
 	// Package provider writes and reads it.
 	VMID = Kind{Name: "vmid", TTL: 14 * day, InDataDir: true}

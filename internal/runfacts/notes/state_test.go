@@ -74,14 +74,14 @@ func TestANoteServesOnlyItsState(t *testing.T) {
 func TestANoteTravelsWithTheDataDirectory(t *testing.T) {
 	enter(t, "environment", "prod")
 	elsewhere := t.TempDir()
-	if err := storeIn(t.TempDir()).Add(Recreated, "fact"); err != nil {
+	if err := storeIn(t.TempDir()).Add(VMID, "fact"); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(".terraform", filepath.Join(elsewhere, ".terraform")); err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(elsewhere)
-	if !storeIn(t.TempDir()).Has(Recreated, "fact") {
+	if !storeIn(t.TempDir()).Has(VMID, "fact") {
 		t.Error("the note is not found under another path")
 	}
 }

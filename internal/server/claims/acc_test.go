@@ -216,9 +216,33 @@ func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
 	run("plan -var=year=2032 -out=whole")
 	wantFailure(t, workspace, "already exists", "apply", "./part")
 
+	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"] -out=part`)
+	run("plan -var=year=2032 -out=whole")
+	rename := func(from, to string) {
+		acctest.Must(t, os.Rename(filepath.Join(workspace.Dir(), from), filepath.Join(workspace.Dir(), to)))
+	}
+	rename("part", "moved")
+	wantFailure(t, workspace, "already exists", "apply", "moved")
+
+	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"] -out=part`)
+	run("plan -var=year=2032 -out=whole")
+	rename("part", "whole") // It has the path of a later plan.
+	wantFailure(t, workspace, "already exists", "apply", "whole")
+
 	run("plan -var=year=2032 -out whole")
-	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"]`)
-	acctest.Must(t, os.Rename(filepath.Join(workspace.Dir(), "whole"), filepath.Join(workspace.Dir(), "moved")))
+	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"] -out=part`)
+	rename("whole", "moved")
 	acctest.OutputContains(t, run("apply moved"), rotated)
 	acctest.OutputContains(t, run("apply -auto-approve -var year=2033"), rotated)
+}
+
+func TestAccSavedRotationNeedsNoLocalFiles(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "creates a token")
+	workspace := target.Workspace(t)
+	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.MustRun(t, workspace, "plan", "-var=year=2031", "-out=tfplan")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "tfplan"), "1 added, 1 changed, 1 destroyed")
 }

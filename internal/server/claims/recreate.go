@@ -1,7 +1,6 @@
 package claims
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,14 +17,13 @@ import (
 
 // A new for_each key destroys a recreatable thing at one address and creates it at another, in any order. A
 // create that comes first waits for the destroy. The CLI may hold that back until the create has ended, so the
-// plan leaves the destroy in a note, and the create then applies it. The later destroy leaves the new thing.
+// plan passes the destroy on, and the create then applies it. The later destroy leaves the new thing.
 //
 // The destroy cannot be the only one to delete: with create_before_destroy and a dependent, the create has to return a
 // token's new secret first, and no request of the apply has mentioned the old token by then.
 //
-// Only that note allows a create to delete anything, so it belongs to one state, one cluster and one plan. A saved plan has a
-// note under its path, which is empty if it lacks the destroy. The note of the latest plan serves an apply that has planned
-// by itself, and a plan file that was moved.
+// Only that allows a create to delete anything, so the destroy belongs to one cluster and one plan. A saved plan carries it
+// itself: see saved_plan.go. A command that plans and applies has it in a note, which no other command reads.
 
 // recreation is the part of an [entry] that concerns a recreatable thing.
 type recreation struct {
@@ -47,6 +45,8 @@ type recreationNotes struct {
 	// cluster is set by [Connect]. endpoint keeps apart the provider blocks of cloned clusters, which share a CA.
 	cluster  string
 	endpoint rawvalue.Value
+	// saved has the destroys of the saved plan that the command applies.
+	saved privateKeys
 }
 
 type notesKey struct{}
@@ -58,54 +58,41 @@ func Connect(ctx context.Context, cluster string) {
 	}
 }
 
-// latestPlan stands for the path of the last plan that can be applied.
-const latestPlan = ""
-
-func (n *recreationNotes) fact(thing claim.Thing, plan string) string {
-	return fmt.Sprintf("%s %x %q %s", n.cluster, n.endpoint, plan, thing.Name)
+func (n *recreationNotes) fact(thing claim.Thing) string {
+	return fmt.Sprintf("%s %x %s", n.cluster, n.endpoint, thing.Name)
 }
 
-// ownFacts returns the notes that the command's plan writes. One that is neither saved nor applied has none.
-func (n *recreationNotes) ownFacts(thing claim.Thing) []string {
+// appliesOwnPlan reports whether the command neither ends with its plan, nor applies a saved one.
+func (n *recreationNotes) appliesOwnPlan() bool {
+	return !n.command.OnlyPlans && n.command.PlanFile == ""
+}
+
+func (n *recreationNotes) noteOf(thing claim.Thing) string {
+	return n.store.Command + " " + n.fact(thing)
+}
+
+// put passes a destroy to the apply. resp is the plan of the destroy or of the create, whichever came second.
+func (n *recreationNotes) put(thing claim.Thing, content []byte, resp *tfprotov6.PlanResourceChangeResponse) {
 	switch {
-	case !n.command.OnlyPlans:
-		return []string{n.fact(thing, latestPlan)}
-	case n.command.PlanFile != "":
-		return []string{n.fact(thing, latestPlan), n.fact(thing, n.command.PlanFile)}
-	}
-	return nil
-}
-
-func (n *recreationNotes) put(thing claim.Thing, content []byte) {
-	for _, fact := range n.ownFacts(thing) {
-		_ = n.store.Put(notes.Recreated, fact, content) // Without it, the create only waits.
+	case n.appliesOwnPlan():
+		_ = n.store.Put(notes.Recreated, n.noteOf(thing), content) // Without it, the create only waits.
+	case n.command.OnlyPlans:
+		resp.PlannedPrivate = edited(resp.PlannedPrivate, func(keys privateKeys) { keys[savedKey(n.fact(thing))] = content })
 	}
 }
 
-// takeInto removes the notes that the plan of a create outdates, and gives an apply the destroy of its own plan.
-// The caller holds the entry's lock.
+// takeInto gives the plan of a create the destroy that was passed on. A note serves once, so a plan that is repeated
+// removes that of a discarded one. The caller holds the entry's lock.
 func (n *recreationNotes) takeInto(e *entry, thing claim.Thing) {
-	if !n.command.OnlyPlans {
-		e.noted = cmp.Or(e.noted, n.read(thing))
+	content := n.saved[savedKey(n.fact(thing))]
+	if n.appliesOwnPlan() {
+		if content = n.store.Content(notes.Recreated, n.noteOf(thing)); !n.store.Take(notes.Recreated, n.noteOf(thing)) {
+			return
+		}
 	}
-	for _, fact := range n.ownFacts(thing) {
-		n.store.Take(notes.Recreated, fact)
+	if d := new(destruction); e.noted == nil && json.Unmarshal(content, d) == nil {
+		e.noted = d
 	}
-	if n.command.OnlyPlans && e.isInTheWay {
-		n.put(thing, nil)
-	}
-}
-
-// read returns the destroy in the plan that is applied, or nil. A note serves once, but an empty one stays for another attempt.
-func (n *recreationNotes) read(thing claim.Thing) *destruction {
-	fact, d := n.fact(thing, n.command.PlanFile), new(destruction)
-	if !n.store.Has(notes.Recreated, fact) {
-		fact = n.fact(thing, latestPlan)
-	}
-	if json.Unmarshal(n.store.Content(notes.Recreated, fact), d) != nil || !n.store.Take(notes.Recreated, fact) {
-		return nil
-	}
-	return d
 }
 
 // fateOf implements [handover.Plan.FateOf]. The CLI may load the state that has the thing only after this plan,
@@ -132,7 +119,7 @@ func (s *server) fateOf(thing claim.Thing, replacesAnother bool) claim.Fate {
 	return claim.Unseen
 }
 
-// planRecreation writes the note once the run has planned both the destroy and the create of a thing.
+// planRecreation passes the destroy on once the run has planned both the destroy and the create of a thing.
 func (s *server) planRecreation(v verb, thing claim.Thing, req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
 	e := s.entryOf(thing)
 	e.mu.Lock()
@@ -152,7 +139,7 @@ func (s *server) planRecreation(v verb, thing claim.Thing, req *tfprotov6.PlanRe
 	}
 	if other, conflicts := e.parts[whole].conflict(e.imported); conflicts && other == creates && e.planned != nil {
 		if content, err := json.Marshal(e.planned); err == nil {
-			s.notes.Load().put(thing, content)
+			s.notes.Load().put(thing, content, resp)
 		}
 	}
 }

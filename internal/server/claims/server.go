@@ -100,6 +100,9 @@ func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 	s.things.Clear()
 	s.applying.Store(false)
 	recreations := &recreationNotes{store: notes.StoreOf(ctx), command: handover.CommandOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
+	if command := recreations.command; !command.OnlyPlans && command.PlanFile != "" {
+		recreations.saved = readSaved(command.PlanFile)
+	}
 	defer s.notes.Store(recreations)
 	s.unchecked.Store(s.neverChecks || handover.CommandOf(ctx).Destroys)
 	return s.Server.ConfigureProvider(context.WithValue(ctx, notesKey{}, recreations), req)
@@ -196,6 +199,7 @@ func (s *server) planned(req *tfprotov6.PlanResourceChangeRequest, resp *tfproto
 
 // ApplyResourceChange applies the changes of one thing in turn, and records what was written.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	req.PlannedPrivate = withoutSaved(req.PlannedPrivate)
 	if s.unchecked.Load() {
 		return s.Server.ApplyResourceChange(ctx, req)
 	}

@@ -12,7 +12,7 @@ type Command struct {
 	StateFile string
 	// OnlyPlans is set for the command plan.
 	OnlyPlans bool
-	// PlanFile is the absolute path of the plan that the command saves or may apply, or "".
+	// PlanFile is the absolute path of the plan that the command saves or applies, or "".
 	PlanFile string
 }
 
