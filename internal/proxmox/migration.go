@@ -36,6 +36,8 @@ type Migration struct {
 // LocalDisk is a volume or an ISO image of a VM on a storage that is not shared.
 type LocalDisk struct {
 	VolID     string     `json:"volid"`
+	Slot      string     `json:"drivename"`
+	Attached  codec.Bool `json:"is_attached"`
 	CDROM     codec.Bool `json:"cdrom"`
 	VMState   codec.Bool `json:"is_vmstate"`
 	Replicate codec.Bool `json:"replicate"`

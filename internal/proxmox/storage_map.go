@@ -30,10 +30,10 @@ func (m StorageMap) Parameter(others string) string {
 // CanSend reports whether a migration can copy a volume to a storage of the target node without a running VM's help.
 // It then converts nothing.
 func (s NodeStorage) CanSend(volid string, to NodeStorage) bool {
-	if s.Type == to.Type {
-		return true
-	}
 	isRawImage := codec.Disk{Volume: volid}.VolumeFormat() == "raw" && !strings.HasSuffix(volid, "."+FormatSubvolume)
+	if s.Type == to.Type {
+		return isRawImage || !s.Features().Thick // LVM sends and receives only raw images.
+	}
 	areFiles := s.Features().Files && to.Features().Files
 	return !s.Features().ZFSStreams && !to.Features().ZFSStreams && (isRawImage || areFiles)
 }

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // The CLI plans a guest before the resources that refer to it, so these can check a guest that does
@@ -37,6 +38,24 @@ func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int,
 			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
 				"make a VM's disks files in the format qcow2, or back up the guest instead.")
 	}
+}
+
+// changedVolumes has the existing guests whose volumes this run changes, by VMID.
+var changedVolumes runfacts.Map[int, proxmox.PlannedGuest]
+
+// RecordChangedVolumes records the volumes that an existing guest has after its update.
+func RecordChangedVolumes(client *proxmox.Client, vmid int, guest proxmox.PlannedGuest) {
+	changedVolumes.Put(client.Facts, vmid, guest)
+}
+
+// LacksSnapshotsAfterUpdate describes a volume that prevents snapshots once this run has changed the guest's volumes, or
+// returns "". Unless isChanged is set, the guest's present volumes decide.
+func LacksSnapshotsAfterUpdate(ctx context.Context, client *proxmox.Client, vmid int) (volume string, isChanged bool) {
+	guest, isChanged := changedVolumes.Get(client.Facts, vmid)
+	if guest.Node == "" { // The repeated plan knows it.
+		return "", isChanged
+	}
+	return lackingVolume(ctx, client, []proxmox.PlannedGuest{guest}, proxmox.NodeStorage.LacksSnapshots), isChanged
 }
 
 // lackingVolume describes a volume whose storage lacks a feature, if every guest has such a volume.

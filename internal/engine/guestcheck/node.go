@@ -73,6 +73,9 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 			refusal = cmp.Or(ifLeavesHA(c), byHA)
 		}
 	}
+	if err == nil && refusal == "" {
+		refusal = checkRoom(ctx, c, f)
+	}
 	switch {
 	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
 		return

@@ -1,6 +1,7 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -54,10 +56,11 @@ func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// RecordNew records a new guest's pool and volumes for the plans of its clones and snapshots. It is in the list
-// of checks because it needs each node that the guest may be created on.
-func RecordNew(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
+// RecordVolumes records a guest's planned volumes, and a new one's pool, for the plans of its clones and snapshots. It is
+// in the list of checks because it needs each node that the guest may be created on.
+func RecordVolumes(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
 	if !c.Creates() {
+		recordChangedVolumes(c)
 		return
 	}
 	volumes := map[string]proxmox.PlannedVolume{}
@@ -73,7 +76,40 @@ func RecordNew(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
 	})
 }
 
-// plannedVolume returns the storage and format of a new guest's volume, and whether its storage is known. That of a
+// recordChangedVolumes records the volumes that a guest has after its update, if their slots, storages or formats change.
+func recordChangedVolumes(c *guestplan.Change) {
+	before, after := map[string]proxmox.PlannedVolume{}, map[string]proxmox.PlannedVolume{}
+	for slot, device := range guests.DevicesIn(c.State) {
+		if volume, isKnown := diskVolume(c, slot, predict.Value{Text: device}); isKnown {
+			before[slot] = volume
+		}
+	}
+	for slot, device := range c.After().Current.All() {
+		volume, isKnown := diskVolume(c, slot, device)
+		if !isKnown {
+			continue
+		}
+		configured := c.Kind.DeviceIn(c.Config, slot)
+		volume.Format = cmp.Or(volume.Format, settings.TextOf(settings.Field(configured, "format")))
+		if isAtMostRenamed := volume.Storage == before[slot].Storage && !c.RunsReinstall && settings.IsFullyKnown(configured); isAtMostRenamed {
+			volume.Format = cmp.Or(volume.Format, before[slot].Format)
+		}
+		after[slot] = volume
+	}
+	if !maps.Equal(before, after) {
+		tfbase.RecordChangedVolumes(c.Client, c.State.VMID(), proxmox.PlannedGuest{Kind: c.Kind.Kind, Node: c.Node, Volumes: after})
+	}
+}
+
+// diskVolume is like plannedVolume, for the devices that a snapshot includes.
+func diskVolume(c *guestplan.Change, slot string, device predict.Value) (proxmox.PlannedVolume, bool) {
+	if !guestconfig.IsDrive(slot) || device.IsCDROM() {
+		return proxmox.PlannedVolume{}, false
+	}
+	return plannedVolume(c, slot, device)
+}
+
+// plannedVolume returns the storage and format of a guest's volume, and whether its storage is known. That of a
 // proxmox_volume which this run creates is known if all of those are alike.
 func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (proxmox.PlannedVolume, bool) {
 	volume := proxmox.PlannedVolume{Storage: device.Storage()}

@@ -56,6 +56,10 @@ type Change struct {
 	ResumesReinstall bool
 	// HasHolder is set if an unfinished reinstall has left its temporary container.
 	HasHolder bool
+	// FetchedHolder is that container if the apply migrates it to the guest's node, or else nil.
+	FetchedHolder *proxmox.Guest
+	// Held has the IDs of the guest's volumes in that container, by slot. They come back before the guest migrates.
+	Held map[string]string
 	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk.
 	// Swap is what that does with the old ones.
 	NewDisks map[string]string

@@ -32,6 +32,11 @@ type StoredVolume struct {
 // Leaves reports whether the volume is configured on another storage, or may be.
 func (v StoredVolume) Leaves() bool { return v.Wanted != "" && v.Wanted != v.Storage() }
 
+// MayStayOn reports whether the configuration leaves a slot's volume on a storage, or may do so.
+func (c *Change) MayStayOn(slot, storage string) bool {
+	return slices.Contains([]string{"", storage, predict.Unnamed}, storageIn(c.Kind.DeviceIn(c.Config, slot), "storage"))
+}
+
 // StoredVolumes returns the guest's own volumes and its cloud-init drive, sorted by slot.
 func (c *Change) StoredVolumes() []StoredVolume {
 	var volumes []StoredVolume
@@ -90,21 +95,29 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 			d.StorageRefusal = cmp.Or(d.StorageRefusal, "the target node has no storage "+source+", and "+obstacle)
 		}
 	}
+	if d.StorageRefusal == "" {
+		d.avoidShortage(ctx, bySource)
+	}
 }
 
-// chooseTarget returns the first configured storage that can receive all volumes of one storage. The VM's own counts only
-// if they have none. Without a target, obstacle is set if the migration needs one.
-func (c *Change) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
-	var candidates []string
+// candidatesFor returns the storages to which the volumes of one storage are configured to move. The VM's own counts only
+// if there are none.
+func (c *Change) candidatesFor(volumes []StoredVolume) (candidates []string) {
 	for _, v := range volumes {
 		if v.Leaves() && !slices.Contains(candidates, v.Wanted) {
 			candidates = append(candidates, v.Wanted)
 		}
 	}
 	if len(candidates) == 0 {
-		candidates = []string{storageName(c.Config.Values["storage"])}
+		return []string{storageName(c.Config.Values["storage"])}
 	}
-	for _, candidate := range candidates {
+	return candidates
+}
+
+// chooseTarget returns the first candidate that Proxmox VE can copy all volumes of one storage to. Without a target,
+// obstacle is set if the migration needs one.
+func (c *Change) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
+	for _, candidate := range c.candidatesFor(volumes) {
 		t, exists := c.transferOf(ctx, volumes, candidate)
 		if !exists || !t.isNeeded && !t.isShortcut(ctx, c) {
 			continue
@@ -140,17 +153,21 @@ type transfer struct {
 	isNeeded bool
 }
 
+// possibleTargets returns the nodes that the guest may migrate to.
+func (c *Change) possibleTargets() []string {
+	if node := c.Plan.Node(); node != "" {
+		return []string{node}
+	}
+	return c.Targets
+}
+
 // transferOf returns the transfer to a storage, if that is another one. The checks report what cannot be read.
 func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
 	source := volumes[0].Storage()
-	nodes := c.Targets
-	if c.Plan.Node() != "" {
-		nodes = []string{c.Plan.Node()}
-	}
 	if target == "" || target == source {
 		return t, false
 	}
-	for _, node := range nodes {
+	for _, node := range c.possibleTargets() {
 		storages, err := c.Client.View.Storages(ctx, node)
 		from, isListed := storages.Lookup(source)
 		if err == nil && isListed {
@@ -161,11 +178,16 @@ func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume, target 
 	return t, exists
 }
 
-// isShortcut reports whether the transfer has the same result as a move of each volume after the migration.
+// isShortcut reports whether the transfer saves the move of each volume after the migration.
 func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
-	goElsewhere := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return v.Wanted != t.to.Storage })
+	return !slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return v.Wanted != t.to.Storage }) && t.keepsResult(ctx, c)
+}
+
+// keepsResult reports whether the guest ends up as it would after a migration to the old storage.
+func (t transfer) keepsResult(ctx context.Context, c *Change) bool {
+	stay := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return !v.Leaves() })
 	isSettled := !c.RunsReinstall && !c.Unfinished() && len(c.State.RebootRequired()) == 0
-	if goElsewhere || !isSettled || !t.to.Features().OpenedByPath {
+	if stay || !isSettled || !t.to.Features().OpenedByPath {
 		return false
 	}
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
@@ -178,7 +200,7 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 		return "a container is reinstalled before it migrates. First apply node and storage, and reinstall it in a second apply"
 	}
 	if t.from.Shared {
-		return "a migration copies no volume from a shared storage. " + detour
+		return "a migration copies no volume from a shared storage. " + Detour
 	}
 	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
 	for _, v := range t.volumes {
@@ -186,6 +208,7 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 		switch {
 		case v.Wanted == t.from.Storage:
 			return v.Slot + " is configured to stay there. Give it a storage of the target node too"
+		case !t.from.CanSend(v.Volume, t.from): // The check of the migration finds what cannot leave at all.
 		case !isMirrored && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
 			return fmt.Sprintf("Proxmox VE cannot copy %s (%s) from a storage of type %s to one of type %s: it converts only the attached disks of a running VM. %s",
 				v.Slot, v.Volume, t.from.Type, t.to.Type, v.howToDetour())
@@ -196,12 +219,13 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 	}
 	status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()) // The check of the migration reports an error.
 	if isDoubtfulShortcut := err != nil && !t.isNeeded; isDoubtfulShortcut || bool(status.HA.Managed) {
-		return "HA's migrations cannot change a storage. " + detour + ". Or take the guest out of HA in the first"
+		return "HA's migrations cannot change a storage. " + Detour + ". Or take the guest out of HA in the first"
 	}
 	return ""
 }
 
-const detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
+// Detour is the way out of a migration that cannot change a storage.
+const Detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
 
 // howToDetour returns the way out for a volume that the migration cannot copy.
 func (v StoredVolume) howToDetour() string {
@@ -211,7 +235,7 @@ func (v StoredVolume) howToDetour() string {
 	case guests.IsDetached(v.Slot):
 		return "In Proxmox VE, delete that unused volume, or move it to a storage that both nodes have"
 	}
-	return detour
+	return Detour
 }
 
 // blockingSnapshots returns the snapshots of the volumes if the new storage keeps snapshots in another way than the old one.

@@ -83,10 +83,19 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !plan.Name.IsUnknown() {
 		r.checkName(ctx, guest, plan, diags)
 	}
-	able, err := r.Data.Client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, vmid)
-	if err == nil && !able {
-		diags.AddAttributeError(path.Root("vmid"), fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest),
-			explain.NoSnapshotsRemedy)
+	checkStorages(ctx, r.Data.Client, guest, diags)
+}
+
+// checkStorages rejects a guest whose volumes cannot have snapshots, once the run has updated it.
+func checkStorages(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, diags *diag.Diagnostics) {
+	summary := fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest)
+	switch volume, isChanged := tfbase.LacksSnapshotsAfterUpdate(ctx, client, guest.VMID); {
+	case volume != "":
+		diags.AddAttributeError(path.Root("vmid"), summary, "After this apply it has "+volume+". "+explain.NoSnapshotsRemedy)
+	case !isChanged:
+		if able, err := client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, guest.VMID); err == nil && !able {
+			diags.AddAttributeError(path.Root("vmid"), summary, explain.NoSnapshotsRemedy)
+		}
 	}
 }
 

@@ -26,7 +26,7 @@ func storageFailure(err error) (explanation, bool) {
 
 // NoSnapshotsRemedy is the way out for a guest of which PVE cannot take a snapshot.
 const NoSnapshotsRemedy = "All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. " +
-	"Move them there first, or back up the guest instead."
+	"Move them there, or back up the guest instead."
 
 const brokenRBDListRemedy = "One half-removed image makes every listing of its pool fail. Unless its removal is still running, finish it on a node with " +
 	"`rbd rm <pool>/<image>`, and apply again; `rbd ls -l <pool>` reports the image that it cannot open. " +

@@ -188,8 +188,14 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	switch {
 	case err != nil:
 		explain.AddError(&f.Diagnostics, "list the storages of node "+c.Source.Node, err)
+		return
 	case storage != "":
 		tfbase.FindStorage(ctx, c.Client, beside, c.Source.Node, storage, ctmodel.Kind.Content, settings.At("root_volume"), &f.Diagnostics)
+	}
+	root := c.Config.Values["root_volume"]
+	isKnown := !c.HasUnknown("linked_clone") && !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))
+	if isKnown && !ctmodel.IsLinked(c.Config) {
+		guestcheck.RoomForClone(ctx, c, f, storage, storage, "root_volume.storage")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -25,8 +26,8 @@ import (
 type containerDraft struct {
 	*guestplan.Draft
 	predictor
-	// held has the mount points whose volumes an unfinished reinstall has left in its temporary container.
-	held []string
+	// holders are the temporary containers that an unfinished reinstall has left.
+	holders []ctreinstall.Holder
 }
 
 // Plan plans a container.
@@ -71,6 +72,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planUndo(ctx)
+	d.planHolder()
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
 	d.PlanMoves(ctx, movesVolume)

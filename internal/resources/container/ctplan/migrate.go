@@ -1,6 +1,7 @@
 package ctplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,16 +29,20 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal s
 		return "", refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet", nil
 	}
 	copied, refusal := volumesToCopy(mounts, storages, c.Decided.StorageMap)
-	if refusal == "" {
-		refusal, err = unmigratableVolume(ctx, c, mounts, storages)
+	if refusal = cmp.Or(refusal, strandedInHolder(c, storages)); refusal == "" {
+		var volids []string
+		effects := effectsOf(c)
+		for slot, mount := range mounts {
+			if !c.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
+				volids = append(volids, mount.Volume)
+			}
+		}
+		refusal, err = unmigratableVolume(ctx, c, proxmox.Guest{Node: c.State.Node(), VMID: c.State.VMID()}, volids, storages)
 	}
 	if refusal != "" || err != nil {
 		return "", refusal, err
 	}
-	if len(copied) > 0 {
-		how = fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(copied, ", "))
-	}
-	return how, "", nil
+	return describeCopied(copied), "", nil
 }
 
 // isSharedBind reports whether a bind mount or a device is marked as present on all nodes.
@@ -49,19 +54,13 @@ func isSharedBind(mount codec.Mount) bool {
 
 // unmigratableVolume returns why a volume on a local storage cannot migrate, or "" if all can. PVE detects
 // that only after it has shut the container down.
-func unmigratableVolume(ctx context.Context, c *guestplan.Change, mounts map[string]codec.Mount, storages proxmox.NodeStorages) (string, error) {
-	vmid := c.State.VMID()
-	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, c.State.Node(), vmid)
+func unmigratableVolume(ctx context.Context, c *guestplan.Change, guest proxmox.Guest, volids []string, storages proxmox.NodeStorages) (string, error) {
+	vmid := guest.VMID
+	snapshots, err := c.Client.Containers.SnapshotsByVolume(ctx, guest.Node, vmid)
 	if err != nil {
 		return "", err
 	}
-	volids := slices.Collect(maps.Keys(snapshots))
-	effects := effectsOf(c)
-	for slot, mount := range mounts {
-		if !c.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
-			volids = append(volids, mount.Volume)
-		}
-	}
+	volids = slices.AppendSeq(volids, maps.Keys(snapshots))
 	slices.Sort(volids)
 	for _, volid := range volids {
 		name := codec.Mount{Volume: volid}.Storage()

@@ -34,7 +34,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if !d.HasHolder {
 		d.planReturn(ctx)
 	}
-	d.held = heldMountPoints(holders)
+	d.holders = holders
 	d.checkStillKept(holders)
 	if d.HasHolder && d.IsTaken() {
 		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",
@@ -102,7 +102,8 @@ func (d *containerDraft) checkResumedKeep() {
 		return
 	}
 	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
-	for _, slot := range d.held {
+	held := heldMountPoints(d.holders)
+	for _, slot := range held {
 		var lacking []string
 		if configured[slot] == nil && (goesOn || d.Applied.Has(ctmodel.VolumeAt(slot))) {
 			lacking = append(lacking, "mount_points")
@@ -117,7 +118,7 @@ func (d *containerDraft) checkResumedKeep() {
 		}
 	}
 	for _, slot := range kept {
-		if goesOn && configured[slot] == nil && !slices.Contains(d.held, slot) {
+		if goesOn && configured[slot] == nil && !slices.Contains(held, slot) {
 			rejectUnlistedKept(slot, d.Diags)
 		}
 	}

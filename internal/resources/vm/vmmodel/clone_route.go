@@ -62,6 +62,10 @@ func FindCloneRoute(ctx context.Context, client *proxmox.Client, template *guest
 		}
 	}
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
+		beside := here.Usable(cmp.Or(found.Storage, drives[slot]))
+		if beside.Features().Thick && !bool(beside.Shared) && slices.Contains(beside.Formats.Supported(), "qcow2") {
+			found.Format = "raw" // PVE cannot copy a stopped VM's qcow2 volumes from LVM.
+		}
 		if err := checkCopy(template, slot, found, storage, here, there); err != nil {
 			return CloneRoute{}, fmt.Errorf("the template's %s is on the storage %s of %s: %w", slot, drives[slot], template.Node, err)
 		}

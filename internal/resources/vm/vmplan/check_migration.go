@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // migrationQuery is PVE's response to whether the VM can be migrated.
@@ -129,6 +130,8 @@ func migrationBlocker(ctx context.Context, c *guestplan.Change, migration proxmo
 			return "", err
 		case codec.IsForeign(disk.VolID, c.State.VMID()):
 			return fmt.Sprintf("the local volume %s belongs to VMID %d, and Proxmox VE copies only a VM's own volumes", disk.VolID, codec.VolumeOwner(disk.VolID)), nil
+		case !isMirrored(migration, disk) && !storage.CanSend(disk.VolID, storage):
+			return fmt.Sprintf("%s is a qcow2 volume on LVM, which Proxmox VE copies only as an attached disk of a running VM. %s", disk.VolID, howToLeaveLVM(c, disk)), nil
 		case snapshots == "", volume.IsCloudInit(), bool(disk.VMState):
 		case bool(disk.CDROM):
 			return fmt.Sprintf("the local ISO image %s is in the snapshots %s, which have to be deleted first", disk.VolID, snapshots), nil
@@ -139,6 +142,24 @@ func migrationBlocker(ctx context.Context, c *guestplan.Change, migration proxmo
 		}
 	}
 	return "", nil
+}
+
+// isMirrored reports whether the running VM copies a volume itself, and so can convert it.
+func isMirrored(migration proxmox.Migration, disk proxmox.LocalDisk) bool {
+	return bool(migration.Running && disk.Attached && !disk.CDROM) && disk.Slot != vmsettings.TPMGroup.Device
+}
+
+// howToLeaveLVM returns the way out for a qcow2 volume on a local LVM storage.
+func howToLeaveLVM(c *guestplan.Change, disk proxmox.LocalDisk) string {
+	switch {
+	case c.Kind.OnlyTemplates, !bool(disk.Attached):
+		return "In Proxmox VE, first move it to a shared storage"
+	case bool(disk.CDROM):
+		return `First apply a cloud_init.drive_storage that both nodes have and that is not LVM, with reboot = "auto" if the VM runs, and change node in a second apply`
+	case disk.Slot == vmsettings.TPMGroup.Device:
+		return guestplan.Detour
+	}
+	return `First apply format = "raw" or a shared storage to ` + disk.Slot + ", and change node in a second apply"
 }
 
 // cloudInitNameTaken returns a refusal if the target node has a volume with the name of the VM's local

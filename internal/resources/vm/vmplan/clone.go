@@ -73,5 +73,8 @@ func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.
 		guestcheck.Can(ctx, c, f, tfbase.Use{Capability: "vm.create-elsewhere", Action: "migrate the VM to its node", Skip: func(need privileges.Need) bool {
 			return need.Privilege == "VM.Config.Disk" && targetStorage(c) == ""
 		}})
+		if c.Source != nil && !settings.IsUnknown(c.Plan.Values["storage"]) {
+			guestcheck.RoomForClone(ctx, c, f, way.Storage, targetStorage(c), "storage")
+		}
 	}
 }

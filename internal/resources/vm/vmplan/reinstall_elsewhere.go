@@ -1,10 +1,14 @@
 package vmplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -18,6 +22,27 @@ func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Chang
 	if _, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err != nil {
 		reject(fmt.Sprintf("template %d cannot be copied from %s to %s", template.VMID, template.Node, node),
 			fmt.Sprintf("The cause: %s. Put the template on a shared storage, or use import_from with a disk image that the node can read.", err))
+	}
+}
+
+// checkRoomForCopy rejects a reinstall whose temporary clone is migrated through a storage that has no room.
+func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	template := v.reinstallFrom
+	if template == nil || v.reinstalled == nil || c.Decided.RestoresOldDisks || template.Node == c.Node {
+		return
+	}
+	route, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, c.Node)
+	if err != nil || route.Local == "" { // checkTemplateElsewhere reports an error.
+		return
+	}
+	way := guestcheck.CloneWay{Source: template, Beside: route.Storage, Landing: route.Landing, Stays: func(slot, storage string) bool {
+		current := codec.Disk{Volume: v.reinstalled.Volumes()[slot]}.Storage()
+		return c.NewDisks[slot] != "" && cmp.Or(current, storage) == storage && c.MayStayOn(slot, storage)
+	}}
+	if shortage := way.Shortage(ctx, c, f); shortage != "" {
+		f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall VM %d: a storage on the way of template %d has no room", v.reinstalled.VMID, template.VMID),
+			"Free space, put the template on a shared storage, or first move the VM's system disk to a storage with room. "+
+				"A temporary clone of the template is migrated to the storage of that disk, but "+shortage+".")
 	}
 }
 

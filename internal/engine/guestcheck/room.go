@@ -1,0 +1,145 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+const roomToCheck = "whether the storages that its volumes pass through have room"
+
+// Shortage describes a storage of a node that has no room for the volumes that pass through it, or returns "".
+func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, node string, arrivals []proxmox.Arrival) string {
+	if !slices.ContainsFunc(arrivals, func(each proxmox.Arrival) bool { return !each.IsWanted }) {
+		return ""
+	}
+	storages, err := c.Client.View.Storages(ctx, node)
+	for _, each := range arrivals {
+		if !each.IsWanted && storages.Named(each.Storage).Unprobed {
+			err = fmt.Errorf("%s did not report the sizes of its storages in time", node)
+		}
+	}
+	f.CouldNotCheck(roomToCheck, err)
+	return storages.Shortage(node, arrivals)
+}
+
+// checkRoom returns a refusal if the migration puts volumes on a storage that is not configured for them, and has no room.
+func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) (refusal string) {
+	arrivals, err := c.Arrivals(ctx)
+	f.CouldNotCheck(roomToCheck, err)
+	shortage := Shortage(ctx, c, f, c.Plan.Node(), arrivals)
+	if shortage == "" {
+		warnOfSharedRoom(ctx, c, f, arrivals)
+		return ""
+	}
+	refusal = "it first copies all volumes of one storage to one storage of the target node, and " + shortage + ". " + guestplan.Detour +
+		". Or give all of these volumes the same storage, and move them on in a second apply"
+	if slices.ContainsFunc(arrivals, func(each proxmox.Arrival) bool { return !each.IsWanted && guests.IsDetached(each.Slot) }) {
+		refusal += ". In Proxmox VE, delete an unused volume, or move it to a shared storage"
+	}
+	return refusal
+}
+
+// passages has what each guest of the run passes through a storage.
+type passages struct {
+	mu    sync.Mutex
+	sizes map[nodeStorage]map[int]codec.Size
+}
+
+type nodeStorage struct{ node, storage string }
+
+// defaultParallelism is how many resources the CLI applies at a time.
+const defaultParallelism = 10
+
+// add records a guest, and returns the most that passes through the storage at a time.
+func (p *passages) add(at nodeStorage, vmid int, size codec.Size) (peak codec.Size) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sizes == nil {
+		p.sizes = map[nodeStorage]map[int]codec.Size{}
+	}
+	if p.sizes[at] == nil {
+		p.sizes[at] = map[int]codec.Size{}
+	}
+	p.sizes[at][vmid] = size
+	sizes := slices.Sorted(maps.Values(p.sizes[at]))
+	for _, each := range sizes[max(0, len(sizes)-defaultParallelism):] {
+		peak += each
+	}
+	return peak
+}
+
+// warnOfSharedRoom warns of a storage that has room for the volumes of each migration, but not of all at once. A plan
+// cannot tell which of them overlap.
+func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, arrivals []proxmox.Arrival) {
+	passing, node := map[string]codec.Size{}, c.Plan.Node()
+	for _, each := range arrivals {
+		if !each.IsWanted {
+			passing[each.Storage] += each.Size
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(passing)) {
+		storages, _ := c.Client.View.Storages(ctx, node) // The check of the room has reported an error.
+		peak := runfacts.Of[passages](c.Client.Facts).add(nodeStorage{node, name}, c.State.VMID(), passing[name])
+		if storage := storages.Named(name); storage.Total == 0 || peak <= codec.Size(storage.Avail) {
+			continue
+		}
+		c.Client.Facts.WarnOnce("room on "+node+"/"+name, func() {
+			f.AddAttributeWarning(settings.At("node"), "Migrations that run at the same time may fill a storage",
+				fmt.Sprintf("Apply with -parallelism=1. The volumes of several guests pass through storage %s on %s, which has room for those of each guest, but not for all at once.", name, node))
+		})
+	}
+}
+
+// CloneWay is the way of a full clone that is created on its source's node, and then migrated to the node that is checked.
+type CloneWay struct {
+	Source *guestconfig.Config
+	// Beside is the clone's storage on the source's node, and Landing that after the migration. "" keeps each volume's.
+	Beside, Landing string
+	// Stays reports whether a slot's volume is to stay on the storage that it lands on.
+	Stays func(slot, storage string) bool
+}
+
+// Shortage describes a storage on the way that has no room, or returns "".
+func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) string {
+	storages, err := c.Client.View.Storages(ctx, w.Source.Node)
+	if f.CouldNotCheck(roomToCheck, err) {
+		return ""
+	}
+	var beside, landed []proxmox.Arrival
+	for slot, volid := range w.Source.Volumes() {
+		if guests.IsDetached(slot) {
+			continue
+		}
+		own, size := codec.Disk{Volume: volid}.Storage(), guestconfig.SizeIn(w.Source.Get(slot))
+		if storage := cmp.Or(w.Beside, own); !bool(storages.Named(storage).Shared) {
+			beside = append(beside, proxmox.Arrival{Slot: slot, Storage: storage, Size: size})
+		}
+		if isDropped := c.Inherited != nil && c.Inherited.Get(slot) == ""; !isDropped {
+			storage := cmp.Or(w.Landing, own)
+			landed = append(landed, proxmox.Arrival{Slot: slot, Storage: storage, Size: size, IsWanted: w.Stays(slot, storage)})
+		}
+	}
+	return cmp.Or(Shortage(ctx, c, f, w.Source.Node, beside), Shortage(ctx, c, f, c.Node, landed))
+}
+
+// RoomForClone rejects a new guest whose clone passes through a storage that has no room. attribute names the clone's storage.
+func RoomForClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, beside, landing, attribute string) {
+	way := CloneWay{Source: c.Source, Beside: beside, Landing: landing, Stays: c.MayStayOn}
+	if shortage := way.Shortage(ctx, c, f); shortage != "" {
+		f.AddAttributeError(settings.At("node"), fmt.Sprintf("Cannot clone %s %d to %s: a storage on the way has no room", c.Kind, c.Source.VMID, c.Node),
+			fmt.Sprintf("Free space there, or set %s to a storage that has room, such as a shared one. The clone is created on %s, migrated, "+
+				"and only then moved to the storages of its volumes, but %s.", attribute, c.Source.Node, shortage))
+	}
+}

@@ -1,0 +1,71 @@
+package together
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// leaveHolderBehind lets a reinstall fail once its holder has mp0, and migrates the container to pve2 without that volume.
+// It returns the container, and its configuration by trigger and node.
+func leaveHolderBehind(t *testing.T, lab *protocol.Lab, storage string, gib int) (*protocol.Resource, func(trigger, node string) protocol.Step) {
+	t.Helper()
+	release := func(trigger, node string) protocol.Step {
+		return mountsOf(2, gib).with(o{"reinstall": o{"keep": []any{"mp0"}, "trigger": trigger}}).at(node + " local-lvm " + storage)
+	}
+	guest, path := lab.Manage(t, "proxmox_container"), twoMounts.onFirstNode().Path()
+	settle(t, lab, guest, release("old", "pve1"))
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: path, Status: http.StatusInternalServerError, Text: "not now", Times: 1})
+	guest.Run(t, release("new", "pve1")).Applying.Errors().WantContains(t, "not now")
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path+"/migrate", byhand.Params{"target": "pve2"}))
+	lab.NextRun(t)
+	return guest, release
+}
+
+func TestPlanShowsTheMigrationOfAHolder(t *testing.T) {
+	t.Parallel()
+	for _, trigger := range []string{"old", "new"} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := twoNodes(t)
+			guest, release := leaveHolderBehind(t, lab, "local-lvm", 50)
+			settle(t, lab, guest, release(trigger, "pve2")).WantContains(t, "from pve1 to pve2. Its volumes on storages that are not shared are copied: local-lvm:vm-20001-disk-")
+		})
+	}
+}
+
+func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
+	t.Parallel()
+	for name, each := range map[string]struct {
+		storage       string
+		gib           int
+		node, refusal string
+	}{
+		"a missing storage":          {"sata", 2, "pve1", "pve2 has no storage sata"},
+		"no room on the way back":    {"local-lvm", 500, "pve1", "local-lvm on pve2 has no room"},
+		"a storage missing later on": {"pair", 2, "pve3", "the target node has no storage pair for mp0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := twoNodes(t)
+				objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "pair", "type": "dir", "path": "/mnt/pair", "nodes": "pve1,pve2", "content": "rootdir"})
+				guest, release := leaveHolderBehind(t, lab, each.storage, each.gib)
+				refused := guest.Save(t, release("old", each.node)).Planning.Errors()
+				if each.node == "pve3" {
+					refused.Single(t, each.refusal, `configure node = "pve2"`)
+					settle(t, lab, guest, release("old", "pve2"))
+					return
+				}
+				refused.Single(t, each.refusal, "migrate container 20000 to pve1")
+				protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve2/lxc/20000/migrate", byhand.Params{"target": "pve1"}))
+				if said := settle(t, lab, guest, release("old", "pve1")); said.Contains("migrated") {
+					t.Error(said)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,44 @@
+package together
+
+import (
+	"slices"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func TestSnapshotIsCheckedAgainstTheUpdatedGuest(t *testing.T) {
+	t.Parallel()
+	rawFiles := layout{"vm", func(first, second string) o {
+		return o{"name": "user", "disks": o{"scsi0": o{"storage": first, "size_gib": 2, "format": "raw"}, "scsi1": o{"storage": second, "size_gib": 2, "format": "raw"}}}
+	}}
+	for _, each := range []layout{rawFiles, twoMounts.with(o{"reboot": "auto"})} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab, before := twoNodes(t), protocol.Step{Config: o{"vmid": 20000, "name": "before"}}
+			guest, snapshot := lab.Manage(t, "proxmox_"+each.kind), lab.Manage(t, "proxmox_snapshot")
+			plan := func(step protocol.Step) (update, create *protocol.Saved) {
+				lab.NextRun(t)
+				return guest.Save(t, step), snapshot.Save(t, before)
+			}
+			settle(t, lab, guest, each.at("pve1 sata sata"))
+			for _, step := range []protocol.Step{each.with(o{"description": "new"}).at("pve1 sata sata"), each.at("pve1 local-lvm sata")} {
+				_, create := plan(step)
+				create.Planning.Errors().Single(t, "does not support snapshots")
+			}
+
+			update, create := plan(each.at("pve1 local-lvm local-lvm"))
+			if len(create.Planning) > 0 {
+				t.Fatal(create.Planning)
+			}
+			lab.NextRun(t)
+			if failed := slices.Concat(update.Apply(t), create.Apply(t)).Errors(); len(failed) > 0 {
+				t.Fatal(failed)
+			}
+			snapshot.WantSettled(t, before)
+
+			mustApply(t, lab, snapshot, protocol.Step{})
+			_, create = plan(each.at("pve1 local-lvm sata"))
+			create.Planning.Errors().Single(t, "does not support snapshots", "on storage sata")
+		})
+	}
+}
