@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
 
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/internal/statefile"
+	"terraform-provider-proxmox/internal/provider/statefile"
 )
 
 // version is set by the linker when a release is built.

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
-	"terraform-provider-proxmox/internal/hclinput"
 	"terraform-provider-proxmox/internal/keycheck"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 // config is a root module with its local modules.

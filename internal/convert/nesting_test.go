@@ -8,7 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert"
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 // nestedTrees returns configurations with some levels of each kind of nesting.

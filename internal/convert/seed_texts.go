@@ -12,7 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 	"terraform-provider-proxmox/internal/seed"
 )
 

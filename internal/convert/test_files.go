@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 // testFile is a file of `terraform test`, which is reported but not converted.

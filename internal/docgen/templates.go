@@ -11,8 +11,8 @@ import (
 
 	tfjson "github.com/hashicorp/terraform-json"
 
+	"terraform-provider-proxmox/internal/engine/fenceconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/fenceconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 // The limits of a whole configuration. Package hclinput has those of a file.

@@ -5,7 +5,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 // jsonBlocks has the number of labels of the blocks that the check reads, by their parent's type.

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-log/tflog"
 
-	"terraform-provider-proxmox/internal/fenceconfig"
+	"terraform-provider-proxmox/internal/engine/fenceconfig"
 	"terraform-provider-proxmox/internal/fencing"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 

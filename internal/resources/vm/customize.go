@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -16,7 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seed"
-	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // powerOffTimeout is how long a customized guest may take to power off. Ubuntu first lets its

@@ -7,13 +7,13 @@ import (
 	"maps"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // buildDigest identifies the planned template, apart from its timeouts.

@@ -3,7 +3,7 @@ package vm
 import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 )
 
 func customizeAttribute() schema.Attribute {

@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // A backup or a template keeps the drive that had its VM's seed, although the image is deleted with

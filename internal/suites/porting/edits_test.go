@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/convert"
 	"terraform-provider-proxmox/internal/convert/expr"
-	"terraform-provider-proxmox/internal/hclinput"
+	"terraform-provider-proxmox/internal/keycheck/hclinput"
 )
 
 const diskImage = "local:import/debian-13-genericcloud-amd64.qcow2"

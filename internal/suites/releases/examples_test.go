@@ -14,7 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
-	"terraform-provider-proxmox/internal/statefile"
+	"terraform-provider-proxmox/internal/provider/statefile"
 )
 
 // markedRelease wrote sensitive marks on write-only attributes. Its states get the one-time

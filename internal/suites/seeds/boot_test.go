@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/seedconfig"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 )
 
 // mirror is the address with which the test's name servers respond.

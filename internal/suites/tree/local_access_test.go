@@ -14,7 +14,7 @@ import (
 // localAccess has the ways to reach beyond the protocol and the API, with the packages of the provider that use each. Most are
 // imports. Those of net, net/http and textfile also serve for constants and parsing, so there the call counts.
 var localAccess = map[string][]string{
-	`"(os|io/ioutil)"\n`:                 {".", "hclinput", "keycheck", "provider", "resources/access", "resources/image", "resources/image/imagefile", "runfacts/notes", "textfile"},
+	`"(os|io/ioutil)"\n`:                 {".", "keycheck", "keycheck/hclinput", "provider", "resources/access", "resources/image", "resources/image/imagefile", "runfacts/notes", "textfile"},
 	`"(os/\w+|plugin)"\n`:                nil,
 	`"(syscall|golang.org/x/sys/\w+)"\n`: {"resources/image/imagefile", "runfacts/notes"},
 	`"github.com/shirou/gopsutil/`:       {"provider"},

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/seedconfig"
 )
 
 // plannedDrives returns the slots of the planned CD-ROM drives, or the state's while those are unknown.

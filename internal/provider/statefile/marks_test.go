@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"terraform-provider-proxmox/internal/statefile"
+	"terraform-provider-proxmox/internal/provider/statefile"
 )
 
 const (
