@@ -101,7 +101,7 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 		if !ok {
 			t.Fatalf("%T cannot run on the fake clock, because it has no method SetTransport", s.provider)
 		}
-		p.SetTransport(l.network)
+		p.SetTransport(writeWatcher{l.network})
 	}
 	if diagnostics := s.Configure(t, l.config); len(diagnostics) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
@@ -127,7 +127,7 @@ func (l *Lab) chooseTransport(of provider.Provider, block Object) {
 		p.SetTransport(nil)
 		return
 	}
-	p.SetTransport(l.Shortcut())
+	p.SetTransport(writeWatcher{l.Shortcut()})
 }
 
 // NextRun reconfigures the provider, as the CLI does for each plan and apply, so that it forgets

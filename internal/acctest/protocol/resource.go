@@ -132,7 +132,9 @@ func (r *Resource) request(t testing.TB, given tftypes.Value) (*Plan, Diagnostic
 	t.Helper()
 
 	proposed := propose(t, r.schema.Block.Attributes, given, r.state)
-	planned, err := r.server.server.PlanResourceChange(t.Context(), &tfprotov6.PlanResourceChangeRequest{
+	ctx, checkWrites := readOnly(t, "plan")
+	defer checkWrites()
+	planned, err := r.server.server.PlanResourceChange(ctx, &tfprotov6.PlanResourceChangeRequest{
 		TypeName: r.name, Config: refine(t, dynamic(t, given), r.refined), PriorState: dynamic(t, r.state), ProposedNewState: dynamic(t, proposed),
 		PriorPrivate: r.private, PriorIdentity: r.identity,
 	})
@@ -255,7 +257,9 @@ func (r *Resource) Replace(t testing.TB, config Object, createFirst bool, next *
 func (r *Resource) Refresh(t testing.TB) Diagnostics {
 	t.Helper()
 
-	read, err := r.server.server.ReadResource(t.Context(), &tfprotov6.ReadResourceRequest{
+	ctx, checkWrites := readOnly(t, "refresh")
+	defer checkWrites()
+	read, err := r.server.server.ReadResource(ctx, &tfprotov6.ReadResourceRequest{
 		TypeName: r.name, CurrentState: dynamic(t, r.state), Private: r.private, CurrentIdentity: r.identity,
 	})
 	Must(t, err)
