@@ -169,7 +169,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.Unprovisioned = !a.State.Provisioned()
 	a.heritage.record = guests.PrivateInheritance.Get(ctx, req.Private, diags)
 	a.heritage.isImported = guests.PrivateImported.Get(ctx, req.Private, diags) || r.Kind.WasImported(a.State)
-	a.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, diags) })
+	a.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
 		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
 		a.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.configuredVolumes())

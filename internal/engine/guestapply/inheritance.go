@@ -87,7 +87,7 @@ func (a *Apply) saveInheritance(ctx context.Context) {
 // goes for an added line that the guest already follows, unless its source does too: a killed update may have written it.
 func (a *Apply) lateInheritance(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
 	start := settings.AtUpdate
-	if a.heritage.isImported {
+	if a.heritage.isImported && !a.isNew() {
 		start = settings.AtImport
 	}
 	record, earlier := a.Kind.Table.NewInheritance(start, edit.Guest, settings.Omissions{}), a.Kind.Table.Lines(edit.Applied, edit.State)

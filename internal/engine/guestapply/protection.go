@@ -33,7 +33,8 @@ func (a *Apply) turnsProtectionOff() bool {
 // RemoveVolumes readies the guest for the main write: it turns protection off if the plan does and
 // a drive needs that, and removes the devices whose volumes the plan deletes.
 func (a *Apply) RemoveVolumes(ctx context.Context) error {
-	if len(a.Decided.NeedsUnprotected) > 0 {
+	// The plan reads a backup too late to know which drives of the restored guest change.
+	if len(a.Decided.NeedsUnprotected) > 0 || a.IsAsCopied() && guests.IsRestored(a.Plan) {
 		if err := a.Unprotect(ctx); err != nil {
 			return err
 		}

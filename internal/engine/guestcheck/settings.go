@@ -165,7 +165,7 @@ func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 	if c.KeepsFormerPool() {
 		f.AddAttributeWarning(settings.At(guests.PoolName), "Removing pool does not move the guest",
-			fmt.Sprintf("%s stays in %s, which decides its permissions and backup jobs. A new guest would be in %s. To move it there, set pool = %q.",
+			fmt.Sprintf("%s stays in %s, and a new guest would be in %s. Pools carry permissions and backup jobs. To move the guest, set pool = %q.",
 				c.Kind.Describe(c.State), guests.DescribePool(c.State.Pool()), guests.DescribePool(c.Defaults.Pool), c.Defaults.Pool))
 	}
 }

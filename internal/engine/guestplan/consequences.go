@@ -163,6 +163,8 @@ func (c *Change) disconnection() consequences.Statement {
 			s.Detail += fmt.Sprintf(" The link of %s stays down.", slot)
 		case c.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp"):
 			s.Detail += fmt.Sprintf(" %s gets no address from DHCP until the container is restarted.", slot)
+		case c.Stays(slot):
+			s.Detail += fmt.Sprintf(" %s is then connected with its inherited options.", slot)
 		case after.Wanted.Get(slot).Exists() != predict.No:
 			s.Detail += fmt.Sprintf(" The change of %s interrupts its traffic for a moment.", slot)
 		case len(after.Wanted.Keys(guestconfig.NetworkSlots)) == 0:

@@ -132,7 +132,7 @@ func (d *Draft) planOmittedSettings(ctx context.Context, all *origins, omitted s
 		for _, each := range o.WithPartners(d.Config) {
 			baseline.Values[each.At.String()] = value
 		}
-		if r := (Revert{o, baseline.Of(o), origin}); !o.Row.Kept || d.planReturn(r, value) {
+		if r := (Revert{o, baseline.In(guestsBy[origin], o), origin}); !o.Row.Kept || d.planReturn(r, value) {
 			d.reverts.Settings = append(d.reverts.Settings, r)
 		}
 	}
@@ -185,7 +185,11 @@ func (d *Draft) reverted(omitted settings.Omissions) attr.Value {
 	}
 	for _, r := range d.reverts.Settings {
 		for _, o := range r.WithPartners(d.Config) {
-			switch at, result := dotted(o.At.String()), d.Decided.Baseline.Of(o); {
+			result := r.Result
+			if isPartner := o.Row != r.Row; isPartner {
+				result = d.Decided.Baseline.Of(o)
+			}
+			switch at := dotted(o.At.String()); {
 			case result.IsUnknown():
 				return unknown
 			case result.IsNull() || o.Row.Form.Print(result) == "":

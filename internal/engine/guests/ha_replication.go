@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -29,12 +27,6 @@ func (k *Kind) ConfiguredPaths(config settings.Document) settings.Applied {
 		given[PoolName] = true
 	}
 	return given
-}
-
-// WrittenPaths is [Kind.ConfiguredPaths] for the configuration of an apply. Only that one lacks the values which
-// ignore_changes takes from the state.
-func (k *Kind) WrittenPaths(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) settings.Applied {
-	return k.ConfiguredPaths(settings.Load(ctx, config, diags))
 }
 
 // ReplicaTargets returns a document's replication target nodes.

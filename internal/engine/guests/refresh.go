@@ -223,7 +223,7 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	f.kind.Identify(state)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	saveIdentityOf(ctx, f.Private, f.Inspection.Config, f.Diags)
-	if f.Importing {
+	if f.Importing && f.Inspection.Ownership != proxmox.Unfinished { // Such a guest may already have the values of its lines.
 		imported := f.kind.Table.NewInheritance(settings.AtImport, EffectiveValues(f.Inspection.Config), settings.Omissions{})
 		PrivateInheritance.Set(ctx, f.Private, &imported, f.Diags)
 	}

@@ -200,6 +200,6 @@ func DropInherited(kind, items string) settings.Setting {
 		Name: DropName, Source: settings.Local, Absent: types.SetNull(types.StringType),
 		Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.SizeAtMost(maxDropped)}},
 		Doc: fmt.Sprintf("The devices that a cloned or restored %s does not keep from its source: %s A slot that the source lacks is ignored. "+
-			"The devices are removed before the first start, and their volumes are deleted. The attribute has no effect after creation.", kind, items),
+			"The devices are removed before the first start, and their volumes are deleted. After creation, the attribute only lets a device be removed that would otherwise stay when its entry is deleted.", kind, items),
 	}
 }

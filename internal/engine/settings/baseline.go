@@ -40,6 +40,23 @@ func (b Baseline) Of(o Omission) attr.Value {
 	return value
 }
 
+// In is like [Baseline.Of], but takes a default that depends on other settings from the resulting guest.
+func (b Baseline) In(guest predict.Values, o Omission) attr.Value {
+	own := b.Values[o.At.String()]
+	if value := b.Of(o); o.Row.Otherwise == nil || value.IsUnknown() || o.Row.textIn(own.Text) != "" {
+		return value
+	}
+	isOpen := false
+	value := o.Row.Omitted(Surroundings{Own: own.Text, Get: func(key string) string {
+		isOpen = isOpen || !guest.Get(key).IsKnown()
+		return guest.Get(key).Text
+	}})
+	if isOpen {
+		return o.Row.Form.Unknown()
+	}
+	return value
+}
+
 // sharedPlace is a place that shares a property with another setting.
 type sharedPlace interface {
 	// Revert returns value with that property as the baseline has it.

@@ -206,12 +206,17 @@ func (r Inheritance) Add(e Edit) {
 	}
 	for _, line := range e.AddedLines() {
 		unit, value := line.Unit(), e.Guest[line.Key]
-		if line.Row == nil || r.Unrecorded[unit] || line.Row.ByName || line.Row.Kept && !line.Row.Returns {
-			continue
-		}
 		_, isReplaced := r.Replaced[unit]
-		isUnseen := line.Row.Confidential && !isReplaced
-		if (isUnseen || !line.Repeats(value)) && line.differsIn(value, r.Before(line)) {
+		switch {
+		case r.Unrecorded[unit]:
+		case line.Row == nil:
+			if isByHand := r.Values[line.Key] == ""; isByHand && line.Group.Volume == nil { // A detached volume has its own warning.
+				r.Replaced[unit] = value
+			}
+		case line.Row.ByName, line.Row.Kept && !line.Row.Returns:
+		case !line.differsIn(value, r.Values[line.Key]):
+			delete(r.Replaced, unit)
+		case !line.Repeats(value), line.Row.Confidential && !isReplaced:
 			r.Replaced[unit] = value
 		}
 	}

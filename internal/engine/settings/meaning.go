@@ -3,6 +3,8 @@ package settings
 import (
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
 	"terraform-provider-proxmox/internal/predict"
 )
 
@@ -15,6 +17,16 @@ type Surroundings struct {
 	Own string
 	// Get returns the value of another key, or "".
 	Get func(key string) string
+}
+
+// Omitted returns the value that a setting has if a guest's configuration omits it.
+func (s *Setting) Omitted(in Surroundings) attr.Value {
+	if s.Otherwise != nil {
+		if value := s.Otherwise(in); value != nil {
+			return value
+		}
+	}
+	return s.None()
 }
 
 // StorageType is the key for which [Surroundings.Get] returns the type of the storage that the setting's disk is on,

@@ -32,6 +32,9 @@ type Setting struct {
 	// Implied is set if the default of a guest's setting depends on others. It reports whether PVE treats the omitted
 	// setting like a text. A text of which that is not certain is written.
 	Implied func(text string, in Surroundings) bool
+	// Otherwise is set if other settings can make an omitted one read as another value than Absent. It returns that
+	// value, which is null if it is not known, or nil if Absent applies.
+	Otherwise func(in Surroundings) attr.Value
 	// Default replaces Absent in the description's sentence "Defaults to …", for example "the
 	// node's keyboard". [NoDefault] omits the sentence.
 	Default string

@@ -209,7 +209,7 @@ func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	}
 	text, ok := s.Place.Get(r.Values[s.keyIn(slotKey)])
 	if !ok {
-		return s.None()
+		return s.Omitted(Surroundings{Own: r.Values[s.keyIn(slotKey)], Get: func(key string) string { return r.Values[key] }})
 	}
 	value, err := s.Form.Parse(text)
 	if err != nil {

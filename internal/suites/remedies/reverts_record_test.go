@@ -64,6 +64,8 @@ func TestAnOperatorsValueReturnsUnlessTheLineRepeatsIt(t *testing.T) {
 	story(t, vm, stopped, applied("memory.mib", 4096), configured(params{"memory": 3072}), apply, omit("memory"), ends, stores("memory", "2048"))
 	story(t, vm, stopped, applied("network.net1.bridge", "vmbr1"), configured(params{"net1": "virtio=BC:24:11:AA:00:01,bridge=vmbr1,rate=10"}),
 		applied("network.net1.rate_mbps", 20), omit("network.net1.rate_mbps"), ends, stores("net1", ".*rate=10.*"))
+	story(t, vm, byHand, reverts(set("memory.mib", 4096)), configured(params{"memory": 2048}), reverts(set("memory.mib", 2048), announces()))
+	story(t, vm, stopped, templateHas(params{"delete": "net0"}), apply, configured(params{"net0": "virtio,bridge=vmbr0"}), reverts(set("network.net0.rate_mbps", 5), announces()))
 	story(t, template, apply, configured(params{"memory": 3072}), reverts(set("memory.mib", 4096), announces()))
 	story(t, container, apply, configured(params{"memory": 3072}), reverts(set("memory.mib", 4096), announces()))
 }
@@ -140,6 +142,8 @@ func TestDeletingIgnoreChangesChangesNothing(t *testing.T) {
 		}, omit("memory"), omit("network"), ignored, applied("tags", list{"web"}), configured(params{"memory": 6144}), applied("tags", list{"db"}),
 			ignore(), announces(), isSettled, applied("tags", list{"web"}), stores("memory", "6144"), stores("net1", ".+"))
 	}
+	story(t, vm, applied("memory.mib", 4096), reimported, set("memory.mib", 1024), ignore("memory"), applied("tags", list{"web"}),
+		omit("memory"), ignore(), announces(), ends, stores("memory", "4096"))
 }
 
 func TestOnlyTheDeletedAddressFamilyReturns(t *testing.T) {
@@ -170,7 +174,10 @@ func TestARevertLeavesAVMThatBoots(t *testing.T) {
 	}
 	blank := object{"size_gib": 1, "storage": "local-zfs"}
 	story(t, vm, omit("template"), stopped, applied("disks", object{"scsi0": blank, "scsi1": blank}, "boot_order", list{"scsi1"}),
-		omit("boot_order"), ends, stores("boot", "order=scsi0;scsi1"))
+		applied("cdrom.ide2.volume_id", installer), omit("boot_order"), ends, stores("boot", "order=scsi0;scsi1;ide2"))
+	story(t, vm, asRoot, omit("template"), stopped, applied("pci.hostpci0.host", "0000:01:00.0", "network.net0.bridge", "vmbr0", "boot_order", list{"hostpci0"}),
+		omit("boot_order"), ends, stores("boot", "order=hostpci0;net0"))
+	story(t, vm, omit("template"), stopped, applied("disks.scsi0", blank, "bios", "ovmf", "efi_disk.storage", "local-zfs"), omit("bios"), ends, stores("bios", "ovmf"))
 	story(t, vm, stopped, applied("bios", "ovmf", "efi_disk", object{}, "scsi_controller", "virtio-scsi-pci"), withoutRecord, templateDeleted,
 		omit("bios"), omit("scsi_controller"), ends, stores("bios", "ovmf"), stores("scsihw", "virtio-scsi-pci"))
 	follow(t, vm, []remedy{{"does not boot from its disks", do(stopped, apply, set("boot_order", list{})), either(set("boot_order", list{"scsi0"}), omit("boot_order"))}})
@@ -233,10 +240,24 @@ func TestADefaultIsWrittenBesideAPrimaryGPU(t *testing.T) {
 	gpu := set("pci.hostpci0", object{"host": "0000:01:00.0", "primary_gpu": true})
 	plain, defaults := do(asRoot, stopped, templateHas(params{"delete": "vga,cpu"}), apply), set("vga.type", "std", "cpu.hidden", false)
 	isWritten := do(ends, stores("vga", "std"), stores("cpu", ".*hidden=0.*"))
-	story(t, vm, plain, gpu, apply, defaults, isWritten, omit("vga"), omit("cpu"), ends, stores("vga", ""), stores("cpu", "kvm64|"))
+	story(t, vm, plain, gpu, apply, defaults, isWritten, configured(params{"delete": "vga"}), isWritten,
+		omit("vga"), omit("cpu"), showsReverted("vga.type", "none"), showsReverted("cpu.hidden", "true"), ends, stores("vga", ""), stores("cpu", "kvm64|"))
 	story(t, vm, plain, defaults, apply, stores("vga", ""), stores("cpu", ""), gpu, isWritten)
 	story(t, vm, plain, gpu, applied("vga.memory_mib", 32), applied("vga.type", "std"), stores("vga", "memory=32"), omit("vga.memory_mib"), ends, stores("vga", "std"))
-	story(t, vm, plain, configured(params{"smp": 2}), set("cpu.sockets", 1), ends)
+	story(t, vm, plain, gpu, apply, reimported, has("vga.type", "none"), defaults, isWritten)
+	story(t, vm, plain, configured(params{"smp": 2}), set("cpu.sockets", 1), ends, stores("sockets", "1"))
+}
+
+func TestAnUnfinishedGuestHasNoImportedValues(t *testing.T) {
+	t.Parallel()
+	story(t, vm, set("network.net0.vlan", 20), failsOnce(http.MethodPost, ".*/status/start"), reimported, apply, later,
+		omit("network"), ends, stores("net0", "virtio=[^,]+,bridge=vmbr0"))
+}
+
+func TestARestoredContainerGivesUpItsProtectionFirst(t *testing.T) {
+	t.Parallel()
+	story(t, container, set("vmid", 20000, "protection", true, "mount_points.mp0", object{"path": "/data", "size_gib": 1, "storage": "local-zfs", "backup": true}), backedUp,
+		loseState, omit("template"), set("vmid", 20001, "hostname", "copy", "protection", false, "mount_points.mp0.read_only", true), ends)
 }
 
 func TestTheRecordHasNoUnconfiguredSecrets(t *testing.T) {

@@ -18,7 +18,7 @@ var localAccess = map[string][]string{
 	`"(os/\w+|plugin)"\n`:                nil,
 	`"(syscall|golang.org/x/sys/\w+)"\n`: {"resources/image/imagefile", "runfacts/notes"},
 	`"github.com/shirou/gopsutil/`:       {"provider"},
-	`/internal/keycheck(/hclinput)?"`:     {"keycheck", "provider"},
+	`/internal/keycheck(/hclinput)?"`:    {"keycheck", "provider"},
 	`/internal/runfacts/notes"`: {
 		"lifecycle/volumes", "provider", "proxmox", "resources/firewall", "resources/guestcommand", "runfacts", "server/claims", "server/repeats",
 	},

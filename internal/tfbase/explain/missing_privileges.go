@@ -35,7 +35,7 @@ func AddMissingPrivileges(diags *diag.Diagnostics, action string, granted proxmo
 		hint += " For the backups of a guest that no longer exists, grant VM.Backup on its VMID itself."
 	}
 	if strings.Contains(missing, "VM.Allocate on /vms/") && granted.OnAny("/pool/", "VM.Allocate") {
-		hint += " To create the guest in a pool on which the token has them, set pool, or the provider's defaults.pool."
+		hint += " To create the guest in a pool on which the token has them, set pool to its name, or omit pool and set the provider's defaults.pool."
 	}
 	if strings.Contains(missing, "{") {
 		hint = "A name in braces is a placeholder for any object of that kind. " + hint

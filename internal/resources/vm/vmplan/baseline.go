@@ -23,9 +23,7 @@ func (*vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, val
 	if origin.IsNone && values.Get(vmmodel.ControllerKey).Text == "" {
 		values.Set(vmmodel.ControllerKey, predict.Value{Text: vmmodel.NewController})
 	}
-	if origin.Problem != "" {
-		keepBootHardware(c, values)
-	}
+	keepBootHardware(c, origin, values)
 	source := values.Texts()
 	write()
 	if order := settings.At("boot_order"); c.Applied.Has(order) && settings.IsNull(c.Config.At(order)) {
@@ -34,13 +32,16 @@ func (*vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, val
 	values.Set(vmsettings.DisplayKey, baselineDisplay(c, values.Get(vmsettings.DisplayKey)))
 }
 
-// keepBootHardware leaves a VM whose source is gone its UEFI firmware and its SCSI controller. An installed system may
-// not boot with Proxmox VE's defaults, SeaBIOS and an LSI controller.
-func keepBootHardware(c *guestplan.Change, values *predict.Values) {
-	if hasDeviceAfter(c, vmsettings.EFIGroup.Device) {
-		values.Set("bios", predict.Value{Text: c.State.Text("bios")})
+// keepBootHardware leaves a VM its firmware and its SCSI controller if no source tells that its system boots with
+// Proxmox VE's defaults, SeaBIOS and an LSI controller. An edit that also removes the EFI disk gives up UEFI on purpose.
+func keepBootHardware(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values) {
+	const bios = "bios"
+	isGone, hasEFIDisk := origin.Problem != "", hasDeviceAfter(c, vmsettings.EFIGroup.Device) && !c.Kind.OnlyTemplates
+	losesEFIDisk := c.Device(vmsettings.EFIGroup.Device) != "" && !hasEFIDisk
+	if values.Get(bios).Text == "" && (isGone && !losesEFIDisk || origin.IsNone && hasEFIDisk) {
+		values.Set(bios, predict.Value{Text: c.State.Text(bios)})
 	}
-	if slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
+	if isGone && slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
 		values.Set(vmmodel.ControllerKey, predict.Value{Text: c.State.Text("scsi_controller")})
 	}
 }
@@ -72,7 +73,12 @@ func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map
 			order = append(order, slot)
 		}
 	}
-	disks := disksAfter(c, source)
+	disks, present := disksAfter(c, source), c.State.List("boot_order")
+	for _, slot := range slices.Concat(present, order) { // A passed-through device in a boot order is a disk too.
+		if (vmsettings.PCIGroup.Has(slot) || vmsettings.USBGroup.Has(slot)) && hasDeviceAfter(c, slot) {
+			disks = append(disks, slot)
+		}
+	}
 	systems := disks
 	if origin.IsNone && len(order) == 0 {
 		for _, slot := range c.Decided.Baseline.Staying {
@@ -82,7 +88,7 @@ func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map
 		order, _ = vmmodel.FirstBootOrder(values.Texts(), c.Plan)
 		systems = slices.Collect(maps.Keys(vmmodel.ConfiguredImages(c.Plan))) // The first disk may be empty.
 	}
-	order = withBootDisk(slices.DeleteFunc(order, func(slot string) bool { return !hasDeviceAfter(c, slot) }), c.State.List("boot_order"), disks, systems)
+	order = withBootDisk(slices.DeleteFunc(order, func(slot string) bool { return !hasDeviceAfter(c, slot) }), present, disks, systems)
 	if len(order) == 0 {
 		return predict.Value{}
 	}
@@ -90,14 +96,20 @@ func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map
 }
 
 // withBootDisk adds the disk that a VM boots from with its present order, unless the next one has a disk with a system.
-// Proxmox VE has no default: a VM never reads a disk that its order does not name.
+// Proxmox VE has no default: a VM never reads a disk that its order does not name. The disk goes before the drives and
+// network devices, which may start an installer.
 func withBootDisk(next, present, disks, systems []string) []string {
-	boot := slices.IndexFunc(present, func(slot string) bool { return slices.Contains(disks, slot) })
+	isDisk := func(slot string) bool { return slices.Contains(disks, slot) }
+	boot := slices.IndexFunc(present, isDisk)
 	switch {
 	case slices.ContainsFunc(next, func(slot string) bool { return slices.Contains(systems, slot) }):
 		return next
 	case boot >= 0 && !slices.Contains(next, present[boot]):
-		return append(next, present[boot])
+		others := 0
+		for others < len(next) && isDisk(next[others]) {
+			others++
+		}
+		return slices.Insert(next, others, present[boot])
 	case len(next) == 0 && len(disks) > 0:
 		return slices.Concat(disks[:1], present)
 	}

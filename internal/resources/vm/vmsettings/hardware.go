@@ -136,7 +136,7 @@ var vgaGroup = &settings.Group{
 	Doc: "The display.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Place: DisplayType, Absent: types.StringValue("std"),
+			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Otherwise: displayBesideGPU, Place: DisplayType, Absent: types.StringValue("std"),
 			Form: settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
 			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set.",
 		},

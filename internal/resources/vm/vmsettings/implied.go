@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -59,29 +62,43 @@ func hasPrimaryGPU(vm settings.Surroundings) bool {
 // oldMachine matches the machine versions before 2.9.
 var oldMachine = regexp.MustCompile(`pc(-i440fx|-q35)?-(1\.\d+|2\.[0-8])\b`)
 
-// impliedDisplay does not hold for Windows before Vista or an old machine version, which get cirrus. Beside a primary
-// GPU, a VM has no display unless the key has another option.
-func impliedDisplay(text string, vm settings.Surroundings) bool {
-	if text != "std" || !isX86(vm) || slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) {
-		return false
-	}
-	if !isWindows(vm) && oldMachine.MatchString(vm.Get("machine")) {
-		return false
-	}
+// displayBesideGPU is none, unless the key has another option.
+func displayBesideGPU(vm settings.Surroundings) attr.Value {
 	if !hasPrimaryGPU(vm) {
-		return true
+		return nil
 	}
-	options, err := DisplayType.Drop(vm.Get(DisplayKey))
-	return err == nil && options != ""
+	if options, err := DisplayType.Drop(vm.Get(DisplayKey)); err == nil && options != "" {
+		return nil
+	}
+	return types.StringValue("none")
 }
 
-// impliedHidden does not hold beside a primary GPU, which hides KVM, or for a custom CPU model, which may.
-func impliedHidden(text string, vm settings.Surroundings) bool {
-	if text != "0" || hasPrimaryGPU(vm) {
+// impliedDisplay does not hold for Windows before Vista or an old machine version, which get cirrus.
+func impliedDisplay(text string, vm settings.Surroundings) bool {
+	if text != "std" && text != "none" {
 		return false
 	}
-	model, _ := CPUType.Get(vm.Get("cpu"))
-	return !strings.HasPrefix(model, "custom-")
+	if other := displayBesideGPU(vm); other != nil || text == "none" {
+		return text == settings.TextOf(other)
+	}
+	getsCirrus := slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) || !isWindows(vm) && oldMachine.MatchString(vm.Get("machine"))
+	return !getsCirrus && isX86(vm)
+}
+
+// hiddenByOthers is true beside a primary GPU, and null for a custom CPU model, which may hide KVM.
+func hiddenByOthers(vm settings.Surroundings) attr.Value {
+	switch model, _ := CPUType.Get(vm.Get("cpu")); {
+	case strings.HasPrefix(model, "custom-"):
+		return types.BoolNull()
+	case hasPrimaryGPU(vm):
+		return types.BoolValue(true)
+	}
+	return nil
+}
+
+func impliedHidden(text string, vm settings.Surroundings) bool {
+	other := hiddenByOthers(vm)
+	return text == "0" && other == nil || text == "1" && settings.IsTrue(other)
 }
 
 // impliedSockets does not hold if the legacy key smp has another number.

@@ -47,7 +47,7 @@ var cpuGroup = &settings.Group{
 			Doc: "CPU flags to enable or disable, such as `[\"+aes\", \"-pcid\"]`. PVE allows only certain flags, and its error lists them.",
 		},
 		{
-			Name: "hidden", Key: "cpu", Implied: impliedHidden, Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Name: "hidden", Key: "cpu", Implied: impliedHidden, Otherwise: hiddenByOthers, Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether to hide from the guest that it runs under KVM. Defaults to `false`, except with a `primary_gpu` or a custom CPU model that hides it.",
 		},
 		{
