@@ -57,9 +57,52 @@ func (j *job) usage(name string, byRules map[string]usage) usage {
 	return found
 }
 
+// membership is an alias in a set.
+type membership struct {
+	// set is the name as a rule refers to it.
+	set         string
+	isException bool
+}
+
+// memberships returns, by alias, the resource's sets that contain it now or afterwards.
+func (j *job) memberships() map[string][]membership {
+	all := map[string][]membership{}
+	add := func(set, member string, isException bool) {
+		if alias := referenceOf(member); alias != "" {
+			all[alias] = append(all[alias], membership{"+" + set, isException})
+		}
+	}
+	for set, has := range j.cur.sets {
+		for member, entry := range has {
+			add(set, member, bool(entry.NoMatch))
+		}
+	}
+	for set, wanted := range j.want.sets {
+		for member, isException := range wanted {
+			add(set, member, isException)
+		}
+	}
+	return all
+}
+
+// aliasUsage is [job.usage] for an alias, which also acts through its sets. As an exception it does the opposite of the set.
+func (j *job) aliasUsage(alias string, sets []membership, byRules map[string]usage) usage {
+	found := byRules[alias]
+	for _, in := range sets {
+		ofSet := j.usage(in.set, byRules)
+		if in.isException {
+			ofSet = usage{allows: ofSet.blocks, blocks: ofSet.allows}
+		}
+		found = usage{allows: found.allows || ofSet.allows, blocks: found.blocks || ofSet.blocks}
+	}
+	return j.usage(alias, map[string]usage{alias: found})
+}
+
 // nameChange is one change to the addresses of a set or alias.
 type nameChange struct {
 	name string
+	// sets are those through which an alias acts too.
+	sets []membership
 	// grows is set if the change adds addresses, shrinks if it removes some. An alias change may do
 	// both.
 	grows, shrinks bool
@@ -92,12 +135,15 @@ func (all nameChanges) at(m phase) bool {
 	return false
 }
 
-// mixed returns the changing names that both allow and block traffic.
+// mixed returns the changing names that both allow and block traffic, and the sets that contain them.
 func (all nameChanges) mixed() map[string]bool {
 	found := map[string]bool{}
 	for _, c := range all {
 		if c.usage.allows && c.usage.blocks {
 			found[c.name] = true
+			for _, in := range c.sets {
+				found[in.set] = true
+			}
 		}
 	}
 	return found
@@ -106,7 +152,7 @@ func (all nameChanges) mixed() map[string]bool {
 // nameChanges returns the changes to existing sets and aliases.
 func (j *job) nameChanges() nameChanges {
 	var all nameChanges
-	usages := j.usages()
+	usages, memberships := j.usages(), j.memberships()
 	for _, name := range j.want.setNames() {
 		if has, exists := j.cur.sets[name]; exists {
 			all = append(all, j.memberChanges(name, has, j.usage("+"+name, usages))...)
@@ -117,7 +163,8 @@ func (j *job) nameChanges() nameChanges {
 		if !exists || has.CIDR == cidr {
 			continue
 		}
-		change := nameChange{name: referenceOf(name), usage: j.usage(referenceOf(name), usages), do: updateAlias(name, cidr)}
+		alias := referenceOf(name)
+		change := nameChange{name: alias, sets: memberships[alias], usage: j.aliasUsage(alias, memberships[alias], usages), do: updateAlias(name, cidr)}
 		change.grows, change.shrinks = !plan.Contains(has.CIDR, cidr), !plan.Contains(cidr, has.CIDR)
 		all = append(all, change)
 	}
