@@ -1,6 +1,7 @@
 package guestplan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -114,6 +115,9 @@ func (d *Draft) planRemovals() {
 			d.PlanDeletion(r.Slot, "")
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
 		default:
+			if codec.RequestsVolume(volid) { // A pending mount point has no volume yet, unlike the one that it replaces.
+				volid = cmp.Or(d.Outgoing()[r.Slot], volid)
+			}
 			detached = append(detached, r.Slot+" ("+volid+")")
 			if guestconfig.DiskSlots.Has(r.Slot) {
 				wayBack = ", unless you set attach to the volume's ID"
