@@ -46,8 +46,8 @@ type Apply struct {
 	identity *tfsdk.ResourceIdentity
 	// placements is shared by the whole run. It is nil in an update.
 	placements *placement.Run
-	// newcomers is shared by the whole run.
-	newcomers *newcomers
+	// facts are those of the run.
+	facts *runfacts.Store
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
 }
@@ -192,13 +192,12 @@ func (a *Apply) onlyAllowsNodes(ctx context.Context) bool {
 }
 
 func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
-	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private}
+	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private, facts: r.Data.Facts}
 	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[guests.Decision](ctx, private, diags)
 	if diags.HasError() {
 		return nil
 	}
 	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	a.newcomers = runfacts.Of[newcomers](r.Data.Facts)
 	// The clones that depend on a template are planned after this apply.
 	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
@@ -232,7 +231,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		a.warnIfLeftStopped(bounded)
 		a.releaseName(bounded, err)
 	}
-	defer a.announceNewcomer(err)
+	defer a.recordCandidate(err)
 	haltCause, haltDetail := rolling.Explain(err)
 	var rolledBack *RolledBackError
 	var waited *WaitError

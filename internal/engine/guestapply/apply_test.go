@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // An apply that ends with an error taints the guest, so the outcome decides what Terraform can
@@ -58,7 +59,7 @@ func TestApplyOutcomes(t *testing.T) {
 			var diags diag.Diagnostics
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
 			a := &Apply{
-				Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags,
+				Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store),
 				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, Unprovisioned: test.first},
 			}
 			finished := a.Run(ctx, func(context.Context) error {

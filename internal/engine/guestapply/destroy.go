@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -52,7 +53,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	if vmid, replaced := guests.PrivateSuccessor.Lookup(ctx, req.Private, diags); replaced {
 		d.Client.IDs.Keep(vmid)
 	}
-	checkSuccessor(ctx, r, d)
+	successor.Check(ctx, r, d.Client, d.State, d.private, diags)
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	recheckUses(ctx, r, d)
 	explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), checkSuccessorBackup(ctx, d.Client, d.State, resp.Private, diags))

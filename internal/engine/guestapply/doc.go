@@ -27,10 +27,4 @@
 //
 // PVE disconnects a network device in order to change it. If connecting it again fails, a container
 // gets its old device back. A VM needs a restart, so reboot_required lists the slot (replug.go).
-//
-// # Successors
-//
-// With create_before_destroy, a guest is not destroyed while its successor has never been ready.
-// successor.go explains how the destroy finds that successor, and kept.go tests it again in a later
-// run.
 package guestapply

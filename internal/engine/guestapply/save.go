@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -134,8 +135,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	} else {
 		guests.PrivateCreationSlots.Drop(ctx, a.Private, a.Diags)
 	}
-	guests.PrivateKeptFor.Drop(ctx, a.Private, a.Diags)
-	guests.PrivateRemoved.Drop(ctx, a.Private, a.Diags)
+	successor.Forget(ctx, a.Private, a.Diags)
 	privateNamesake.SetOrDrop(ctx, a.Private, a.hasNamesake, a.Diags)
 	a.saveInheritance(ctx)
 	a.cloudInit.Save(ctx, a.Private, a.Diags)

@@ -154,8 +154,11 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 	}
 }
 
-// describeFailure returns an error's text, with the last result of a wait.
+// describeFailure returns an error's text, with the last result of a wait, or "" for nil.
 func describeFailure(err error) string {
+	if err == nil {
+		return ""
+	}
 	if waited := new(WaitError); errors.As(err, &waited) {
 		return fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -37,7 +38,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		r.Data.Replacements().Take(guest.VMID)
 		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
 		if !l.Replaced {
-			planRemoval(ctx, r, state, req, resp)
+			successor.PlanRemoval(ctx, r, state, req, resp)
 		}
 		if loss, wasRead := checkLoss(ctx, r, l, diags); wasRead {
 			saveUsesChecked(ctx, resp.Private, diags)

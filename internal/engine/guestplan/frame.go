@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -66,7 +67,9 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	if d.Client != nil && d.UpdatesInPlace() {
 		d.Data.AnnounceStaying(tfbase.GuestID(d.State.VMID()), d.Diags)
 	}
-	d.announceToKept()
+	if d.Client != nil {
+		successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)
+	}
 
 	checkReplacement(ctx, r, d, req, resp)
 	if d.isBlockedByLostMarker() {

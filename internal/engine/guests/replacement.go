@@ -18,6 +18,9 @@ const (
 	// PrivateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PrivateSuccessor tfbase.PrivateKey[int] = "successor"
+	// PrivateRemoved passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
+	// recorded successors that the same apply creates.
+	PrivateRemoved tfbase.PrivateKey[[]string] = "removed"
 	// PrivateInDestroy passes from the refresh before a destroy to the destroy of a deposed guest, which the CLI
 	// plans again during the apply. A saved plan contains nothing else that reaches it. Any other refresh drops the key.
 	PrivateInDestroy tfbase.PrivateKey[bool] = "in_destroy"

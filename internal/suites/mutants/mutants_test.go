@@ -155,7 +155,7 @@ var mutants = []mutant{
 		{"engine/guests/unknown_disks.go", "detaching); len(disks) > 0", "OLD && !PLANTED"},
 	}},
 	{name: "old-guest-goes-before-its-successor-is-ready", edits: []edit{
-		{"engine/guestapply/successor.go", "if len(unready) == 0", "OLD || PLANTED"},
+		{"engine/successor/destroy.go", "if len(unready) == 0", "OLD || PLANTED"},
 	}},
 	{name: "destroy-skips-leftovers", edits: []edit{
 		{"lifecycle/destroy_result.go", "if err := t.freeOrphans(", "if !d.found.isEmpty() && PLANTED { return nil }; OLD"},

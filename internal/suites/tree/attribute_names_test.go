@@ -32,7 +32,7 @@ func TestGuestLiteralsNameAttributes(t *testing.T) {
 	for _, dir := range []string{"container", "container/ctplan", "container/ctmodel"} {
 		schemas["internal/resources/"+dir] = ofContainer
 	}
-	for _, dir := range []string{"guests", "guestplan", "guestcheck", "guestapply", "guestnet", "guestschema", "startcheck"} {
+	for _, dir := range []string{"guests", "guestplan", "guestcheck", "guestapply", "guestnet", "guestschema", "startcheck", "successor"} {
 		schemas["internal/engine/"+dir] = all
 	}
 	positions, files := token.NewFileSet(), map[string]*ast.File{}

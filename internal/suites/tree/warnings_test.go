@@ -28,7 +28,7 @@ func TestOnlyWarningsAboutDataNameTheirObject(t *testing.T) {
 	t.Parallel()
 	checked, positions := 0, token.NewFileSet()
 	for _, directory := range []string{
-		"engine/guests", "engine/guestplan", "engine/guestcheck", "engine/guestapply", "engine/losses", "resources/volume", "engine/seedconfig",
+		"engine/guests", "engine/guestplan", "engine/guestcheck", "engine/guestapply", "engine/successor", "engine/losses", "resources/volume", "engine/seedconfig",
 		"resources/vm", "resources/vm/vmplan", "resources/vm/vmmodel", "resources/container", "resources/container/ctplan", "resources/container/ctmodel",
 	} {
 		names, _ := filepath.Glob(filepath.Join(checkout.Root, "internal", directory, "*.go")) // The pattern is valid.

@@ -1,8 +1,8 @@
-package guestapply
+package successor
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +12,9 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/rolling"
 )
 
 // The old guest is named "web". Each created guest is its name and these words:
@@ -86,42 +89,107 @@ func outcomeAmongCreated(ctx context.Context, old, created string) string {
 	if is("group") {
 		values["rolling_update"] = types.ObjectValueMust(map[string]attr.Type{"group": types.StringType}, map[string]attr.Value{"group": types.StringValue("group")})
 	}
-	s := succession{Deletion: &Deletion{kind: kind, State: settings.Document{Values: values}}, name: "web", all: &newcomers{byVMID: map[int]*newcomer{}}}
+	o := &oldGuest{kind: kind, state: settings.Document{Values: values}, isDeposed: is("deposed")}
+	o.policy = rolling.Policy{Name: "web", Group: guests.PolicyOf(o.state).Group}
 	if is("recorded") {
-		s.keptFor = []guests.Successor{{Name: "db"}}
+		o.recorded = []Guest{{Name: "db"}}
 	}
-	for i, guest := range strings.FieldsFunc(created, func(r rune) bool { return r == ',' }) {
+	var candidates []*Candidate
+	for _, guest := range strings.FieldsFunc(created, func(r rune) bool { return r == ',' }) {
 		words := strings.Fields(guest)
 		has := func(word string) bool { return slices.Contains(words, word) }
-		n := &newcomer{kind: kind, hasFailed: has("failed"), isStopped: has("stopped"), wasToRun: has("retried"), namesakes: strings.Count(guest, "namesake")}
-		n.Name = words[0]
-		n.isPaired.Store(has("claimed"))
+		c := &Candidate{HasFailed: has("failed"), IsStopped: has("stopped"), WasToRun: has("retried"), Namesakes: strings.Count(guest, "namesake")}
+		c.Name = words[0]
+		c.isClaimed.Store(has("claimed"))
 		for _, word := range words {
 			switch word {
 			case "group", "other":
-				n.group = word
+				c.Group = word
 			case "unfinished", "failed":
-				n.unfinished = errors.New("unfinished")
+				c.Unfinished = "unfinished"
 			case "passes":
-				n.check = func(context.Context) error { return nil }
+				c.Check = func(context.Context) string { return "" }
 			case "fails":
-				n.check = func(context.Context) error { return errors.New("failing") }
+				c.Check = func(context.Context) string { return "failing" }
 			}
 		}
-		s.all.byVMID[100+i] = n
+		candidates = append(candidates, c)
 	}
-	if is("deposed") {
-		s.findForDeposed()
-	} else {
-		s.findForRemoved()
-	}
+	successors, hasClaimed := o.pair(candidates, o.policy.Group)
 	var outcomes []string
-	for _, n := range s.found {
-		reason := n.whyNotReady(ctx, s.State)
-		outcomes = append(outcomes, n.Name+" is "+map[string]string{"": "ready", reasonStopped: "stopped", "unfinished": "unfinished", "failing": "failing"}[reason])
+	for _, c := range successors {
+		reason := o.whyNotReady(ctx, c)
+		outcomes = append(outcomes, c.Name+" is "+map[string]string{"": "ready", reasonStopped: "stopped", "unfinished": "unfinished", "failing": "failing"}[reason])
 	}
-	if s.isPaired {
+	if hasClaimed {
 		outcomes = append(outcomes, "claims one")
 	}
 	return strings.Join(outcomes, ", ")
+}
+
+// The old guest is the VM "web". An "outsider" searches another group than its own, one that is "gone" is not listed, and
+// "dropped" means that the run destroys a member of its name which is not deposed. Each member is its name and these words:
+//
+//   - "leaving" is being destroyed, and "container" is of the other kind.
+//   - "namesake" may have the old guest's name, although the list does not show it.
+var memberOutcomes = []struct{ old, members, want string }{
+	{"member", "", ""},
+	{"member", "db, app", "db app"},
+	{"member", "db, web, web", "web web"},
+	{"member", "db, web leaving", "db"},
+	{"member", "db leaving, app container, cache", "cache"},
+	{"member", "web container, db", "db"},
+	{"member gone", "db, web", ""},
+	{"member dropped", "db", ""},
+	{"member dropped", "db, web", "web"},
+	{"outsider", "db, app", "db app"},
+	{"outsider", "db, app namesake", "app"},
+	{"outsider", "db, app namesake leaving", ""},
+	{"outsider dropped", "db", ""},
+}
+
+func TestSuccessorsAmongMembers(t *testing.T) {
+	t.Parallel()
+	for _, test := range memberOutcomes {
+		state := settings.Document{Values: map[string]attr.Value{"vmid": types.Int64Value(99)}}
+		o := &oldGuest{kind: &guests.Kind{Kind: guestconfig.KindVM}, groups: new(rolling.Run), state: state, policy: rolling.Policy{Group: "group", Name: "web"}, isDeposed: true}
+		s := search{group: "other"}
+		var peers []rolling.Peer
+		if !strings.Contains(test.old, "outsider") {
+			s.group = "group"
+		}
+		if s.group == "group" && !strings.Contains(test.old, "gone") {
+			peers = append(peers, rolling.Peer{Guest: proxmox.Guest{VMID: 99}, Name: "web", IsLeaving: true})
+		}
+		if strings.Contains(test.old, "dropped") {
+			o.groups.Depart(rolling.Policy{Group: s.group, Name: "web"}, proxmox.Guest{VMID: 98})()
+		}
+		for i, member := range strings.FieldsFunc(test.members, func(r rune) bool { return r == ',' }) {
+			words := strings.Fields(member)
+			peer := rolling.Peer{Guest: proxmox.Guest{VMID: 100 + i}, Name: words[0], IsLeaving: slices.Contains(words, "leaving")}
+			if slices.Contains(words, "container") {
+				peer.Guest.Kind = guestconfig.KindContainer
+			}
+			if slices.Contains(words, "namesake") {
+				s.namesakes = append(s.namesakes, peer.Guest.VMID)
+			}
+			peers = append(peers, peer)
+		}
+		var got []string
+		for _, c := range o.successorsAmong(peers, s) {
+			got = append(got, c.member.Name)
+		}
+		if strings.Join(got, " ") != test.want {
+			t.Errorf("%s beside %q: got %q, want %q", test.old, test.members, got, test.want)
+		}
+	}
+}
+
+func TestReleasedRecordOfSuccessorsIsRead(t *testing.T) {
+	t.Parallel()
+	var got []Guest
+	err := json.Unmarshal([]byte(`[{"vmid":101,"uid":"a","name":"web","wait_for":"agent","unchecked":true}]`), &got)
+	if want := []Guest{{101, "a", "web", "agent", true}}; err != nil || privateSuccessors != "kept_for" || !slices.Equal(got, want) {
+		t.Errorf("the key %s has %v (%v), want kept_for with %v", privateSuccessors, got, err, want)
+	}
 }

@@ -1,4 +1,4 @@
-package guestplan
+package successor
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -15,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// guestName is what a guest that was kept for a successor knows it by, also if that is replaced.
+// guestName is how a kept guest finds its successor, also if the successor has been replaced.
 type guestName struct {
 	kind *guests.Kind
 	name string
@@ -23,33 +24,30 @@ type guestName struct {
 
 var (
 	// plannedGuests has the guests that the run has planned, with the identity of their state.
-	plannedGuests runfacts.Map[guestName, guests.Successor]
+	plannedGuests runfacts.Map[guestName, Guest]
 	// plannedCreates has the guests that the run creates.
 	plannedCreates runfacts.Set[guestName]
-	// givenUp has the deleted successors that no plan had created again when their kept guest was planned, with that guest.
+	// givenUp maps a deleted successor to its kept guest, if no plan had created it again when that guest's destroy was planned.
 	givenUp runfacts.Map[guestName, string]
 )
 
-// announceToKept tells [planRemoval] what the run does with a guest, and rejects a plan in which that comes too late.
-func (d *Draft) announceToKept() {
-	if d.Client == nil {
-		return
+// RecordPlan tells [PlanRemoval] what the run does with a guest, and rejects a plan in which that comes too late.
+func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.Document, isReplaced bool, diags *diag.Diagnostics) {
+	guest := guestName{kind, plan.Text(kind.NameAttribute)}
+	if !state.Exists() || isReplaced {
+		plannedCreates.Add(facts, guest)
 	}
-	guest := guestName{d.Kind, d.Plan.Text(d.Kind.NameAttribute)}
-	if d.Creates() || len(d.Replaces) > 0 {
-		plannedCreates.Add(d.Client.Facts, guest)
+	if kept, isLate := givenUp.Get(facts, guest); isLate && !state.Exists() {
+		diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
+			fmt.Sprintf("The old guest is kept until the new %s %q is ready. The new guest was deleted, and Terraform planned the old guest's destroy before it planned to create the new guest again, so the destroy would not wait for it. "+
+				"Create the new guest with `terraform apply -target=<address of the new guest>`, and then apply again.", kind, guest.name))
 	}
-	if kept, isLate := givenUp.Get(d.Client.Facts, guest); isLate && d.Creates() {
-		d.Diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
-			fmt.Sprintf("The old guest is kept until the new %s %q is ready. That was deleted, and Terraform has planned it again too late to hold the destroy back. "+
-				"Create it with `terraform apply -target=<address of the new guest>`, and then apply again.", d.Kind, guest.name))
-	}
-	plannedGuests.Put(d.Client.Facts, guest, guests.Successor{VMID: d.State.VMID(), UID: d.State.UID(), WaitFor: d.Plan.WaitFor()})
+	plannedGuests.Put(facts, guest, Guest{VMID: state.VMID(), UID: state.UID(), WaitFor: plan.WaitFor()})
 }
 
 // asPlanned returns a recorded successor with what the plan of a guest with its name shows, and whether there is such a plan.
-func asPlanned(ctx context.Context, r *guests.Resource, recorded guests.Successor) (_ guests.Successor, isPlanned bool) {
-	var planned guests.Successor
+func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
+	var planned Guest
 	tfbase.AwaitOtherPlans(ctx, r.Data, func() bool {
 		planned, isPlanned = plannedGuests.Get(r.Data.Facts, guestName{r.Kind, recorded.Name})
 		return isPlanned
@@ -62,7 +60,7 @@ func asPlanned(ctx context.Context, r *guests.Resource, recorded guests.Successo
 }
 
 // isDeleted reports whether a successor has been created, and is certainly gone.
-func isDeleted(ctx context.Context, r *guests.Resource, successor guests.Successor) bool {
+func isDeleted(ctx context.Context, r *guests.Resource, successor Guest) bool {
 	if successor.VMID == 0 {
 		return false
 	}
@@ -70,16 +68,16 @@ func isDeleted(ctx context.Context, r *guests.Resource, successor guests.Success
 	return err == nil && found.Ownership.Lost()
 }
 
-// planRemoval tells the destroy of a guest that has left the configuration what becomes of the successors that an earlier
-// apply has kept it for, and warns of those that stay.
-func planRemoval(ctx context.Context, r *guests.Resource, state settings.Document, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+// PlanRemoval tells the destroy of a guest that has left the configuration what becomes of the successors that an earlier
+// apply has recorded, and warns of those that stay.
+func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Document, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, req.Private, diags) {
 		return
 	}
-	var keptFor []guests.Successor
+	var successors []Guest
 	created := []string{}
-	for _, recorded := range guests.PrivateKeptFor.Get(ctx, req.Private, diags) {
+	for _, recorded := range privateSuccessors.Get(ctx, req.Private, diags) {
 		successor, isPlanned := asPlanned(ctx, r, recorded)
 		if !isPlanned && r.Data.IsDestroyed("guest", strconv.Itoa(successor.VMID)) {
 			continue
@@ -92,12 +90,12 @@ func planRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 		if isCreated {
 			created = append(created, successor.Name)
 		}
-		keptFor = append(keptFor, successor)
+		successors = append(successors, successor)
 		if isCreated || !isGone {
 			diags.AddWarning("An old guest is kept until its successor is ready",
-				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which no apply has seen yet.", r.Kind.Describe(state), successor.Describe(r.Kind)))
+				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which no apply has seen yet.", r.Kind.Describe(state), successor.describe(r.Kind)))
 		}
 	}
 	guests.PrivateRemoved.Set(ctx, resp.Private, created, diags)
-	guests.SaveKeptFor(ctx, resp.Private, keptFor, diags)
+	privateSuccessors.SetOrDrop(ctx, resp.Private, successors, diags)
 }

@@ -1,0 +1,196 @@
+package successor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/rolling"
+)
+
+const (
+	reasonNotCreated   = "It has not been created yet"
+	reasonUnreadable   = "It cannot be read: "
+	reasonStopped      = "It is not running, and no apply has seen it ready. Start it"
+	reasonNotSeenReady = "no apply has seen it ready. Start it if it is stopped, and apply without -refresh=false"
+	reasonOwnChecks    = "only its own update can run its checks. Give it the tag tf-rolling-not-ready in Proxmox VE, and the next apply runs them"
+)
+
+// unready tests up to limit successors at once, and returns those that are not ready. toRecord are those of them that a later run
+// would not find: it updates an unfinished successor before a deposed guest's destroy, but has no reason to update a stopped one.
+func (o *oldGuest) unready(ctx context.Context, successors []*Candidate, limit int) (unready []rolling.Obstacle, toRecord []Guest) {
+	reasons := make([]string, len(successors))
+	var tests errgroup.Group
+	tests.SetLimit(limit)
+	for i, c := range successors {
+		tests.Go(func() error {
+			reasons[i] = o.whyNotReady(ctx, c)
+			return nil
+		})
+	}
+	_ = tests.Wait()
+	for i, c := range successors {
+		if reasons[i] == "" {
+			continue
+		}
+		name := c.describe(o.kind)
+		if c.member != nil {
+			name = c.member.Description
+		}
+		unready = append(unready, rolling.Obstacle{Name: name, Reason: reasons[i]})
+		if !o.isDeposed || c.IsStopped || c.isRecorded {
+			toRecord = append(toRecord, c.Guest)
+		}
+	}
+	return unready, toRecord
+}
+
+// whyNotReady returns "" if a successor is ready to replace the guest. One of this run is judged by how its apply has ended,
+// and by the checks that are still due. Any other is read from PVE.
+func (o *oldGuest) whyNotReady(ctx context.Context, c *Candidate) string {
+	switch {
+	case c.member != nil:
+		return o.whyMemberIsNotReady(ctx, c)
+	case c.isRecorded:
+		return o.whyStillNotReady(ctx, c.Guest)
+	case c.Check != nil:
+		return c.Check(ctx)
+	case o.evadesChecks(c):
+		return reasonStopped
+	}
+	return c.Unfinished
+}
+
+// evadesChecks reports whether a candidate is stopped after a failed attempt to replace a guest that works. A first
+// attempt that is configured as stopped has nothing to prove.
+func (o *oldGuest) evadesChecks(c *Candidate) bool {
+	attempts := c.Namesakes
+	if c.Name == o.policy.Name {
+		attempts--
+	}
+	return c.IsStopped && (c.WasToRun || attempts > 0) && o.state.Provisioned() && guests.ShouldRun(o.state)
+}
+
+// whyMemberIsNotReady returns "" for a member that is ready or unmanaged.
+func (o *oldGuest) whyMemberIsNotReady(ctx context.Context, c *Candidate) string {
+	if c.member.Tags.NotReady && !rolling.IsCopy(ctx, o.client, c.member.Guest) {
+		return reasonNotSeenReady
+	}
+	wasCheckedAtCreation := c.isNamesake && c.Group == o.policy.Group
+	switch isComplete, err := o.groups.CheckPeer(ctx, o.client, o.policy.Checks, *c.member); {
+	case err != nil:
+		return err.Error()
+	case !isComplete && !wasCheckedAtCreation:
+		return reasonOwnChecks
+	}
+	return ""
+}
+
+// whyStillNotReady tests a recorded successor once, and returns "" if it is ready, or gone without a replacement.
+// The CLI itself orders a deposed guest after that replacement.
+func (o *oldGuest) whyStillNotReady(ctx context.Context, guest Guest) string {
+	if guest.VMID == 0 {
+		reason, isAbsent := o.whyNamesakesAreNotReady(ctx, guest)
+		if isAbsent {
+			return reasonNotCreated
+		}
+		return reason
+	}
+	found, err := o.client.Inspect(ctx, proxmox.Guest{Kind: o.kind.Kind, VMID: guest.VMID, UID: guest.UID})
+	switch {
+	case err != nil:
+		return reasonUnreadable + err.Error()
+	case found.Ownership.Lost() && (o.isDeposed || guest.Name == ""):
+		return ""
+	case found.Ownership.Lost():
+		if reason, _ := o.whyNamesakesAreNotReady(ctx, guest); reason != "" {
+			return "Another guest has taken its name. " + reason
+		}
+		return ""
+	case found.Config == nil:
+		return reasonUnreadable + found.Detail
+	}
+	return o.whyNotServing(ctx, found.Config, guest)
+}
+
+// whyNamesakesAreNotReady tests a successor whose present VMID is neither recorded nor known from the plan.
+// Any managed guest with its name may be the one, so all have to be ready. isAbsent reports that there is none.
+func (o *oldGuest) whyNamesakesAreNotReady(ctx context.Context, guest Guest) (reason string, isAbsent bool) {
+	if guest.Name == "" {
+		return "Its name was not known in the plan, so check it yourself", false
+	}
+	namesakes, err := o.managedGuestsNamed(ctx, guest.Name)
+	if err != nil {
+		return reasonUnreadable + err.Error(), false
+	}
+	guest.WaitFor, guest.IsUnchecked = cmp.Or(guest.WaitFor, o.state.WaitFor()), true
+	for _, config := range namesakes {
+		if reason := o.whyNotServing(ctx, config, guest); reason != "" {
+			return reason, false
+		}
+	}
+	return "", len(namesakes) == 0
+}
+
+// managedGuestsNamed returns the other guests of the VMID range that have a marker and the name.
+func (o *oldGuest) managedGuestsNamed(ctx context.Context, name string) (found []*guestconfig.Config, _ error) {
+	all, err := o.client.View.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, listed := range all {
+		if listed.Type != string(o.kind.Kind) || listed.VMID == o.state.VMID() || !o.client.VMIDRange().Contains(listed.VMID) {
+			continue
+		}
+		if may, err := lifecycle.MayBeNamed(ctx, o.client, listed, name); err == nil && !may {
+			continue
+		}
+		config, err := o.client.View.GuestConfig(ctx, o.kind.Kind, listed.Node, listed.VMID)
+		if apierrors.IsNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, isMarked := config.Marker(); isMarked && config.Name() == name {
+			found = append(found, config)
+		}
+	}
+	return found, nil
+}
+
+// whyNotServing returns "" if a successor runs, and passes wait_for and the checks of its rolling update group.
+func (o *oldGuest) whyNotServing(ctx context.Context, config *guestconfig.Config, guest Guest) string {
+	status, err := o.client.Status(ctx, o.kind.Kind, config.Node, config.VMID)
+	if err != nil {
+		return reasonUnreadable + err.Error()
+	}
+	if !status.Running() {
+		return reasonStopped
+	}
+	_, tags := records.SplitTags(config.Wanted(guests.TagsName))
+	wasCheckedAtCreation := guest.Name == o.policy.Name && tags.Group == o.policy.Group
+	if isDue := guest.IsUnchecked && !wasCheckedAtCreation && tags.Checks != ""; isDue || tags.NotReady {
+		member := proxmox.Guest{Kind: o.kind.Kind, VMID: config.VMID, Node: config.Node}
+		if err := o.groups.CheckSuccessor(ctx, o.client, o.policy.Checks, member, tags); err != nil {
+			return "It has not passed the checks of rolling_update: " + err.Error()
+		}
+	}
+	if guest.WaitFor == "" || guest.WaitFor == guestschema.WaitNone {
+		return ""
+	}
+	if holds, err := o.kind.Awaited(ctx, o.client, config, settings.Document{}, guest.WaitFor); err != nil || !holds {
+		return fmt.Sprintf("It does not pass wait_for = %q", guest.WaitFor)
+	}
+	return ""
+}

@@ -1,0 +1,59 @@
+package successor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// Guest identifies a guest that may replace another. It has no VMID before it is created.
+type Guest struct {
+	VMID    int    `json:"vmid"`
+	UID     string `json:"uid"`
+	Name    string `json:"name"`
+	WaitFor string `json:"wait_for,omitempty"`
+	// IsUnchecked is set if it was recorded before its creation, so that no destroy has run the checks of its group.
+	IsUnchecked bool `json:"unchecked,omitempty"`
+}
+
+// describe names the guest in a message.
+func (s Guest) describe(k *guests.Kind) string {
+	if s.VMID == 0 {
+		return strings.TrimSuffix(fmt.Sprintf("the new %s %q", k, s.Name), ` ""`)
+	}
+	return proxmox.NameGuest(k.Kind, s.VMID, s.Name, "")
+}
+
+// privateSuccessors has the successors that were not ready when a guest was to be destroyed. The refused destroy records them
+// for the next one, whose plan takes out those that are destroyed too. Released states contain this key.
+const privateSuccessors tfbase.PrivateKey[[]Guest] = "kept_for"
+
+// Forget drops what a refused destroy has recorded, from the private state of a guest that stays after all.
+func Forget(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+	privateSuccessors.Drop(ctx, private, diags)
+	guests.PrivateRemoved.Drop(ctx, private, diags)
+}
+
+// recordedBesides returns the recorded successors that are not among those of this run.
+func (o *oldGuest) recordedBesides(created []*Candidate) (others []*Candidate) {
+	for _, guest := range o.recorded {
+		isToBeCreated := slices.Contains(o.toCreate, guest.Name)
+		switch {
+		case slices.ContainsFunc(created, func(c *Candidate) bool {
+			return (guest.VMID == 0 || isToBeCreated) && c.Name == guest.Name || guest.VMID != 0 && c.VMID == guest.VMID
+		}):
+		case isToBeCreated && !o.isDeposed:
+			others = append(others, &Candidate{Guest: Guest{Name: guest.Name, WaitFor: guest.WaitFor}, Unfinished: reasonNotCreated})
+		default:
+			others = append(others, &Candidate{Guest: guest, isRecorded: true})
+		}
+	}
+	return others
+}
