@@ -192,12 +192,12 @@ func (a *Apply) onlyAllowsNodes(ctx context.Context) bool {
 }
 
 func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
-	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private, facts: r.Data.Facts}
+	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private}
 	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[guests.Decision](ctx, private, diags)
 	if diags.HasError() {
 		return nil
 	}
-	a.interrupted, a.turn.run = ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
+	a.facts, a.interrupted, a.turn.run = r.Data.Facts, ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
 	// The clones that depend on a template are planned after this apply.
 	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
