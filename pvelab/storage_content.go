@@ -172,7 +172,7 @@ func contentInfo(c *call) (any, error) {
 	if v == nil {
 		return nil, s.errNoSize(name)
 	}
-	out := map[string]any{"path": v.path(), "size": v.virtualSize(), "used": v.used, "format": v.format}
+	out := map[string]any{"path": v.path(), "size": v.virtualSize(), "used": v.reportedUse(), "format": v.format}
 	if v.content != "images" && (v.content != "import" || v.format == "ova") && s.kind != kindPBS {
 		// QEMU's tools treat the file as a raw image of whole sectors.
 		out["size"], out["format"] = (v.size+511)/512*512, "raw"

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/pvelab/internal/remote"
 )
@@ -27,6 +28,9 @@ type volume struct {
 	contentID string
 	// contents tell this disk's data from every other's, also from that of its clones.
 	contents VolumeContents
+	// usedUntilSync is the used space that ZFS reports until syncsAt.
+	usedUntilSync int64
+	syncsAt       time.Time
 	// stream is the same for volumes that share a replication snapshot, and 0 without one.
 	stream int
 	// system is the operating system on a disk that a VM has booted from, otherwise nil.
@@ -408,7 +412,7 @@ func (v *volume) describeImage(node string, out map[string]any) {
 			out["parent"] = v.parent + "@__base__"
 		}
 	default:
-		out["used"], out["parent"] = v.used, nil
+		out["used"], out["parent"] = v.reportedUse(), nil
 		if s.kind == typeBtrfs && v.format == "subvol" {
 			delete(out, "ctime")
 		}

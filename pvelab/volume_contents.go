@@ -59,7 +59,7 @@ func (l *Lab) WriteVolume(node, volid string) (err error) {
 	l.locked(func() {
 		var v *volume
 		if v, err = l.volume(node, volid); err == nil {
-			v.contents.Write = int(l.contentSerial.Add(1))
+			v.write()
 		}
 	})
 	return err

@@ -85,6 +85,7 @@ func (l *Lab) resizeVolume(node, volid string, size int64) error {
 	}
 	old := v.size
 	v.size = v.storage.rounded(v.format, size)
+	v.touch()
 	v.logResize(node, old, size)
 	return nil
 }
@@ -148,6 +149,7 @@ func (l *Lab) moveTo(node string, v *volume, name string) (*volume, error) {
 	oldFile := v.file
 	v.volumeName, v.volid = parsed, v.storage.id+":"+name
 	vols[v.volid] = v
+	v.touch()
 	v.logRename(oldFile)
 	return v, nil
 }

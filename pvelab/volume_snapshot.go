@@ -57,6 +57,9 @@ func (l *Lab) takeVolumeSnapshots(g *guest, name string, snap guestConfig) error
 			return err
 		}
 		v.snapshots, taken = append(v.snapshots, volumeSnapshot{name: name, size: v.size, contents: v.contents, contentID: v.contentID}), append(taken, v)
+		if v.format == "qcow2" {
+			v.touch()
+		}
 		v.logSnapshot(g.node, name)
 	}
 	return nil
@@ -114,6 +117,7 @@ func (l *Lab) rollBackVolumes(g *guest, name string) {
 			continue
 		}
 		v.contents, v.contentID = v.snapshots[i].contents, v.snapshots[i].contentID
+		v.ctime = l.clock.Now().Unix() // LVM creates the volume again.
 		if v.format != "subvol" || l.has(quotaRollback) {
 			v.size = v.snapshots[i].size
 			v.logRollback(g.node)
