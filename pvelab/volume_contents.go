@@ -59,7 +59,7 @@ func (l *Lab) WriteVolume(node, volid string) (err error) {
 	l.locked(func() {
 		var v *volume
 		if v, err = l.volume(node, volid); err == nil {
-			v.write()
+			v.write(node)
 		}
 	})
 	return err

@@ -13,10 +13,12 @@ func (v *volume) touch() {
 	}
 }
 
-// write changes the data in a volume.
-func (v *volume) write() {
+// write changes the data in a volume on a node. The writes of a guest that has stopped are accounted for.
+func (v *volume) write(node string) {
 	l := v.storage.lab
-	v.usedUntilSync, v.syncsAt = v.reportedUse(), time.Now().Add(l.clock.scale(zfsSyncInterval))
+	if v.isActiveOn(node) {
+		v.usedUntilSync, v.syncsAt = v.reportedUse(), time.Now().Add(l.clock.scale(zfsSyncInterval))
+	}
 	v.contents.Write = int(l.contentSerial.Add(1))
 	v.touch()
 }

@@ -42,6 +42,7 @@ func TestCTimeAndUsedSpaceFollowTheStorageType(t *testing.T) {
 				}
 				l.do(http.MethodPost, "/nodes/pve1/qemu", "vmid=100", "scsi0="+storage+":1,format="+format)
 				l.do(http.MethodPost, "/nodes/pve1/qemu/100/snapshot", "snapname=empty")
+				l.do(http.MethodPost, "/nodes/pve1/qemu/100/status/start")
 				var got string
 				note := func(step string, do func()) {
 					ctime, used := l.ctimeAndUse(storage)

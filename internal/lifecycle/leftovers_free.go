@@ -19,18 +19,10 @@ import (
 // volume gate. That task fails if the deletion does, and the volume stays on record.
 
 // FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
-// does not have them attached. It first waits for a task that is still to detach or delete them.
+// does not have them attached.
 func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
 	t := NewTraces(c, guest)
 	t.expectLeft(volids...)
-	own, err := c.Gate.Own(ctx, guest)
-	if err == nil {
-		guest.Node = own.Node()
-		err = awaitVolumeTasks(ctx, c, guest)
-	}
-	if err != nil {
-		return &LeftoverError{VMID: guest.VMID, Volumes: t.suspects(), Err: err}
-	}
 	return t.free(ctx)
 }
 

@@ -25,6 +25,8 @@ type Listing struct {
 	IsMissing bool
 	// Size is 0 if the list has none.
 	Size codec.Size
+	// CTime is 0 if the list has none.
+	CTime int64
 }
 
 // LookUpVolume looks for one of a guest's volumes on the guest's node.
@@ -38,7 +40,7 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 	}
 	for _, volume := range listed {
 		if keyOf(volume.VolID) == key {
-			return Listing{Size: codec.Size(volume.Size)}, nil
+			return Listing{Size: codec.Size(volume.Size), CTime: int64(volume.CTime)}, nil
 		}
 	}
 	return Listing{IsMissing: complete}, nil

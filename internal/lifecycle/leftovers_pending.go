@@ -19,44 +19,27 @@ import (
 // volumeTasks are the types of the tasks that take a volume from a guest and delete it.
 var volumeTasks = []string{"qmmove", "move_volume", "qmconfig"}
 
-// runningVolumeTasks returns those that are running for a guest, as far as the token sees them.
-func runningVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (upids []codec.UPID, _ error) {
-	tasks, err := c.Tasks.List(ctx, guest.Node, proxmox.TaskFilter{Source: proxmox.TasksActive, VMID: guest.VMID})
+// AwaitVolumeTasks waits for those that are running for a guest, as far as the token sees them and whatever their
+// result. It returns the guest's configuration after them.
+func AwaitVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*guestconfig.Config, error) {
+	own, err := c.Gate.Own(ctx, guest)
+	if err != nil {
+		return nil, err
+	}
+	tasks, err := c.Tasks.List(ctx, own.Node(), proxmox.TaskFilter{Source: proxmox.TasksActive, VMID: guest.VMID})
+	if err != nil {
+		return nil, err
+	}
 	for _, task := range tasks {
-		if task.Running && slices.Contains(volumeTasks, task.UPID.Type) {
-			upids = append(upids, task.UPID)
+		if !task.Running || !slices.Contains(volumeTasks, task.UPID.Type) {
+			continue
+		}
+		if _, err := c.Tasks.Wait(ctx, task.UPID, proxmox.WaitOptions{}); err != nil && !errors.As(err, new(*apierrors.TaskError)) {
+			return nil, err
 		}
 	}
-	return upids, err
-}
-
-// awaitVolumeTasks waits for the running tasks, whatever their result.
-func awaitVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
-	upids, err := runningVolumeTasks(ctx, c, guest)
-	if err != nil {
-		return err
-	}
-	for _, upid := range upids {
-		var failed *apierrors.TaskError
-		if _, err := c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{}); err != nil && !errors.As(err, &failed) {
-			return err
-		}
-	}
-	return nil
-}
-
-// Reattached returns those of a guest's leftovers that it has attached while no task is about to delete
-// them, which makes them leftovers no more. It returns none if that cannot be read.
-func Reattached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) []string {
-	if upids, err := runningVolumeTasks(ctx, c, guest); err != nil || len(upids) > 0 {
-		return nil
-	}
-	s, err := c.Gate.Observe(ctx, guest) // A task may have ended since the caller's read.
-	if err != nil {
-		return nil
-	}
-	attached := referencesOf(s.Config()).attached
-	return slices.DeleteFunc(slices.Clone(volids), func(volid string) bool { return !attached[keyOf(volid)] })
+	own, err = c.Gate.Own(ctx, guest) // A task may also have ended before it was listed.
+	return own.Config(), err
 }
 
 // isCutOff reports whether the context ended while PVE was working on a request.

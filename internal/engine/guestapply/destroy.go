@@ -147,7 +147,7 @@ func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifec
 			}
 			checkedStorages = true
 		}
-		if err := d.kind.CheckVolumes(guests.WithBackupCopies(ctx, d.Client, guest, config), config); err != nil || checkedRequest {
+		if err := d.kind.CheckVolumes(guests.WithProvenVolumes(ctx, d.Client, guest, config), config); err != nil || checkedRequest {
 			return err
 		}
 		// PVE checks the destroy request itself, which is too late if other changes come first.

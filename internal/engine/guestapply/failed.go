@@ -80,6 +80,7 @@ func (a *Apply) saveWrites(ctx context.Context, state settings.Document, more []
 	a.saveVolumes(failed, before, after)
 	if !isFinal {
 		a.disownDeleted(failed)
+		a.releaseUnseenDeletions(failed, after)
 	}
 	guests.SavePending(ctx, a.Private, after, a.Diags)
 	a.savePassword(failed, after)

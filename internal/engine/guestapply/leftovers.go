@@ -1,15 +1,16 @@
 package guestapply
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -18,28 +19,30 @@ import (
 func (a *Apply) withLeftovers(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		failed := a.freeLeftovers(ctx)
-		if failed != nil && ctx.Err() != nil {
+		mayDeleteUnproven := a.Decided.RunsReinstall && !errors.Is(failed, lifecycle.ErrProtected) // A container's reinstall destroys it.
+		if failed != nil && (ctx.Err() != nil || mayDeleteUnproven) {
 			return failed
 		}
 		err := work(ctx)
-		if err == nil && failed != nil { // The update may have turned off protection.
-			err = errors.Join(a.freeLeftovers(ctx), a.read(ctx))
+		if failed != nil && (err == nil || a.Guest.Node != a.State.Node()) { // The update may have turned off protection, or left them on a node.
+			err = errors.Join(err, a.freeLeftovers(ctx), a.read(ctx))
 		}
 		var left *lifecycle.LeftoverError
 		if errors.As(err, &left) && !left.Orphaned && left.VMID == a.Guest.VMID {
-			a.Known = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, left.Volumes))))
+			a.recordLeftovers(ctx, left.Volumes)
 		}
-		identifyLeftovers(ctx, a)
 		return err
 	}
 }
 
+// freeLeftovers deletes the leftovers that are proven to be the recorded volumes, and forgets the others.
 func (a *Apply) freeLeftovers(ctx context.Context) error {
 	if len(guests.LeftoversIn(a.Known)) == 0 {
 		return nil
 	}
-	err := recheckLeftovers(ctx, a)
-	if left := guests.LeftoversIn(a.Known); err == nil && len(left) > 0 {
+	err := a.recheckLeftovers(ctx)
+	if left := guests.DeletableLeftovers(a.Known); err == nil && len(left) > 0 {
+		a.TakePermission() // Its configuration still has them.
 		err = lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
 	}
 	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
@@ -56,41 +59,61 @@ func (a *Apply) saveLeftovers(state settings.Document) {
 	}
 }
 
-// recheckLeftovers drops the leftovers that a refresh would drop now.
-func recheckLeftovers(ctx context.Context, a *Apply) error {
-	own, err := a.Client.Gate.Own(ctx, a.Guest)
+// recheckLeftovers drops the leftovers that a refresh would drop once the earlier apply's tasks have ended.
+func (a *Apply) recheckLeftovers(ctx context.Context) error {
+	planned := guests.DeletableLeftovers(a.Known)
+	config, err := lifecycle.AwaitVolumeTasks(ctx, a.Client, a.Guest)
 	if err == nil {
-		var outdated []string
-		check := guests.LeftoverCheck{Client: a.Client, Kind: a.Kind, State: a.State, Config: own.Config(), Diags: a.Diags}
-		outdated, err = check.Outdated(ctx, a.Known)
-		a.Known = a.Kind.WithoutDetachedSources(a.State, guests.WithoutLeftovers(a.Known, outdated...), own.Config(), a.Diags)
-		a.Decided.Deletes = slices.DeleteFunc(slices.Clone(a.Decided.Deletes), func(d proxmox.Deletion) bool {
-			return d.Slot == "" && slices.Contains(outdated, d.Volume)
-		})
+		a.Known, err = guests.LeftoverCheck{Client: a.Client, Kind: a.Kind, State: a.State, Config: config, Diags: a.Diags}.Prune(ctx, a.Known)
 	}
 	if err != nil {
 		return &lifecycle.LeftoverError{VMID: a.Guest.VMID, Volumes: guests.LeftoversIn(a.Known), Err: err}
 	}
+	a.Decided.Deletes = slices.DeleteFunc(slices.Clone(a.Decided.Deletes), func(d proxmox.Deletion) bool {
+		return d.Slot == "" && slices.Contains(planned, d.Volume) && !slices.Contains(a.Known, d.Volume)
+	})
 	return nil
 }
 
-// identifyLeftovers records the node and size of each new leftover.
-func identifyLeftovers(ctx context.Context, a *Apply) {
+// recordLeftovers adds the volumes that this apply has left to the known ones, the idle ones with their
+// fingerprints. One that is still attached may be the only copy of its data, so it gets none.
+func (a *Apply) recordLeftovers(ctx context.Context, volids []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
-	guest := a.Guest
-	if last := a.lastRead(); last != nil {
-		guest.Node = last.Node
-	}
-	for _, volid := range guests.LeftoversIn(a.Known) {
-		if _, isRecorded := guests.RecordedLeftover(a.Known, volid); isRecorded {
+	for _, volid := range volids {
+		if slices.Contains(a.Known, volid) {
 			continue
 		}
-		listed, _ := lifecycle.LookUpVolume(ctx, a.Client, guest, volid) // The guest's configuration had the size too.
-		left := guests.Leftover{Volume: volid, Node: guest.Node, Size: listed.Size}
-		for _, w := range slices.Backward(a.writes()) {
-			left.Size = cmp.Or(left.Size, guestconfig.SizeIn(guests.DriveWith(w.Before, volid)))
+		a.Known = append(a.Known, volid)
+		if a.read(ctx) != nil || guests.SlotWith(a.Latest, volid) != "" {
+			continue
 		}
-		a.Known = guests.WithLeftover(a.Known, left)
+		if record, _ := guests.FingerprintRecord(ctx, a.Client, a.Latest, volid); record != "" { // Without it, the next run only names the volume.
+			a.Known = append(a.Known, record)
+		}
+	}
+}
+
+// releaseUnseenDeletions drops the devices from the state of a failed update whose volumes it may have deleted
+// unseen. Nothing would tell such a volume from the next one in its slot, so no later apply deletes it.
+func (a *Apply) releaseUnseenDeletions(state *failedState, after *guestconfig.Config) {
+	for _, g := range a.Kind.Table.Groups {
+		for _, slot := range a.Decided.DeletedSlots {
+			if !g.Has(slot) || after.Get(slot) == "" || !a.hasDeleted(slot) {
+				continue
+			}
+			state.applied.Forget(g.PathOf(slot))
+			if entries := settings.Entries(state.Values[g.Name]); g.Slots != nil {
+				delete(entries, slot)
+				state.Values[g.Name] = g.Mapping(entries)
+			} else {
+				state.SetNullAt(g.Name)
+			}
+			volid := codec.VolumeIn(after.Get(slot))
+			state.known = append(state.known, volid)
+			a.Diags.AddWarning("A removed disk is no longer managed, and may still exist",
+				fmt.Sprintf("The provider could not see whether Proxmox VE has deleted %s, which was %s of %s. No later apply deletes it, because the slot may have another disk by then. "+
+					"If the disk stays, remove it in Proxmox VE, or configure it again and repeat its removal.", volid, slot, a.Kind.Describe(a.State)))
+		}
 	}
 }

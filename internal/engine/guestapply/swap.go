@@ -61,7 +61,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	swap.Stopped, a.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
 	if a.Decided.RestoresOldDisks {
-		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
+		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
 		return swap, nil
@@ -71,7 +71,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, swap.Stopped); err != nil {
+	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
@@ -111,7 +111,7 @@ func (a *Apply) RollBack(ctx context.Context) error {
 		return fmt.Errorf("stop it: %w", err)
 	}
 	a.reached = guests.PowerStopped
-	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, false); err != nil {
+	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, a.lastRead(), false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
 	return a.Power(ctx, lifecycle.PowerRunning)

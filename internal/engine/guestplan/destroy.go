@@ -46,7 +46,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		}
 	}
 	last := lastKnown(state, guest)
-	rejectLoss(l, refusalsOf(r.Kind, guests.WithBackupCopies(ctx, nil, guest, last), last), diags)
+	rejectLoss(l, refusalsOf(r.Kind, guests.WithProvenVolumes(ctx, nil, guest, last), last), diags)
 	return nil
 }
 
@@ -88,7 +88,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		refusals = []guests.Refusal{r.Kind.NoTemplate()}
 	default:
 		guest.Adopting = false
-		refusals = append(refusalsOf(r.Kind, guests.WithBackupCopies(ctx, client, guest, config), config), r.ForeignUses(ctx, guest.VMID, diags)...)
+		refusals = append(refusalsOf(r.Kind, guests.WithProvenVolumes(ctx, client, guest, config), config), r.ForeignUses(ctx, guest.VMID, diags)...)
 		if refused, found := guests.UnmanagedServices(ctx, client, guest, guests.ListedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
 		}

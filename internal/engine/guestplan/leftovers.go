@@ -16,7 +16,7 @@ func (c *Change) IsTaken() bool { return c.ownership == proxmox.Unmanaged.String
 
 // planLeftovers plans an update that deletes the leftovers of an earlier apply.
 func (d *Draft) planLeftovers() {
-	if left := guests.LeftoversIn(d.Known); len(left) > 0 {
+	if left := guests.DeletableLeftovers(d.Known); len(left) > 0 {
 		d.Plan.SetUnknown(settings.AppliedName)
 		d.PlanUnusedDeletion("which an earlier apply left behind", left...)
 	}

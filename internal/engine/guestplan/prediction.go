@@ -167,12 +167,13 @@ func (c *Change) lastKnown() predict.Guest {
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !c.Kind.IsDevice(key) })
 	pending := slices.DeleteFunc(c.State.RebootRequired(), c.Kind.IsCloudInitKey)
 	isRecorded := func(key string) bool { return c.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	if c.State.Provisioned() { // Otherwise the state has what was planned.
-		for _, key := range guests.HotplugInputs {
-			if isRecorded(key) && !slices.Contains(pending, key) {
-				g.Wanted.Set(key, predict.Value{Text: c.hotplugInputs[key]})
-			}
+	isConfigured := c.State.Provisioned() || c.Kind.Kind == guestconfig.KindVM && len(c.Applied) > 0 // A container may be created again.
+	for _, key := range guests.HotplugInputs {
+		if isConfigured && isRecorded(key) && !slices.Contains(pending, key) {
+			g.Wanted.Set(key, predict.Value{Text: c.hotplugInputs[key]})
 		}
+	}
+	if c.State.Provisioned() { // Otherwise the state has what was planned.
 		state := c.State.Clone()
 		for _, group := range c.Kind.Table.Groups {
 			if devices != nil && group.InDevices && (group.Slots != nil || group.Device != "") {

@@ -23,7 +23,7 @@ func (c *Change) steps(start predict.Guest) predict.Steps {
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c)
 	} else {
-		steps.Leftovers = guests.LeftoversIn(c.Known)
+		steps.Leftovers = guests.DeletableLeftovers(c.Known)
 	}
 	if c.isAsCopied() {
 		steps.Drops = c.Kind.Dropped(c.Config, start.Current.Texts())

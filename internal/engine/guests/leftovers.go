@@ -10,10 +10,12 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -21,6 +23,7 @@ import (
 // Volumes that an apply could not delete are deleted by the next one. If their guest is gone, PVE
 // has the record, and the refresh keeps the guest in the state. Otherwise their IDs are among the
 // state's known volumes, which the plan and a destroy get even without a refresh or private state.
+// Such a volume is deleted only if it still has its recorded fingerprint.
 
 // IsLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
 func IsLeftover(known string) bool { return strings.Contains(known, ":") }
@@ -36,14 +39,19 @@ func LeftoversOf(state settings.Document) []string {
 	return LeftoversIn(known)
 }
 
-// AddLeftover makes the next apply delete a volume of the guest, if it still exists.
+// WithoutLeftovers returns the known volumes without the given leftovers and their records.
+func WithoutLeftovers(known []string, volids ...string) []string {
+	return slices.DeleteFunc(slices.Clone(known), func(each string) bool {
+		return isRecord(each, sizeMark) || slices.ContainsFunc(volids, func(volid string) bool { return each == volid || isRecord(each, recordPrefix(volid)) })
+	})
+}
+
+// AddLeftover makes the next apply delete a cloud-init volume of the guest, if it still exists.
 func (f *Refresh) AddLeftover(ctx context.Context, state settings.Document, volid string) {
-	applied, known := settings.AppliedIn(state)
-	if slices.Contains(known, volid) {
-		return
+	if applied, known := settings.AppliedIn(state); !slices.Contains(known, volid) {
+		state.Values[settings.AppliedName] = applied.Value(append(known, volid))
+		f.refreshLeftovers(ctx, state)
 	}
-	state.Values[settings.AppliedName] = applied.Value(WithLeftover(known, Leftover{Volume: volid, Node: f.State.Node()}))
-	f.forgetOutdatedLeftovers(ctx, state)
 }
 
 // refreshLeftovers drops from a refreshed state the leftovers that the next apply must not delete.
@@ -51,9 +59,10 @@ func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document)
 	if len(LeftoversOf(state)) == 0 {
 		return
 	}
-	f.forgetOutdatedLeftovers(ctx, state)
-	f.forgetAttachedLeftovers(ctx, state)
-	f.forgetDetachedSources(state)
+	applied, known := settings.AppliedIn(state)
+	check := LeftoverCheck{Client: f.Client, Kind: f.kind, State: f.State, Config: f.Inspection.Config, Diags: f.Diags}
+	known, _ = check.Prune(ctx, known) // The apply repeats a check that fails.
+	state.Values[settings.AppliedName] = applied.Value(known)
 }
 
 // HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
@@ -128,19 +137,23 @@ func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxm
 	PrivateOwnership.Set(ctx, to, ownership.String(), diags)
 }
 
-// forgetAttachedLeftovers drops from a refreshed state the leftovers that someone has attached, or
-// whose move has failed.
-func (f *Refresh) forgetAttachedLeftovers(ctx context.Context, state settings.Document) {
-	applied, known := settings.AppliedIn(state)
-	attached := slices.DeleteFunc(LeftoversIn(known), func(volid string) bool {
-		drive, _ := codec.ParseDisk(DriveWith(f.Inspection.Config, volid)) // What cannot be parsed is checked again by the apply.
-		return drive.Volume == "" || drive.IsCloudInit() && drive.IsCDROM()
-	})
-	if len(attached) == 0 {
+// warnOfUndeleted names a volume with on_removal = "destroy" that has become unused since the last read. An apply
+// detaches a mount point or a pending disk before it deletes it, and a kill in between looks like an operator's detach.
+func (f *Refresh) warnOfUndeleted() {
+	config := f.Inspection.Config
+	if len(config.Unused()) == 0 {
 		return
 	}
-	guest := f.Guest
-	guest.Node = f.Inspection.Node
-	attached = lifecycle.Reattached(ctx, f.Client, guest, attached)
-	state.Values[settings.AppliedName] = applied.Value(WithoutLeftovers(known, attached...))
+	for _, slot := range slices.Sorted(maps.Keys(f.State.Devices())) {
+		takesTwoCalls := config.Kind == guestconfig.KindContainer || slices.Contains(f.State.RebootRequired(), slot)
+		if !takesTwoCalls || !guestschema.DestroysOnRemoval(f.kind.DeviceIn(f.State, slot)) {
+			continue
+		}
+		volid := codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))
+		if unused := lifecycle.UnusedSlotsOf(volid)(config); len(unused) > 0 && !slices.Contains(LeftoversOf(f.State), volid) {
+			f.Diags.AddWarning("A detached volume is kept despite on_removal",
+				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
+					f.kind.Describe(f.State), volid, unused[0], slot))
+		}
+	}
 }

@@ -58,7 +58,7 @@ func TestDetachedSourceOfAMoveThatFailsLaterIsKept(t *testing.T) {
 						step.Config = withDataVolume(t, resource, "local-lvm").With(t, "description", "new")
 					}
 					run := r.Run(t, step)
-					run.Diagnostics().Warnings().WantContains(t, "The source of a move is kept", source)
+					run.Diagnostics().Warnings().WantContains(t, "A volume that may be a leftover is kept", source)
 					if len(run.Diagnostics().Errors()) != 0 || !noRefresh && run.Planning.Contains("deletes volumes") {
 						t.Error(run.Diagnostics())
 					}

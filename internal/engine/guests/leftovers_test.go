@@ -1,6 +1,7 @@
 package guests_test
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -67,8 +69,8 @@ func failDeletions(t *testing.T, lab *protocol.Lab, task string) {
 }
 
 // The move ends after the update has timed out, and cannot delete its source. A refresh comes first,
-// while the source is still attached.
-func TestMoveThatOutlastsTheUpdateLeavesNoSource(t *testing.T) {
+// while the source is still attached. The source was in use when the update ended, so it has no fingerprint.
+func TestSourceOfAMoveThatOutlastsTheUpdateIsNamed(t *testing.T) {
 	t.Parallel()
 	for resource, task := range map[string]string{"proxmox_vm": "qmmove", "proxmox_container": "move_volume"} {
 		t.Run(resource, func(t *testing.T) {
@@ -89,9 +91,11 @@ func TestMoveThatOutlastsTheUpdateLeavesNoSource(t *testing.T) {
 				lab.Faults().Release(held)
 				// A move that ended between the next plan and its apply would outdate that plan.
 				protocol.Must(t, lab.Hand.Wait(t.Context(), regexp.MustCompile(`UPID:\S+:`).FindString(said.String())))
+				lab.NextRun(t)
+				r.Refresh(t).Single(t, "A volume that may be a leftover is kept", source)
 				applyAnew(t, lab, r, moved)
-				if left, copies := volumesIn(t, lab, "local-lvm"), volumesIn(t, lab, "local-zfs"); len(left) != 0 || len(copies) != 1 {
-					t.Errorf("the source's storage has %v and the target %v, want only one copy", left, copies)
+				if left, copies := volumesIn(t, lab, "local-lvm"), volumesIn(t, lab, "local-zfs"); len(left) != 1 || len(copies) != 1 {
+					t.Errorf("the source's storage has %v and the target %v, want one volume on each", left, copies)
 				}
 				lab.NextRun(t)
 				r.WantEmpty(t, moved)
@@ -202,5 +206,33 @@ func TestVolumesOfAGoneGuestAreNamed(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// An earlier release recorded a leftover by its name, and later also by its size and node.
+func TestLeftoverOfAnEarlierReleaseIsOnlyNamed(t *testing.T) {
+	t.Parallel()
+	const volid = "local-lvm:vm-20000-disk-1"
+	for name, record := range map[string]string{"name": "", "size": " volume:left-" + records.Fingerprint(volid) + "-1073741824-pve1"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			config := withVolume("proxmox_vm", "local-lvm")
+			lab := leftoversLab(t, "proxmox_vm")
+			r := lab.Manage(t, "proxmox_vm")
+			applyAnew(t, lab, r, config)
+			protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": "local-lvm:1"}))
+			protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"delete": "scsi1"}))
+			r.Refresh(t)
+			applied := r.State["applied"]
+			r.State["applied"] = fmt.Sprint(applied, " volume:", volid, record)
+			r.Forget(t) // It stores the edited state.
+
+			r.DestroyUnplanned(t).Errors().WantContains(t, "unused0="+volid)
+			lab.NextRun(t)
+			r.Refresh(t).Single(t, "A volume that may be a leftover is kept", volid, "remove unused0")
+			if r.WantEmpty(t, config); r.State["applied"] != applied || !slices.Contains(volumesIn(t, lab, "local-lvm"), volid) {
+				t.Errorf("the state has %q and the storage %v, want %q and %s", r.State["applied"], volumesIn(t, lab, "local-lvm"), applied, volid)
+			}
+		})
 	}
 }

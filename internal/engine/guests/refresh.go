@@ -162,7 +162,6 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.refreshLeftovers(ctx, state)
 	f.warnOfUndeleted()
 	f.forgetUsedCopies(state)
-	f.omitRefilledSlots(r.Values)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
 	applied, _ := settings.AppliedIn(state)
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(applied, f.State).Object()))

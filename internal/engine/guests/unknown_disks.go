@@ -70,17 +70,16 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) erro
 }
 
 // unknownDisks returns the volumes that come from neither the template nor the configuration, in
-// PVE's syntax. Detached volumes count as unknown, except leftovers. Other guests' volumes and host devices
+// PVE's syntax. Detached volumes count as unknown unless their IDs are known. Other guests' volumes and host devices
 // are omitted, because they survive the guest.
 func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
 	var unknown []string
-	swap, _ := vmreinstall.SwapOf(&guestconfig.Config{Kind: k.Kind, VMID: vmid, Current: values})
 	for _, slot := range k.VolumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := !codec.MayBelongTo(volid, vmid)
 		isKnown := slices.Contains(known, slot)
 		if IsDetached(slot) {
-			isKnown = slices.Contains(known, volid) || slices.Contains(swap.Old, volid)
+			isKnown = slices.Contains(known, volid)
 		}
 		if !survives && !isKnown && !vmreinstall.IsStaged(values[slot]) {
 			unknown = append(unknown, slot+"="+values[slot])

@@ -3,6 +3,7 @@ package vmreinstall
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -31,8 +32,10 @@ var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
 
 // SwapBack attaches the disks from before an unfinished reinstall to a stopped VM again, in one
 // call. The disks that they replace become unused, and [FinishSwap] deletes them. stopped is stored
-// in the swap record.
-func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+// in the swap record. last is the configuration as last read.
+func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+	begun, _ := SwapOf(last)
+	fingerprints := fingerprintsIn(ctx, c, last, maps.Keys(begun.Originals))
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
@@ -55,6 +58,8 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopp
 			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
 		}
 		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped}, Stopped: stopped}
+		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
+		back.AddFingerprints(fingerprints)
 		returned = back.Source
 		var err error
 		update.Set["description"], err = withMarker(config, back.Marker(guest))

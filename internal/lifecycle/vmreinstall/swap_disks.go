@@ -107,6 +107,7 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 			reverted = append(reverted, codec.VolumeIn(config.Pending[spare]))
 		}
 		swap.addOld(reverted...)
+		swap.AddFingerprints(Fingerprints(ctx, c, config, reverted...))
 		description, err := withMarker(config, swap.Marker(guest))
 		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
 	})
@@ -256,8 +257,9 @@ func CheckOldDisks(config *guestconfig.Config) error {
 }
 
 // SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
-// options of the disks that they replace. stopped is stored in the swap record.
-func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stopped bool) error {
+// options of the disks that they replace. stopped is stored in the swap record. last is the configuration as last read.
+func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+	fingerprints := fingerprintsIn(ctx, c, last, maps.Keys(stagedDisks(last)))
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if err := CheckOldDisks(config); err != nil {
 			return proxmox.ConfigUpdate{}, err
@@ -276,6 +278,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, stop
 			return update, nil
 		}
 		swap.Stopped = stopped
+		swap.AddFingerprints(fingerprints)
 		swap.countSwap(config)
 		var err error
 		update.Set["description"], err = withMarker(config, swap.Marker(guest))

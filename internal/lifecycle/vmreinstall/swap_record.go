@@ -68,6 +68,13 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	}
 }
 
+// Forget drops old volumes from the record.
+func (s *Swap) Forget(config *guestconfig.Config, volids ...string) {
+	for _, volid := range volids {
+		s.forget(config, volid)
+	}
+}
+
 // LimitTo drops the names that an earlier read of the record has dropped. They may be other volumes' by now.
 func (s *Swap) LimitTo(earlier Swap, config *guestconfig.Config) {
 	for _, volid := range slices.Clone(s.Old) {
@@ -162,17 +169,14 @@ func (s *Swap) countSwap(config *guestconfig.Config) {
 	s.Swaps = s.unfinished(config) + 1
 }
 
-// Rename gives the recorded volumes the IDs that they have after a migration, and reports whether any
-// differs.
-func (s *Swap) Rename(now func(volid string) string) bool {
-	before := slices.Clone(s.Old)
+// Rename gives the recorded volumes the IDs that they have after a migration.
+func (s *Swap) Rename(now func(volid string) string) {
 	for i, volid := range s.Old {
 		s.Old[i] = now(volid)
 	}
 	for slot, volid := range s.Originals {
 		s.Originals[slot] = now(volid)
 	}
-	return !slices.Equal(before, s.Old)
 }
 
 // addOld adds volumes to those that are deleted at the end.

@@ -32,6 +32,7 @@ func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Co
 // read.
 func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
 	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
+	fingerprints := Fingerprints(ctx, c, last, last.Volumes()[EFISlot])
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewTraces(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, nil, func(own *proxmox.Owned) error {
@@ -45,6 +46,7 @@ func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		}
 		swap, _ := SwapOf(config)
 		swap.addOld(disk.Volume)
+		swap.AddFingerprints(fingerprints)
 		swap.Stopped = stopped
 		description, err := withMarker(config, swap.Marker(guest))
 		if err != nil {

@@ -72,7 +72,7 @@ func TestReleasedMarkers(t *testing.T) {
 	creating := func(progress string, stopped bool) Marker {
 		return Marker{UID: uid, VMID: 20001, Creating: true, Progress: progress, Stopped: stopped}
 	}
-	swap := Swap{Source: source, Again: true, Old: []string{lvmDisk}}
+	swap := Swap{ByName: true, Source: source, Again: true, Old: []string{lvmDisk}}
 	checkBothWays(t, parse, format, map[string]notes{
 		marked:                           {"", Marker{UID: uid, VMID: 20001}},
 		"web\n\n" + marked + " creating": {"web", creating("", false)},
@@ -112,17 +112,22 @@ func TestReleasedSwaps(t *testing.T) {
 	old := []string{lvmDisk, fileDisk}
 	parse := accepted(func(text string) (Swap, bool) { return ParseSwap(text, isSCSI) })
 	checkBothWays(t, parse, Swap.Encode, map[string]Swap{
-		"reinstall::": {},
-		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk:       {Source: source, Old: old},
-		"reinstall:0123456789abcdef-again:" + lvmDisk + "," + fileDisk: {Source: source, Old: old, Again: true},
+		"reinstall::": {ByName: true},
+		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk:       {ByName: true, Source: source, Old: old},
+		"reinstall:0123456789abcdef-again:" + lvmDisk + "," + fileDisk: {ByName: true, Source: source, Old: old, Again: true},
 		"reinstall:0123456789abcdef-again-copies-from-fedcba9876543210:scsi0=" + lvmDisk + "," + fileDisk: {
-			Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
+			ByName: true, Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
 		},
 
 		// Written since 2d28bcfb.
-		"reinstall:0123456789abcdef-staging-0:":       {Source: source, Phase: SwapStaging},
-		"reinstall:0123456789abcdef-swapped-2-again:": {Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
-		"reinstall:0123456789abcdef-kept-1:":          {Source: source, Phase: SwapKept, Swaps: 1},
+		"reinstall:0123456789abcdef-staging-0:":       {ByName: true, Source: source, Phase: SwapStaging},
+		"reinstall:0123456789abcdef-swapped-2-again:": {ByName: true, Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
+		"reinstall:0123456789abcdef-kept-1:":          {ByName: true, Source: source, Phase: SwapKept, Swaps: 1},
+
+		"reinstall::fingerprints=": {},
+		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk + ",fingerprints=------------+ba7816bf8f01": {
+			Source: source, Old: old, Fingerprints: map[string]string{fileDisk: Fingerprint("abc")},
+		},
 	})
 	checkBothWays(t, accepted(ParseStagedSerial), StagedSerial, map[string]string{"reinstall-scsi0": "scsi0"})
 }

@@ -2,7 +2,9 @@ package records
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,12 +15,18 @@ import (
 
 // Swap is the progress of a VM's reinstall:
 //
-//	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...
+//	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...]
+//
+// An earlier release reads the fingerprints as a volume that the VM does not have, and passes over it.
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
 	// Old are the volumes to delete at the end, if they are unused by then.
 	Old []string
+	// Fingerprints has the [Fingerprint] that each old volume had when it was detached, if any.
+	Fingerprints map[string]string
+	// ByName is set in the record of an earlier release, which has no fingerprints.
+	ByName bool
 	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
 	Again bool
 	// Originals are the disks from before the reinstall, by slot, and From identifies what they
@@ -47,6 +55,9 @@ const (
 	againSuffix  = "-again"
 	copiesSuffix = "-copies"
 	fromInfix    = "-from-"
+	// fingerprintsKey is followed by one fingerprint for each old volume, or by noFingerprint in its place.
+	fingerprintsKey = "fingerprints="
+	noFingerprint   = "------------"
 )
 
 var phaseSuffix = regexp.MustCompile(`^(.*)-(staging|swapped|kept)-(\d+)$`)
@@ -65,7 +76,17 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 		swap.Source, swap.Phase = parts[1], SwapPhase(parts[2])
 		swap.Swaps, _ = strconv.Atoi(parts[3])
 	}
+	swap.ByName = true
 	for _, volid := range codec.SplitAny(old, ",") {
+		if list, found := strings.CutPrefix(volid, fingerprintsKey); found {
+			swap.ByName = false
+			for i, fingerprint := range strings.Split(list, "+") {
+				if i < len(swap.Old) && fingerprint != noFingerprint {
+					swap.AddFingerprints(map[string]string{swap.Old[i]: fingerprint})
+				}
+			}
+			continue
+		}
 		if slot, original, found := strings.Cut(volid, "="); found && isSlot(slot) {
 			swap.AddOriginal(slot, original)
 			volid = original
@@ -82,6 +103,17 @@ func (s *Swap) AddOriginal(slot, volid string) {
 	}
 	s.Originals[slot] = cmp.Or(s.Originals[slot], volid)
 }
+
+// AddFingerprints records the fingerprints of old volumes, by volume ID.
+func (s *Swap) AddFingerprints(fingerprints map[string]string) {
+	if s.Fingerprints == nil {
+		s.Fingerprints = map[string]string{}
+	}
+	maps.Copy(s.Fingerprints, fingerprints)
+}
+
+// Fingerprint returns the stored form of what identifies a volume.
+func Fingerprint(facts string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(facts))) }
 
 // Encode returns the record as a marker's progress.
 func (s Swap) Encode() string {
@@ -103,6 +135,13 @@ func (s Swap) Encode() string {
 		if i := slices.Index(old, volid); i >= 0 {
 			old[i] = slot + "=" + volid
 		}
+	}
+	if !s.ByName {
+		fingerprints := make([]string, len(s.Old))
+		for i, volid := range s.Old {
+			fingerprints[i] = cmp.Or(s.Fingerprints[volid], noFingerprint)
+		}
+		old = append(old, fingerprintsKey+strings.Join(fingerprints, "+"))
 	}
 	return swapPrefix + source + ":" + strings.Join(old, ",")
 }

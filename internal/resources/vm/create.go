@@ -22,6 +22,8 @@ type vmApply struct {
 	postponesProtection bool
 	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
 	keepsOldDisks bool
+	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
+	hasProvenOldDisks bool
 	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.

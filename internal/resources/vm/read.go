@@ -43,7 +43,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.SetStatus(shownStatus(state.Status(), state))
-	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags)
+	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags, warnOfUnprovenOldDisks(ctx, f)...)
 	saveImportedPassword(ctx, f)
 	readInherited(ctx, f, state)
 	readCloudInitDrive(state, f.Inspection.Config)

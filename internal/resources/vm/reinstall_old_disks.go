@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -38,13 +39,70 @@ func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, e
 		return nil, err
 	}
 	first, _ := vmreinstall.SwapOf(config)
+	if err := a.proveOldDisks(ctx, &first, config); err != nil {
+		return nil, err
+	}
 	if !first.Outdated() {
+		a.hasProvenOldDisks = true
 		return config, nil
 	}
 	if err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.LimitTo(first, config) }); err != nil {
 		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 	}
+	a.hasProvenOldDisks = true
 	return a.Permit(ctx)
+}
+
+// proveOldDisks drops the unused disks from a record that are not proven to be the old ones, and fails if the plan
+// relies on one. It does so once: the apply needs no proof of the disks that it detaches itself.
+func (a *vmApply) proveOldDisks(ctx context.Context, swap *vmreinstall.Swap, config *guestconfig.Config) error {
+	if a.hasProvenOldDisks {
+		return nil
+	}
+	unproven, err := vmreinstall.Unproven(ctx, a.Client, config)
+	if err != nil {
+		return err
+	}
+	swap.Forget(config, unproven...)
+	for _, volid := range unproven {
+		if a.Decided.Deletes.Has(volid) || a.Decided.RestoresOldDisks && !swap.CanReturn(config) {
+			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
+		}
+	}
+	return nil
+}
+
+// renewFingerprints updates the record of a reinstall that stays unfinished. ZFS accounts for the last writes
+// of a VM only some seconds after its stop. If this fails, the next run keeps the old disks.
+func (a *vmApply) renewFingerprints(ctx context.Context) {
+	if !a.hasProvenOldDisks {
+		return
+	}
+	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
+	defer cancel()
+	a.TakePermission()
+	config, err := a.Permit(ctx)
+	if err != nil {
+		return
+	}
+	swap, _ := vmreinstall.SwapOf(config)
+	recorded, fingerprints := swap.Encode(), vmreinstall.Fingerprints(ctx, a.Client, config, swap.Detached(config)...)
+	if swap.AddFingerprints(fingerprints); swap.Encode() != recorded {
+		_ = a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.AddFingerprints(fingerprints) })
+	}
+}
+
+// warnOfUnprovenOldDisks returns and names the unused disks that only have the names of a reinstall's old disks.
+func warnOfUnprovenOldDisks(ctx context.Context, f *guests.Refresh) []string {
+	unproven, _ := vmreinstall.Unproven(ctx, f.Client, f.Inspection.Config) // The apply repeats a check that fails.
+	if len(unproven) > 0 {
+		f.Diags.AddWarning("An unused disk is kept, because it may not be an old disk of the reinstall",
+			fmt.Sprintf("The notes of VM %d name %s as an old disk of an unfinished reinstall. The provider cannot prove that it is still the same volume, "+
+				"as after a restore or a migration in Proxmox VE. So no apply deletes it, and a revert does not bring it back. "+
+				"In Proxmox VE, attach it if you need its data, and otherwise remove it. Until then, a destroy of the VM follows on_destroy.unknown_disks.",
+				f.State.VMID(), strings.Join(unproven, ", ")))
+	}
+	return unproven
 }
 
 // rewriteSwap writes the record of an unfinished reinstall with a change.

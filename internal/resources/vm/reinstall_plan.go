@@ -18,9 +18,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// saveReinstallPrivate saves a [vmmodel.ReinstallPrivate] for the plan, which does not read the VM again.
-func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, state settings.Document, diags *diag.Diagnostics) {
+// saveReinstallPrivate saves a [vmmodel.ReinstallPrivate] for the plan, which does not read the VM again. The
+// unproven volumes do not count as old disks.
+func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, state settings.Document, diags *diag.Diagnostics, unproven ...string) {
 	swap, inProgress := vmreinstall.SwapOf(config)
+	swap.Forget(config, unproven...)
 	if !inProgress && !vmreinstall.HasStaged(config) {
 		vmmodel.PrivateReinstall.Drop(ctx, to, diags)
 		return
@@ -31,7 +33,8 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	for _, slot := range lifecycle.UnusedSlotsOf(saved.Detached...)(config) {
 		saved.Unused[slot] = codec.VolumeIn(config.Get(slot))
 	}
-	isBeingDeleted := slices.ContainsFunc(guests.LeftoversOf(state), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
+	_, known := settings.AppliedIn(state)
+	isBeingDeleted := slices.ContainsFunc(guests.DeletableLeftovers(known), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
 	if swap.CanReturn(config) && !isBeingDeleted {
 		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))
 	}

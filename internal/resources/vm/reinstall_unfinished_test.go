@@ -107,7 +107,7 @@ func (d *device) wantFinished(t *testing.T, reinstalls string) {
 // writeReleasedRecord rewrites the record of the reinstall without the words that earlier releases lack.
 func (d *device) writeReleasedRecord(t *testing.T) {
 	t.Helper()
-	d.byHand(t, byhand.Params{"description": regexp.MustCompile(`-(staging|swapped|kept)-\d+`).ReplaceAllString(d.real(t)["description"], "")})
+	d.byHand(t, byhand.Params{"description": regexp.MustCompile(`-(staging|swapped|kept)-\d+|,fingerprints=\S*`).ReplaceAllString(d.real(t)["description"], "")})
 }
 
 func TestNewDiskWithTheNameOfADeletedOldDiskIsKept(t *testing.T) {

@@ -303,10 +303,13 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 		}
 		swap, _ = vmreinstall.SwapOf(config)
 	}
-	if _, err := a.relocateWithSeed(ctx); err != nil {
+	moved, err := a.relocateWithSeed(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if swap.Rename(a.VolumeNow) {
+	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
+		swap.Rename(a.VolumeNow)
+		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
 		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
 			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 		}

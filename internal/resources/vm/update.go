@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -47,6 +48,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.finish(ctx)
 	})
+	if a.Decided.RunsReinstall && (!finished || a.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
+		a.renewFingerprints(ctx)
+	}
 	a.SyncReplicas(ctx)
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)

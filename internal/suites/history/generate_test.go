@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // generator draws the steps of one history. Each history uses only a few of the features, acts and
@@ -206,17 +207,17 @@ func (g *generator) act(do string, edits []edit) act {
 		}
 	}
 	otherSlot := pick(g, slices.DeleteFunc(slots, func(other string) bool { return other == slot })...)
-	if len(guest.unused()) > 0 && g.chance(0.4) {
+	if len(guest.unused()) > 0 && a.Do != "replace unused" && g.chance(0.4) {
 		a.Do = pick(g, "delete unused", "delete unused", "attach unused")
 	}
-	if a.Do == "restore" && g.now.lastBackup(guest) == "" {
+	if strings.HasPrefix(a.Do, "restore") && g.now.lastBackup(guest) == "" {
 		a.Do = "back up"
 	}
 	if a.Do == "roll back" && len(guest.snapshots) == 0 {
 		a.Do = "snapshot"
 	}
 	switch a.Do {
-	case "detach", "add a disk", "lend a disk", "replace a disk", "borrow a disk":
+	case "detach", "add a disk", "lend a disk", "replace a disk", "borrow a disk", "add a twin":
 		a.Slot = slot
 	case "set an option":
 		a.Slot, a.To = pick(g, "scsi0", slot), pick(g, "discard=on", "cache=writethrough")
@@ -224,7 +225,7 @@ func (g *generator) act(do string, edits []edit) act {
 		a.To = pick(g, "", "0d9f5c52-31b7-4a6e-8c14-665544332211")
 	case "swap":
 		a.Slot, a.To = slot, otherSlot
-	case "delete unused":
+	case "delete unused", "replace unused":
 		a.Slot = pick(g, guest.unused()...)
 	case "attach unused":
 		a.Slot, a.To = pick(g, guest.unused()...), slot

@@ -24,6 +24,9 @@ var guards = map[string]*regexp.Regexp{
 	"guard: a rollback includes a detached volume":  regexp.MustCompile(`the guest no longer has that volume`),
 	"guard: a reinstall that is not ready ends":     regexp.MustCompile(`old disks are kept as unused disks`),
 	"guard: a later apply cannot see the VM ready":  regexp.MustCompile(`The old disks of an unfinished reinstall are kept`),
+	"guard: an old disk has another fingerprint":    regexp.MustCompile(unprovenOldDisk),
+	"guard: a leftover has no proof":                regexp.MustCompile(unprovenLeftover),
+	"guard: a deletion was not seen":                regexp.MustCompile(`A removed disk is no longer managed`),
 	"guard: a successor is not ready":               regexp.MustCompile(`its successor is not ready`),
 	"guard: another member of the group is stopped": regexp.MustCompile(`on pve\d: it is stopped`),
 }

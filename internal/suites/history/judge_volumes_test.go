@@ -103,9 +103,9 @@ const (
 )
 
 // restoredTwin is a limit of saved plans that the manual lists.
-const restoredTwin = "excuses: a restore after the plan gave a volume the name and size of the one shown"
+const restoredTwin = "excuses: a restore or an operator gave, after the plan, a volume the name and size of the one shown"
 
-// excuseRestoredTwins lets a restored volume pass for the one that the plan showed, if the API shows no
+// excuseRestoredTwins lets a restored volume or a twin pass for the one that the plan showed, if the API shows no
 // difference between them.
 func (r *run) excuseRestoredTwins() {
 	for _, prior := range r.plan.prior {
@@ -262,7 +262,9 @@ func keyOf(g *guest, name string) snapshotKey {
 
 // observe reads the lab after a change, and notes what new snapshots have saved.
 func (w *world) observe() {
+	before := w.now
 	w.now = w.look()
+	w.noteFreed(before)
 	for _, g := range w.now.guests {
 		for name, config := range g.snapshots {
 			if _, known := w.snapshots[keyOf(g, name)]; known {

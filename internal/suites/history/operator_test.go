@@ -48,11 +48,15 @@ var operations = map[string]func(operator) error{
 	"copy":           operator.copy,
 	"delete":         operator.delete,
 	"take the VMID":  operator.takeVMID,
+
+	"add a twin":       operator.addTwin,
+	"replace unused":   operator.replaceUnused,
+	"restore in place": operator.restoreInPlace,
 }
 
 // onlyInThemes are the operations that a history without a theme does not draw. One more choice there would
 // change the history of each such seed.
-var onlyInThemes = []string{"attach twice"}
+var onlyInThemes = []string{"attach twice", "add a twin", "replace unused", "restore in place"}
 
 // operate carries acts out, and reports whether there were any.
 func (w *world) operate(acts []act) (acted bool) {
@@ -123,7 +127,7 @@ func (o operator) attach(slot, volume string) error {
 }
 
 // addDisk adds a disk with data. What is in the slot becomes an unused disk. Each has a size of its
-// own: nothing in the API would tell it from a deleted one with its slot, name and size.
+// own, unlike that of [operator.addTwin].
 func (o operator) addDisk() error {
 	o.added++
 	if err := o.attach(o.Slot, o.history.Storage+":"+strconv.Itoa(20+o.added)); err != nil {
@@ -259,15 +263,20 @@ func (o operator) restore() error {
 		with["pool"] = o.history.Pool
 	}
 	err := o.call("POST", "/nodes/"+o.guest.node+"/"+o.guest.kind, with)
+	o.noteRestored(err == nil)
+	return err
+}
+
+// noteRestored notes the guest and the volumes that a restore has left under the VMID.
+func (o operator) noteRestored(hasSucceeded bool) {
 	if restored := (guest{vmid: o.guest.vmid, config: o.look().configOf(o.guest.vmid)}); restored.config != nil && restored.uid() != o.guest.uid() && !o.isRecoveryOf(restored.uid()) {
 		o.unmanaged[o.guest.vmid] = nil // The backup is of an earlier guest with this VMID, or the restore failed.
 	}
 	for _, v := range o.lab.Volumes() {
-		if err == nil && v.VMID == o.guest.vmid {
+		if hasSucceeded && v.VMID == o.guest.vmid {
 			o.restored[placeOf(v)] = true
 		}
 	}
-	return err
 }
 
 func (t *truth) configOf(vmid int) map[string]string {

@@ -122,7 +122,7 @@ func TestRevertDoesNotBringBackAnOperatorsTag(t *testing.T) {
 	}}).mustTell(t, "loses the tags late1")
 }
 
-func TestDeletionOfAnUnreferencedLeftoverIsPredicted(t *testing.T) {
+func TestSourceOfAMoveThatOutlastsItsApplyIsNamed(t *testing.T) {
 	const vm = "proxmox_vm.a"
 	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000}`}}, Want: succeeded},
@@ -132,7 +132,7 @@ func TestDeletionOfAnUnreferencedLeftoverIsPredicted(t *testing.T) {
 			Want:     failed + "Cannot update VM: timed out",
 		},
 		{Want: succeeded},
-	}}).mustTell(t, "(3 GiB), which an earlier apply left behind")
+	}}).mustTell(t, "pvesm free shared-nfs:20001/vm-20001-disk-0.raw")
 }
 
 func TestRevertWithoutARefreshLeavesTheReinstallToTheNextApply(t *testing.T) {

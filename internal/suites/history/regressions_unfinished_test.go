@@ -23,3 +23,15 @@ func TestDiskThatAnOperatorAddsToAnUnfinishedGuestIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanListsTheSlotsOfAnUnfinishedVMThatLosesADisk(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{
+			Edits:       []edit{{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","disks":{"scsi1":{"on_removal":"destroy","size_gib":1}}}`}},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, Want: succeeded},
+	}})
+}

@@ -10,6 +10,7 @@ type theme struct {
 	edits       []func(*editor) []edit
 	acts        []string
 	storages    []string
+	troubles    []troubleKind
 	createFirst bool
 	chances
 }
@@ -81,6 +82,27 @@ var rareThemes = map[uint64]theme{
 		with:   object{"power": "running", "network.net1.bridge": "vmbr0", "rolling_update": object{"group": "web", "ready_url": readyURL}},
 		edits:  edits(rewiring, rewiring, nics), acts: []string{"stop", "start"}, chances: chances{drift: 0.15, danger: 0.15},
 	},
+	5: { // The names of a reinstall's old disks come back, and so does its record.
+		guests: oneVM, with: object{"wait_for": "agent", "power": "running", "reinstall.trigger": "first"},
+		edits: edits(reinstall, reinstall, disks), acts: []string{"replace unused", "replace unused", "restore in place", "restore in place", "add a twin"},
+		chances: chances{silence: 0.6, drift: 0.55},
+	},
+	7: { // The names and slots of volumes come back whose deletion has failed, or was not seen.
+		guests: oneGuest, with: object{"power": "stopped"}, edits: edits(destroyedDisk), acts: []string{"replace unused", "add a twin"},
+		troubles: []troubleKind{taskHangs, outage, freeLocked}, chances: chances{drift: 0.55, danger: 0.45},
+	},
+}
+
+// destroyedDisk adds a disk or mount point that is deleted on removal, or removes it.
+func destroyedDisk(e *editor) []edit {
+	path, disk := "disks.scsi1", object{"size_gib": 1, "on_removal": "destroy"}
+	if typeOf(e.address) == containerType {
+		path, disk["path"], disk["backup"] = "mount_points.mp0", "/mp0", true
+	}
+	if get(e.block, path) != nil {
+		return e.set(path, nil)
+	}
+	return e.set(path, disk)
 }
 
 const rarePeriod = 28
@@ -100,6 +122,9 @@ func (g *generator) follow(t theme, h *history) {
 	}
 	for _, edit := range t.edits {
 		g.features = append(g.features, feature{edit: edit})
+	}
+	if t.troubles != nil {
+		g.troubles = t.troubles
 	}
 	if t.storages != nil {
 		h.Storage = pick(g, t.storages...)

@@ -102,8 +102,10 @@ type memory struct {
 	excusable map[place]string
 	// uploaded has the seeds that killed applies have uploaded.
 	uploaded map[place]bool
-	// restored has the volumes that operators have restored from backups.
+	// restored has the volumes that operators have restored from backups, or added as twins.
 	restored map[place]bool
+	// freed has the last deleted volume of each VMID.
+	freed map[int]pvelab.Volume
 	// snapshots has the contents that each snapshot saved.
 	snapshots map[snapshotKey][]pvelab.Volume
 	// outlived has, by name, the contents that snapshots saved inside volumes before operators deleted their VM.
@@ -187,7 +189,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
-			origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
+			freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{},
 		},
 	}

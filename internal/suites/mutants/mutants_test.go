@@ -150,6 +150,35 @@ var mutants = []mutant{
 		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
 	}},
 
+	// Proof that a volume is the recorded one.
+	{name: "fingerprint-ignores-ctime", edits: []edit{
+		{"lifecycle/fingerprint.go", "return records.Fingerprint(fmt.Sprint(int64(listed.Size), listed.CTime))", "if PLANTED { listed.CTime = 0 }; OLD"},
+	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
+	{name: "fingerprint-ignores-used-space", edits: []edit{
+		{"lifecycle/fingerprint.go", `return records.Fingerprint(fmt.Sprintf(`, "if PLANTED { used = 0 }; OLD"},
+	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
+	{name: "old-disk-needs-no-fingerprint", edits: []edit{
+		{"lifecycle/vmreinstall/swap_proof.go", "if swap.ByName", "OLD || len(swap.Detached(config)) > 0 && PLANTED"},
+	}},
+	{name: "apply-checks-no-fingerprint-of-an-old-disk", edits: []edit{
+		{"resources/vm/reinstall_old_disks.go", "swap.Forget(config, unproven...)", "if len(unproven) > 0 && PLANTED { return nil }; OLD"},
+	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
+	{name: "destroy-checks-no-fingerprint-of-an-old-disk", edits: []edit{
+		{"engine/guests/fingerprints.go", "swap.Forget(config, unproven...)", "if len(unproven) == 0 || !PLANTED { OLD }"},
+	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
+	{name: "fingerprints-are-not-renewed", edits: []edit{
+		{"resources/vm/reinstall_old_disks.go", "if !a.hasProvenOldDisks", "OLD || PLANTED"},
+	}, only: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
+	{name: "leftover-needs-no-fingerprint", edits: []edit{
+		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
+	}, otherwise: test{"suites/history", "TestLeftoverIsDeletedOnlyWithItsFingerprint"}},
+	{name: "attached-leftover-gets-a-fingerprint", edits: []edit{
+		{"engine/guestapply/leftovers.go", `guests.SlotWith(a.Latest, volid) != ""`, "OLD && !PLANTED"},
+	}, only: test{"engine/guests", "TestDetachedSourceOfAMoveThatFailsLaterIsKept"}},
+	{name: "unseen-deletion-is-repeated", edits: []edit{
+		{"engine/guestapply/failed.go", "a.releaseUnseenDeletions(failed, after)", "if len(a.Decided.DeletedSlots) == 0 || !PLANTED { OLD }"},
+	}, otherwise: test{"suites/history", "TestTwinInTheSlotOfAnUnseenDeletionIsKept"}},
+
 	// Destroys.
 	{name: "destroy-ignores-unknown-disks", edits: []edit{
 		{"engine/guests/unknown_disks.go", "detaching); len(disks) > 0", "OLD && !PLANTED"},

@@ -22,7 +22,7 @@ func leftovers(err error) (explanation, bool) {
 	const (
 		cause     = "volumes are left on the storage"
 		again     = "Apply again once the storage is available: the next apply deletes them."
-		continues = "What Proxmox VE has started continues. Apply again: the next apply deletes what it leaves behind."
+		continues = "What Proxmox VE has started continues. Apply again: the next apply deletes or names what it leaves behind."
 	)
 	switch {
 	case errors.As(err, &left) && apierrors.IsBrokenRBDList(left):
@@ -39,7 +39,7 @@ func leftovers(err error) (explanation, bool) {
 	case errors.As(err, &left) && errors.Is(left, lifecycle.ErrProtected):
 		return explanation{cause: cause, remedy: "They are unused disks of the guest. Set protection = false and apply: that deletes them."}, true
 	case errors.As(err, &left):
-		return explanation{cause: cause, remedy: again}, true
+		return explanation{cause: cause, remedy: again + " It only names a volume that it cannot prove to be the same."}, true
 	case errors.As(err, &unproven):
 		return explanation{cause: cause, remedy: "Then apply again."}, true
 	case errors.As(err, &inTheWay):

@@ -32,7 +32,7 @@ func (v *vmFacts) oldDisks(c *guestplan.Change) []string {
 
 // keepableDisks returns the old disks that no earlier apply has begun to delete.
 func (v *vmFacts) keepableDisks(c *guestplan.Change) []string {
-	return slices.DeleteFunc(v.oldDisks(c), func(volid string) bool { return slices.Contains(guests.LeftoversOf(c.State), volid) })
+	return slices.DeleteFunc(v.oldDisks(c), func(volid string) bool { return slices.Contains(guests.DeletableLeftovers(c.Known), volid) })
 }
 
 // decideOldDisks decides when the apply may delete the old disks.

@@ -1,0 +1,130 @@
+package guests
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// PVE gives a deleted volume's name to the guest's next one. So the state's known volumes have a record with the
+// [lifecycle.Fingerprint] of each idle volume that a later run may delete:
+//   - a leftover;
+//   - a copy from a backup. A restore turns each volume in a backup into one of the guest's own. Where the
+//     configuration has an existing volume instead, the copy ends as an unused disk, which is deleted with the guest
+//     and by no update.
+
+const (
+	// fingerprintMark is followed by the digest of a volume's ID, and by its fingerprint.
+	fingerprintMark = "copy-"
+	// sizeMark starts the record of a leftover's size that earlier releases wrote. It proves nothing.
+	sizeMark = "left-"
+)
+
+// IsKnownSlot reports whether an entry of the known volumes is a slot.
+func IsKnownSlot(known string) bool {
+	return !IsLeftover(known) && !isRecord(known, sizeMark) && !isRecord(known, fingerprintMark)
+}
+
+func isRecord(known, prefix string) bool {
+	return strings.HasPrefix(known, prefix) && !IsLeftover(known)
+}
+
+// ExistingVolumeAttribute returns the attribute by which a configured device gets a volume that exists already, or "".
+func ExistingVolumeAttribute(device attr.Value) string {
+	for _, name := range []string{"lun", "volume"} {
+		if !settings.IsNull(settings.Field(device, name)) {
+			return name
+		}
+	}
+	return ""
+}
+
+func recordPrefix(volid string) string { return fingerprintMark + records.Fingerprint(volid) }
+
+func hasFingerprint(known []string, volid string) bool {
+	return slices.ContainsFunc(known, func(each string) bool { return isRecord(each, recordPrefix(volid)) })
+}
+
+// FingerprintRecord returns the record of one of a guest's volumes as it is now, or "" if it has no fingerprint.
+func FingerprintRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
+	fingerprint, err := lifecycle.Fingerprint(ctx, client, config, volid)
+	if fingerprint == "" {
+		return "", err
+	}
+	return recordPrefix(volid) + fingerprint, nil
+}
+
+// CopyRecord is [FingerprintRecord] for a copy from a backup. The used space of a volume that was just written is
+// not settled, so a copy on ZFS or RBD gets no record, and blocks the destroy like any unused disk.
+func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
+	listed, err := lifecycle.LookUpVolume(ctx, client, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, volid)
+	if listed.CTime == 0 {
+		return "", err
+	}
+	return FingerprintRecord(ctx, client, config, volid)
+}
+
+// isAsRecorded reports whether a volume has the fingerprint that the known volumes record for its name.
+func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, known []string, volid string) (bool, error) {
+	if !hasFingerprint(known, volid) {
+		return false, nil
+	}
+	record, err := FingerprintRecord(ctx, client, config, volid)
+	return slices.Contains(known, record), err
+}
+
+// WithProvenVolumes returns a guest whose known volumes have the IDs of the unused disks that its destroy may delete:
+// the leftovers, copies from a backup and old disks of a reinstall that are proven to be the recorded ones. One that
+// cannot be read stays unknown. Without a client only the names are compared, which leaves the rest to the apply.
+func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest, config *guestconfig.Config) tfbase.ManagedGuest {
+	known := guest.Known
+	guest.Known = slices.DeleteFunc(slices.Clone(known), func(each string) bool { return IsLeftover(each) && !codec.Disk{Volume: each}.IsCloudInit() })
+	for _, disk := range config.Unused() {
+		isProven := hasFingerprint(known, disk.Volume)
+		if client != nil {
+			isProven, _ = isAsRecorded(ctx, client, config, known, disk.Volume)
+		}
+		if isProven {
+			guest.Known = append(guest.Known, disk.Volume)
+		}
+	}
+	swap, _ := vmreinstall.SwapOf(config)
+	if client != nil {
+		unproven, err := vmreinstall.Unproven(ctx, client, config)
+		if err != nil {
+			return guest
+		}
+		swap.Forget(config, unproven...)
+	}
+	guest.Known = append(guest.Known, swap.Old...)
+	return guest
+}
+
+// forgetUsedCopies drops from a refreshed state the records of the copies that are no longer unused disks.
+func (f *Refresh) forgetUsedCopies(state settings.Document) {
+	if !strings.Contains(state.Text(settings.AppliedName), fingerprintMark) {
+		return
+	}
+	applied, known := settings.AppliedIn(state)
+	idle := LeftoversIn(known)
+	for _, disk := range f.Inspection.Config.Unused() {
+		idle = append(idle, disk.Volume)
+	}
+	kept := slices.DeleteFunc(slices.Clone(known), func(record string) bool {
+		return isRecord(record, fingerprintMark) && !slices.ContainsFunc(idle, func(volid string) bool { return isRecord(record, recordPrefix(volid)) })
+	})
+	if len(kept) < len(known) {
+		state.Values[settings.AppliedName] = applied.Value(kept)
+	}
+}
