@@ -159,7 +159,7 @@ var mutants = []mutant{
 	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
 	{name: "old-disk-needs-no-fingerprint", edits: []edit{
 		{"lifecycle/vmreinstall/swap_proof.go", "if swap.ByName", "OLD || len(swap.Detached(config)) > 0 && PLANTED"},
-	}},
+	}, otherwise: test{"suites/history", "TestRestoredRecordOfAReinstallDeletesNoDataDisk"}},
 	{name: "apply-checks-no-fingerprint-of-an-old-disk", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "swap.Forget(config, unproven...)", "if len(unproven) > 0 && PLANTED { return nil }; OLD"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
