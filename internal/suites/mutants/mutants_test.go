@@ -168,7 +168,7 @@ var mutants = []mutant{
 	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
 	{name: "fingerprints-are-not-renewed", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "if !a.hasProvenOldDisks", "OLD || PLANTED"},
-	}, only: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
+	}, only: test{"resources/vm", "TestOldDiskOnZFSIsRecognizedAfterItsLastWrites"}},
 	{name: "leftover-needs-no-fingerprint", edits: []edit{
 		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
 	}, otherwise: test{"suites/history", "TestLeftoverIsDeletedOnlyWithItsFingerprint"}},
