@@ -76,6 +76,8 @@ type guestProcess struct {
 	// host name at the start, once that has changed.
 	links     map[string]ctLink
 	startedAs string
+	// otherRoutes has a container's default route of each family, if that is not the one that a start would give it.
+	otherRoutes [2]*ctRoute
 }
 
 func newGuest(kind string, vmid int, node string) *guest {

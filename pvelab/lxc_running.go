@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"cmp"
+	"slices"
 
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 )
@@ -13,6 +14,8 @@ import (
 type ctLink struct {
 	families [2]ctAddressing
 	trunks   string
+	// addresses6 are the static IPv6 addresses with their prefix lengths, separated by spaces.
+	addresses6 string
 	// mtu is 0 for the bridge's, which a hotplugged interface gets whatever is configured.
 	mtu int64
 }
@@ -28,7 +31,7 @@ var addressProperties = [2]string{"ip", "ip6"}
 
 // linkAtStart returns how an interface works after a start.
 func linkAtStart(p guestconf.Props) ctLink {
-	link := ctLink{trunks: p["trunks"], mtu: parseCount(p["mtu"])}
+	link := ctLink{trunks: p["trunks"], mtu: parseCount(p["mtu"]), addresses6: ctLink{}.withAddress6("", p["ip6"])}
 	for i, name := range addressProperties {
 		if p["host-managed"] == "1" {
 			link.families[i].byNode = p[name] != "" && p[name] != "manual"
@@ -51,6 +54,7 @@ func (g *guest) followChange(next guestConfig) {
 	if g.run.startedAs == "" && next["hostname"] != g.conf["hostname"] {
 		g.run.startedAs = g.ctName()
 	}
+	g.followRoutes(next)
 	links := map[string]ctLink{}
 	for slot, value := range next {
 		if guestconf.IsNet(slot) {
@@ -63,7 +67,9 @@ func (g *guest) followChange(next guestConfig) {
 func (link ctLink) changed(old, next guestconf.Props) ctLink {
 	isCreated, started := !sameProps(old, next, "name", "hwaddr"), linkAtStart(next)
 	if isCreated {
-		link = ctLink{}
+		link = ctLink{addresses6: started.addresses6}
+	} else {
+		link.addresses6 = link.withAddress6(old["ip6"], next["ip6"])
 	}
 	if isCreated && next["ip6"] == "auto" { // That is the kernel's default.
 		link.families[1].inside = "auto"
@@ -98,6 +104,12 @@ func (l *Lab) AwaitingStart(vmid int) (keys []string) {
 				keys = append(keys, slot)
 			}
 		}
+		for i, started := range routesAtStart(g.conf) {
+			if g.run.otherRoutes[i] != nil {
+				keys = append(keys, started.slot)
+			}
+		}
 	})
-	return keys
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }

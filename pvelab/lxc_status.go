@@ -97,8 +97,9 @@ func ctInterfaces(c *call) (any, error) {
 	list := []map[string]any{ctInterface("lo", "00:00:00:00:00:00", "127.0.0.1/8", "::1/128")}
 	for _, key := range sortedKeys(g.conf) {
 		if guestconf.IsNet(key) {
-			hasClient := g.link(key).families[0] != ctAddressing{}
-			list = append(list, leasedInterface(guestconf.ParseProps(g.conf[key], ""), hasClient && c.lab.leases(g)))
+			link := g.link(key)
+			hasClient := link.families[0] != ctAddressing{}
+			list = append(list, link.leasedInterface(guestconf.ParseProps(g.conf[key], ""), hasClient && c.lab.leases(g)))
 		}
 	}
 	return list, nil
@@ -106,7 +107,7 @@ func ctInterfaces(c *call) (any, error) {
 
 // leasedInterface returns an interface with its static addresses, or with a DHCP address if leases
 // is set.
-func leasedInterface(p guestconf.Props, leases bool) map[string]any {
+func (link ctLink) leasedInterface(p guestconf.Props, leases bool) map[string]any {
 	mac := strings.ToLower(p["hwaddr"])
 	if p["link_down"] == "1" {
 		return ctInterface(p["name"], mac)
@@ -118,9 +119,7 @@ func leasedInterface(p guestconf.Props, leases bool) map[string]any {
 	case strings.Contains(ip, "/"):
 		addresses = append(addresses, ip)
 	}
-	if ip := p["ip6"]; strings.Contains(ip, "/") {
-		addresses = append(addresses, ip)
-	}
+	addresses = append(addresses, strings.Fields(link.addresses6)...)
 	if local, ok := linkLocal(mac); ok {
 		addresses = append(addresses, local.String())
 	}

@@ -77,14 +77,16 @@ func slotName(key string) string { return strings.TrimRight(key, "0123456789") }
 // plugsDevicesSince is the first major version that passes a new device through to a running container.
 const plugsDevicesSince = 9
 
-// waitsInContainer follows vmconfig_hotplug_pending of pve-container, which unplugs only the interfaces net0 to net9.
+// isUnpluggable reports whether an interface can leave a running container, which holds only for net0 to net9.
+func isUnpluggable(slot string) bool { return len(slot) <= len("net9") }
+
+// waitsInContainer follows vmconfig_hotplug_pending of pve-container.
 func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	switch name := slotName(key); {
 	case key == "memory":
 		return value.Exists().Not()
 	case name == "net":
-		const lastRemovable = len("net9")
-		return Known(value.Exists() == No && len(key) > lastRemovable)
+		return Known(value.Exists() == No && !isUnpluggable(key))
 	case name == "mp":
 		return current.Exists()
 	case name == "dev":

@@ -2,6 +2,7 @@ package predict
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -11,6 +12,8 @@ import (
 // Proxmox VE stores some changes of a running container without putting them into effect, and does not list them as
 // pending. It sets the host name and an MTU only at a start. It starts and stops no DHCP client inside the container, only
 // its own for a host-managed interface whose address changes. And it applies trunks only when it connects an interface.
+// It adds a new IPv6 address before it deletes the old one, which fails if they differ only in the prefix length.
+// For the default route, see route.go.
 
 // Stale has what a running container still works with in place of its configuration. Its entries are "hostname",
 // or a slot and a property, such as "net0.ip". Private state stores it, so their form never changes.
@@ -34,6 +37,9 @@ func (s Stale) Keys() (keys []string) {
 // After returns what is stale once the configuration of the running container has changed. See [Steps.StandardBridges].
 func (s Stale) After(before, after map[string]string, standardBridges []string) Stale {
 	next, was, is := Stale(maps.Collect(maps.All(s))), ValuesOf(before), ValuesOf(after)
+	for _, f := range families {
+		next.writeRoute(&routeChange{family: f, before: was, after: is})
+	}
 	for _, key := range is.Changed(was) {
 		next.write(key, was.Get(key), is.Get(key), standardBridges)
 	}
@@ -42,9 +48,12 @@ func (s Stale) After(before, after map[string]string, standardBridges []string) 
 
 // ForgetMatching drops the entries in which a configuration has the value that the container works with.
 func (s Stale) ForgetMatching(config map[string]string) {
+	values := ValuesOf(config)
+	for _, f := range families {
+		s.writeRoute(&routeChange{family: f, before: values, after: values})
+	}
 	for _, key := range s.Keys() {
-		value := ValuesOf(config).Get(key)
-		s.write(key, value, value, nil)
+		s.write(key, values.Get(key), values.Get(key), nil)
 	}
 }
 
@@ -67,7 +76,9 @@ func (s Stale) write(key string, before, after Value, standardBridges []string) 
 		entry, wanted := key+"."+family, change.addressing(after, family)
 		s.set(entry, change.addressingInEffect(family, s.inEffect(entry, change.addressing(before, family)), wanted), wanted)
 	}
-	entry, wanted := key+".trunks", change.read(after, "trunks")
+	entry, wanted := key+".addresses6", change.address6(after)
+	s.set(entry, change.addresses6InEffect(s.inEffect(entry, change.address6(before))), wanted)
+	entry, wanted = key+".trunks", change.read(after, "trunks")
 	trunks := s.inEffect(entry, change.read(before, "trunks"))
 	if trunks != wanted && change.changes(interruptingInContainer...) {
 		trunks = wanted
@@ -137,6 +148,37 @@ func (c *interfaceChange) addressingInEffect(family, former, wanted string) stri
 	return ""
 }
 
+// address6 returns the static IPv6 address with its prefix length, in one spelling, or "".
+func (c *interfaceChange) address6(device Value) string {
+	if prefix, err := netip.ParsePrefix(c.read(device, ipv6.address)); err == nil {
+		return prefix.String()
+	}
+	return ""
+}
+
+func isSameAddress(prefix, other string) bool {
+	address, _, _ := strings.Cut(prefix, "/")
+	return strings.HasPrefix(other, address+"/")
+}
+
+// keepsAddress6 reports whether the IPv6 address gets only another prefix length or spelling. Proxmox VE then skips the gateway too.
+func (c *interfaceChange) keepsAddress6() bool {
+	return c.changes(ipv6.address) && isSameAddress(c.address6(c.before), c.address6(c.after))
+}
+
+// addresses6InEffect returns the static IPv6 addresses that the interface has after the change, separated by spaces.
+func (c *interfaceChange) addresses6InEffect(former string) string {
+	old, wanted, addresses := c.address6(c.before), c.address6(c.after), strings.Fields(former)
+	switch {
+	case former == "" || former == wanted || c.changes("name", "hwaddr"):
+		return wanted
+	case !c.changes(ipv6.address) || slices.ContainsFunc(addresses, func(each string) bool { return isSameAddress(wanted, each) }):
+		return former
+	}
+	addresses = slices.DeleteFunc(addresses, func(each string) bool { return each == old })
+	return strings.TrimSpace(strings.Join(append(addresses, wanted), " "))
+}
+
 // mtuInEffect returns the MTU that the interface has after the change, or "" for its bridge's. If that is the wanted
 // one, it has the same spelling.
 func (c *interfaceChange) mtuInEffect(former, wanted string, standardBridges []string) string {
@@ -156,14 +198,26 @@ func (c *interfaceChange) mtuInEffect(former, wanted string, standardBridges []s
 	return former
 }
 
-// staysStale tells whether a key of a running container still waits for a start after a write.
-func (r *run) staysStale(key string, before, after Value) Fact {
-	if !r.isUp || r.Kind != guestconfig.KindContainer {
-		return No
-	}
+// isRunningContainer reports whether changes can become [Stale].
+func (r *run) isRunningContainer() bool { return r.isUp && r.Kind == guestconfig.KindContainer }
+
+// staleSoFar returns a copy of what the container has not taken of earlier applies, unless it was restarted since.
+func (r *run) staleSoFar() Stale {
 	stale := Stale{}
 	if r.GoesDown == No {
 		maps.Copy(stale, r.steps.Stale)
+	}
+	return stale
+}
+
+// staysStale tells whether a key of a running container still waits for a start after a write, apart from the default routes.
+func (r *run) staysStale(key string, before, after Value) Fact {
+	if !r.isRunningContainer() {
+		return No
+	}
+	stale := r.staleSoFar()
+	for _, f := range families {
+		stale.takeRoute(f)
 	}
 	isCertain := stale.write(key, before, after, r.steps.StandardBridges)
 	return Known(slices.Contains(stale.Keys(), key)).Unless(!isCertain)

@@ -24,6 +24,8 @@ type Steps struct {
 	Write func(wanted *Values)
 	// Stale is what a running container has not taken of earlier writes.
 	Stale Stale
+	// Gateways are those that a container's configuration sets.
+	Gateways Gateways
 	// StandardBridges are known to have the MTU 1500, so a container's interface on them has it by default.
 	StandardBridges []string
 	// Destroys are the slots whose volumes are deleted, and not detached, if Write removes them.

@@ -24,6 +24,9 @@ func (r *run) write() {
 	for _, key := range keys {
 		waits[key] = r.waits(key, writes[key]) // A new hotplug setting counts only for later requests.
 	}
+	if r.isRunningContainer() && slices.ContainsFunc(keys, guestconfig.NetworkSlots.Has) {
+		defer r.followRoutes(r.Current.Clone())
+	}
 	for _, key := range keys {
 		r.reorderBoot(key, writes[key])
 		r.writeKey(key, writes[key], waits[key])

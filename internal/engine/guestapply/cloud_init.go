@@ -18,10 +18,16 @@ func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitCha
 	}
 }
 
-// RecordStale records what a running container does not take of a change from one configuration to another.
-func RecordStale(ctx context.Context, a *Apply, before, after map[string]string) {
-	if observeProcess(ctx, a, len(predict.Stale{}.After(before, after, a.Decided.StandardBridges)) > 0) {
-		a.cloudInit.Stale = a.cloudInit.Stale.After(before, after, a.Decided.StandardBridges)
+// RecordStale records what a running container does not take of the changes from each of some configurations to the next.
+func RecordStale(ctx context.Context, a *Apply, configs ...map[string]string) {
+	follow := func(stale predict.Stale) predict.Stale {
+		for i, after := range configs[1:] {
+			stale = stale.After(configs[i], after, a.Decided.StandardBridges)
+		}
+		return stale
+	}
+	if observeProcess(ctx, a, len(follow(nil)) > 0) {
+		a.cloudInit.Stale = follow(a.cloudInit.Stale)
 	}
 }
 

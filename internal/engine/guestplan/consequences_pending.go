@@ -30,6 +30,7 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 	}
 	certain := c.changedAttributes(func(key string) bool { return isPending(key, predict.Yes) })
 	possible := c.changedAttributes(func(key string) bool { return isPending(key, predict.Maybe) })
+	certain, possible = append(certain, c.awaitingRoute(predict.Yes)...), append(possible, c.awaitingRoute(predict.Maybe)...)
 	isListed := len(certain)+len(possible) > 0
 	unlisted := c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
@@ -67,6 +68,18 @@ func (c *Change) pendingChanges(f *Findings) consequences.Statement {
 			consequences.Capitalized(c.who()), strings.Join(names, ", "))
 	}
 	return s
+}
+
+// awaitingRoute names the interfaces of a container that do not change, but lose their default route through a change of another.
+func (c *Change) awaitingRoute(holds predict.Fact) (names []string) {
+	before, after := c.Before(), c.After()
+	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
+		isNew := after.Pending[slot] == holds && before.Pending[slot] == predict.No
+		if c.Kind.Kind == guestconfig.KindContainer && isNew && after.Wanted.Get(slot).IsSame(before.Wanted.Get(slot)) {
+			names = append(names, "the default route of "+slot)
+		}
+	}
+	return names
 }
 
 // changedAttributes returns the sorted attributes of the selected keys among those that the update changes.

@@ -1,7 +1,16 @@
 package container
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -20,6 +29,48 @@ func (a *containerApply) restoreGateways(values map[string]string) (err error) {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// postponeGateways takes the gateways out of an update that a running container has to get last, to keep its default
+// routes. Proxmox VE sets a route only for a gateway that changes, so one that stays is removed for that moment.
+func (a *containerApply) postponeGateways(config *guestconfig.Config, after map[string]string, update *proxmox.ConfigUpdate) predict.Gateways {
+	if a.Status() != guests.PowerRunning {
+		return nil
+	}
+	postponed := ctmodel.GatewaysIn(a.Managed).Postpone(config.Current, after)
+	set := map[string]string{}
+	maps.Copy(set, update.Set)
+	for _, gateway := range postponed {
+		set[gateway.Slot] = postponed.Omit(after)[gateway.Slot]
+		update.Set = set
+	}
+	return postponed
+}
+
+// writeGateways gives the interfaces that lack their postponed gateways those of a configuration. It also follows a
+// rejected update, of which Proxmox VE keeps the interfaces that it has changed so far.
+func (a *containerApply) writeGateways(ctx context.Context, postponed predict.Gateways, from map[string]string) error {
+	if len(postponed) == 0 {
+		return nil
+	}
+	err := a.Configure(proxmox.Recovering(ctx), func(config *guestconfig.Config) (update proxmox.ConfigUpdate, err error) {
+		update.Set = map[string]string{}
+		for _, gateway := range postponed {
+			place, device := settings.Prop{Name: gateway.Property}, cmp.Or(update.Set[gateway.Slot], config.Get(gateway.Slot))
+			address, isWanted := place.Get(from[gateway.Slot])
+			if _, has := place.Get(device); has || !isWanted || device == "" {
+				continue
+			}
+			if update.Set[gateway.Slot], err = place.Put(device, address); err != nil {
+				break
+			}
+		}
+		return update, err
+	})
+	if err != nil {
+		return fmt.Errorf("the container may have no default route until the next apply, because the gateway of %s was not set: %w", postponed[0].Slot, err)
 	}
 	return nil
 }

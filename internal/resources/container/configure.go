@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -51,18 +52,23 @@ func (a *containerApply) configure(ctx context.Context) error {
 // configuration at the start of the update.
 func (a *containerApply) write(ctx context.Context, before *guestconfig.Config) error {
 	var after map[string]string
+	var postponed predict.Gateways
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update, err := a.compare(config)
 		after = config.WantedValues()
 		maps.Copy(after, update.Set)
 		maps.DeleteFunc(after, func(key, _ string) bool { return slices.Contains(update.Delete, key) })
+		postponed = a.postponeGateways(config, after, &update)
 		return update, err
 	})
 	if err != nil {
+		return errors.Join(err, a.writeGateways(ctx, postponed, before.Current))
+	}
+	if err := a.writeGateways(ctx, postponed, after); err != nil {
 		return err
 	}
 	a.Configured = true
-	guestapply.RecordStale(ctx, a.Apply, before.Current, after)
+	guestapply.RecordStale(ctx, a.Apply, before.Current, postponed.Omit(after), after)
 	return nil
 }
 
