@@ -143,7 +143,7 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		}
 		upid, err := c.Guests(guest.GuestKind()).Resize(ctx, volume, size)
 		if err == nil {
-			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress})
+			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress, ReadLog: proxmox.ResizeHidesFailures(guest.GuestKind())})
 		}
 		if HasSizeAlready(err, has, size) {
 			return nil // Only size= in the configuration is stale.

@@ -75,7 +75,7 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		if err != nil {
 			return err
 		}
-		if _, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress}); err != nil {
+		if _, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress, ReadLog: proxmox.PowerHidesFailures(own.Config())}); err != nil {
 			return err
 		}
 		return awaitHA(ctx, c, guest, upid, o)

@@ -107,7 +107,7 @@ func reboot(
 		if err != nil {
 			return err
 		}
-		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress})
+		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress, ReadLog: proxmox.PowerHidesFailures(own.Config())})
 		return err
 	})
 }

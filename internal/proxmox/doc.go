@@ -39,7 +39,7 @@
 //
 // # Adding a call
 //
-// Put the call into the file of its service. A type of object needs no new calls, and package wire
-// needs no entry for a new path. If the provider has not read that list before, add an odd object to
-// suites/contract/strangers_test.go.
+// Put the call into the file of its service. If it starts a task, add that to task_failures.go.
+// A type of object needs no new calls, and package wire needs no entry for a new path. If the provider
+// has not read that list before, add an odd object to suites/contract/strangers_test.go.
 package proxmox

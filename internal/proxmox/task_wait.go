@@ -181,15 +181,17 @@ func (w *waiter) reportLines(ctx context.Context) {
 
 func (w *waiter) finish(ctx context.Context, exitStatus string) (TaskResult, error) {
 	result := TaskResult{UPID: w.upid, ExitStatus: exitStatus}
-	if exitStatus != "OK" || w.ReadLog {
+	failures := failureLogOf(ctx)
+	if exitStatus != "OK" || w.ReadLog || failures.needsLogOf(w.upid) {
 		result.Log, _ = w.tasks.ReadLog(ctx, w.upid) // The exit status is known without it.
 	}
-	if exitStatus == "OK" {
-		return result, nil
-	}
 	count, warned := strings.CutPrefix(exitStatus, "WARNINGS: ")
-	if !warned {
+	if exitStatus != "OK" && !warned {
 		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: exitStatus, Log: result.Log, LogTail: result.Log.Tail()}
+	}
+	failures.add(w.upid, result.Log)
+	if !warned {
+		return result, nil
 	}
 	result.Warnings = 1
 	if n, err := strconv.Atoi(count); err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Longer texts are cut in the middle, because they start with the problem and end with the remedy.
@@ -75,10 +76,12 @@ func (s *server) OpenEphemeralResource(ctx context.Context, req *tfprotov6.OpenE
 	return resp, err
 }
 
-// ApplyResourceChange sanitizes the response's diagnostics.
+// ApplyResourceChange adds the failures that tasks have only logged, and sanitizes the response's diagnostics.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
+	ctx, taskWarnings := explain.WatchTasks(ctx)
 	resp, err := s.Server.ApplyResourceChange(ctx, req)
 	if err == nil {
+		resp.Diagnostics = append(resp.Diagnostics, taskWarnings()...)
 		s.cleanFor(resourceBlock(req.TypeName), req.Config, resp.Diagnostics)
 	}
 	return resp, err
@@ -123,8 +126,9 @@ func (s *server) ListResource(ctx context.Context, req *tfprotov6.ListResourceRe
 	return stream, err
 }
 
-// InvokeAction sanitizes the action's progress messages and diagnostics.
+// InvokeAction adds the failures that tasks have only logged, and sanitizes the action's progress messages and diagnostics.
 func (s *server) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRequest) (*tfprotov6.InvokeActionServerStream, error) {
+	ctx, taskWarnings := explain.WatchTasks(ctx)
 	stream, err := s.invokeValidAction(ctx, req)
 	if err == nil {
 		stream.Events = each(stream.Events, func(event *tfprotov6.InvokeActionEvent) {
@@ -133,7 +137,9 @@ func (s *server) InvokeAction(ctx context.Context, req *tfprotov6.InvokeActionRe
 				said.Message = sanitize(said.Message, maxSummaryLength)
 				event.Type = said
 			case tfprotov6.CompletedInvokeActionEventType:
+				said.Diagnostics = append(said.Diagnostics, taskWarnings()...)
 				s.cleanFor(actionBlock(req.ActionType), req.Config, said.Diagnostics)
+				event.Type = said
 			}
 		})
 	}

@@ -1,5 +1,5 @@
 // Package messages edits the diagnostics of all resources: it makes them safe to print, adds two
-// hints, and drops two false errors of the framework.
+// hints and the failures that tasks have only logged, and drops two false errors of the framework.
 //
 //   - Symptom: diagnostics quote text from guests, tasks and Proxmox VE, which the CLI prints verbatim,
 //     so it could move the cursor, hide other output, flood the screen, or show a URL's secret.

@@ -1,0 +1,26 @@
+package explain
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// WatchTasks returns a context for an apply or an action, and a function that returns a warning for each failure that its
+// successful tasks have only logged.
+func WatchTasks(ctx context.Context) (context.Context, func() []*tfprotov6.Diagnostic) {
+	ctx, log := proxmox.WithFailureLog(ctx)
+	return ctx, func() (warnings []*tfprotov6.Diagnostic) {
+		for _, failure := range log.All() {
+			warnings = append(warnings, &tfprotov6.Diagnostic{
+				Severity: tfprotov6.DiagnosticSeverityWarning, Summary: failure.Effect,
+				Detail: fmt.Sprintf("%s\n\nTask %s has succeeded, but logged:\n%s", failure.Remedy, failure.Task, strings.Join(failure.Lines, "\n")),
+			})
+		}
+		return warnings
+	}
+}
