@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -61,6 +62,33 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 		return fmt.Errorf("cannot remove the cloud-init drive from %s: %w", actual.Slot, err)
 	}
 	return nil
+}
+
+// restoreDriveInBootOrder gives a moved cloud-init drive the place in the boot order that it had in before. Proxmox VE
+// has taken it out when the drive was deleted.
+func (a *vmApply) restoreDriveInBootOrder(ctx context.Context, before *guestconfig.Config) error {
+	former, attribute := bootDevices(before), settings.At("boot_order")
+	place := slices.Index(former, a.movedDrive.Slot)
+	if a.movedDrive.Slot == "" || place < 0 {
+		return nil
+	}
+	if !settings.IsNull(a.Managed.Values["boot_order"]) || a.Decided.Removed.Has(attribute) {
+		a.Rewrite(attribute)
+		return a.Configure(ctx, a.compare)
+	}
+	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		order, slot := bootDevices(config), vmmodel.DriveLocationOf(config).Slot
+		if slot == "" || slices.Contains(order, slot) {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		earlier := slices.DeleteFunc(slices.Clone(former[:place]), func(device string) bool { return !slices.Contains(order, device) })
+		return proxmox.ConfigUpdate{Set: map[string]string{bootKey: "order=" + strings.Join(slices.Insert(order, len(earlier), slot), ";")}}, nil
+	})
+	if apierrors.IsPermission(err) { // The VM boots without it.
+		explain.AddWarning(a.Diags, "put the cloud-init drive back into the boot order", err)
+		return nil
+	}
+	return err
 }
 
 // addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is

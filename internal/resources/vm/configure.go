@@ -55,6 +55,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.write(ctx); err != nil {
 		return err
 	}
+	if err := a.restoreDriveInBootOrder(ctx, config); err != nil {
+		return err
+	}
 	a.Configured = true
 	a.recordCloudInit(ctx, config)
 	if err := a.writePostponedProtection(ctx); err != nil {
