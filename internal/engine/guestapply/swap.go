@@ -36,8 +36,8 @@ func (a *Apply) tagNotReady(ctx context.Context) error {
 
 // SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
-// VM.
-func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, error) {
+// VM. The other arguments are those of [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
+func (a *Apply) SwapDisks(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
 	config, err := a.ReadStaged(ctx)
 	if err != nil {
 		return vmreinstall.Swap{}, err
@@ -46,7 +46,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 	if !vmreinstall.HasStaged(config) && !a.Decided.RestoresOldDisks {
 		return swap, nil
 	}
-	if err := vmreinstall.CheckOldDisks(config); err != nil {
+	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return swap, err
 	}
 	if err := a.TakeTurn(ctx); err != nil {
@@ -61,7 +61,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	swap.Stopped, a.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
 	if a.Decided.RestoresOldDisks {
-		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
+		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, config, staying, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
 		return swap, nil
@@ -71,7 +71,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool) (vmreinstall.Swap, 
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
+	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, config, additions, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
@@ -103,7 +103,7 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 }
 
 // RollBack gives a VM its disks from before the reinstall back, and starts it.
-func (a *Apply) RollBack(ctx context.Context) error {
+func (a *Apply) RollBack(ctx context.Context, staying []string) error {
 	options := a.PowerOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	a.permission, a.unspent, a.completion = nil, nil, nil
@@ -111,7 +111,7 @@ func (a *Apply) RollBack(ctx context.Context) error {
 		return fmt.Errorf("stop it: %w", err)
 	}
 	a.reached = guests.PowerStopped
-	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, a.lastRead(), false); err != nil {
+	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, a.lastRead(), staying, false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
 	return a.Power(ctx, lifecycle.PowerRunning)

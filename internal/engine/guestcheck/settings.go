@@ -133,7 +133,7 @@ func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	listed := c.Config.List(guestschema.DropName)
 	unlisted := slices.DeleteFunc(c.State.List(guestschema.DropName), func(item string) bool {
-		return slices.Contains(listed, item) || devices[item] != "" || c.Kind.ConfiguresSlot(c.Config, item) || item == guests.DropCloudInit && !settings.IsNull(c.Config.Values[item])
+		return slices.Contains(listed, item) || devices[item]+c.NewDisks[item] != "" || c.Kind.ConfiguresSlot(c.Config, item) || item == guests.DropCloudInit && !settings.IsNull(c.Config.Values[item])
 	})
 	if len(unlisted) > 0 && !c.HasUnknown(guestschema.DropName) && !slices.Contains(listed, "") {
 		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest",

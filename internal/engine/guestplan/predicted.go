@@ -96,7 +96,9 @@ func (d *Draft) planDevices(after predict.Result) {
 		}
 	}
 	for key, device := range after.Wanted.All() {
-		if d.Kind.IsDevice(key) {
+		// A reinstall adds a disk only once its template is known, and the apply's plan must not have more keys than the first.
+		isAdded := d.NewDisks[key] != "" && prior[key] == "" && !d.Kind.ConfiguresSlot(d.Config, key)
+		if d.Kind.IsDevice(key) && !isAdded {
 			plan(key, device)
 		}
 	}

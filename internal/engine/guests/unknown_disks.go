@@ -53,6 +53,8 @@ func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, kno
 
 func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) error {
 	known = slices.Concat(known, config.PendingDestroy) // PVE deletes these volumes at the next stop anyway.
+	swap, _ := vmreinstall.SwapOf(config)
+	known = append(known, swap.AddedSlots(config)...)
 	var detaching []string
 	for _, slot := range k.DetachedByAStop(config) {
 		volid := codec.VolumeIn(config.Get(slot))

@@ -32,10 +32,11 @@ var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
 
 // SwapBack attaches the disks from before an unfinished reinstall to a stopped VM again, in one
 // call. The disks that they replace become unused, and [FinishSwap] deletes them. stopped is stored
-// in the swap record. last is the configuration as last read.
-func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+// in the swap record. last is the configuration as last read. The disks that the reinstall has added go too,
+// unless they are in the staying slots.
+func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, staying []string, stopped bool) error {
 	begun, _ := SwapOf(last)
-	fingerprints := fingerprintsIn(ctx, c, last, maps.Keys(begun.Originals))
+	fingerprints := fingerprintsIn(ctx, c, last, slices.Values(slices.AppendSeq(begun.AddedSlots(last), maps.Keys(begun.Originals))))
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
@@ -57,6 +58,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last 
 			}
 			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
 		}
+		swap.takeBackAdded(config, &update, staying)
 		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped}, Stopped: stopped}
 		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
 		back.AddFingerprints(fingerprints)

@@ -158,7 +158,8 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks, reserved...); err != nil || lifecycle.IsEmptyUpdate(tried) {
 			return err
 		}
-		if _, err := c.Gate.OwnVolumes(ctx, own, slices.Sorted(maps.Keys(disks))...); err != nil {
+		replaced := slices.DeleteFunc(slices.Sorted(maps.Keys(disks)), func(slot string) bool { return own.Config().Get(slot) == "" })
+		if _, err := c.Gate.OwnVolumes(ctx, own, replaced...); err != nil {
 			return err
 		}
 		if err := checkSwappable(ctx, c, own.Config()); err != nil {
@@ -183,14 +184,14 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if begun && !resumes && swapped {
 		swap.Again = true
 		if len(swap.Originals) == 0 {
-			swap.From = swap.Source
+			swap.From, swap.Added = swap.Source, nil
 		}
 	}
 	swap.Copies = swap.Copies || fresh.Copies
 	released := swap.releaseOthers(config, disks)
 	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, reservedLast(SpareSlots(config), reserved), stagedDisks(config)
+	spares = slices.DeleteFunc(spares, func(spare string) bool { return disks[spare] != "" })
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		old := codec.VolumeIn(config.Get(slot))
 		switch {
 		case resumes && (staged[slot] != "" || swapped):
 			continue
@@ -200,10 +201,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		default: // Backups and replication skip a staged disk.
 			update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+records.StagedSerial(slot), spares[1:]
 		}
-		swap.addOld(old)
-		if swap.From != "" {
-			swap.AddOriginal(slot, old)
-		}
+		swap.recordOld(config, slot)
 	}
 	if len(update.Set) == 0 && (resumes || len(disks) == 0) {
 		if released {
@@ -244,11 +242,11 @@ func StagedVolumes(config *guestconfig.Config) (volids []string) {
 func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
 // CheckOldDisks rejects a swap that would replace a disk which the record does not name.
-func CheckOldDisks(config *guestconfig.Config) error {
+func CheckOldDisks(config *guestconfig.Config, additions Additions) error {
 	swap, _ := SwapOf(config)
 	staged := stagedDisks(config)
 	for _, slot := range slices.Sorted(maps.Keys(staged)) {
-		if !slices.Contains(swap.Old, codec.VolumeIn(config.Wanted(slot))) {
+		if !slices.Contains(swap.Old, codec.VolumeIn(config.Wanted(slot))) && !additions.fillsEmptySlot(config, slot) {
 			return fmt.Errorf("the disk in %s changed since the reinstall started, so it was not replaced: "+
 				"remove the new disk in slot %s in Proxmox VE and apply again", slot, staged[slot])
 		}
@@ -258,20 +256,20 @@ func CheckOldDisks(config *guestconfig.Config) error {
 
 // SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
 // options of the disks that they replace. stopped is stored in the swap record. last is the configuration as last read.
-func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, additions Additions, stopped bool) error {
 	fingerprints := fingerprintsIn(ctx, c, last, maps.Keys(stagedDisks(last)))
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		if err := CheckOldDisks(config); err != nil {
+		if err := CheckOldDisks(config, additions); err != nil {
 			return proxmox.ConfigUpdate{}, err
 		}
 		swap, _ := SwapOf(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, spare := range stagedDisks(config) {
-			old, err := codec.ParseDisk(config.Wanted(slot))
+			disk, err := swap.swapIn(config, slot, codec.VolumeIn(config.Wanted(spare)), additions)
 			if err != nil {
 				return proxmox.ConfigUpdate{}, err
 			}
-			update.Set[slot] = withVolume(old, codec.VolumeIn(config.Wanted(spare)))
+			update.Set[slot] = disk
 			update.Delete = append(update.Delete, spare)
 		}
 		if len(update.Set) == 0 {

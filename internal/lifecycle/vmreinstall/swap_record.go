@@ -177,6 +177,9 @@ func (s *Swap) Rename(now func(volid string) string) {
 	for slot, volid := range s.Originals {
 		s.Originals[slot] = now(volid)
 	}
+	for slot, volid := range s.Added {
+		s.Added[slot] = now(volid)
+	}
 }
 
 // addOld adds volumes to those that are deleted at the end.

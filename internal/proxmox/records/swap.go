@@ -15,9 +15,9 @@ import (
 
 // Swap is the progress of a VM's reinstall:
 //
-//	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...]
+//	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...][,added.<slot>=<volume>,...]
 //
-// An earlier release reads the fingerprints as a volume that the VM does not have, and passes over it.
+// An earlier release reads the fingerprints and each added disk as a volume that the VM does not have, and passes over it.
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
@@ -33,6 +33,8 @@ type Swap struct {
 	// were created from. Both are empty if that is not known, or if one of them is gone.
 	Originals map[string]string
 	From      string
+	// Added are the disks that the reinstall has put into empty slots, by slot.
+	Added map[string]string
 	// Copies is set if a temporary clone of the template may exist.
 	Copies bool
 	// Phase is empty in the record of an earlier release.
@@ -55,6 +57,7 @@ const (
 	againSuffix  = "-again"
 	copiesSuffix = "-copies"
 	fromInfix    = "-from-"
+	addedPrefix  = "added."
 	// fingerprintsKey is followed by one fingerprint for each old volume, or by noFingerprint in its place.
 	fingerprintsKey = "fingerprints="
 	noFingerprint   = "------------"
@@ -87,6 +90,11 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 			}
 			continue
 		}
+		if entry, found := strings.CutPrefix(volid, addedPrefix); found && strings.Contains(entry, "=") {
+			slot, added, _ := strings.Cut(entry, "=")
+			swap.SetAdded(slot, added)
+			continue
+		}
 		if slot, original, found := strings.Cut(volid, "="); found && isSlot(slot) {
 			swap.AddOriginal(slot, original)
 			volid = original
@@ -102,6 +110,14 @@ func (s *Swap) AddOriginal(slot, volid string) {
 		s.Originals = map[string]string{}
 	}
 	s.Originals[slot] = cmp.Or(s.Originals[slot], volid)
+}
+
+// SetAdded records a disk that the reinstall has added.
+func (s *Swap) SetAdded(slot, volid string) {
+	if s.Added == nil {
+		s.Added = map[string]string{}
+	}
+	s.Added[slot] = volid
 }
 
 // AddFingerprints records the fingerprints of old volumes, by volume ID.
@@ -142,6 +158,9 @@ func (s Swap) Encode() string {
 			fingerprints[i] = cmp.Or(s.Fingerprints[volid], noFingerprint)
 		}
 		old = append(old, fingerprintsKey+strings.Join(fingerprints, "+"))
+	}
+	for _, slot := range slices.Sorted(maps.Keys(s.Added)) {
+		old = append(old, addedPrefix+slot+"="+s.Added[slot])
 	}
 	return swapPrefix + source + ":" + strings.Join(old, ",")
 }

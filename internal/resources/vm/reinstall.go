@@ -42,7 +42,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.stage(ctx, config); err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept)
+	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept, nil, nil)
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
 		wasStoppedForSwap := a.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped

@@ -1,0 +1,62 @@
+package vmreinstall
+
+import (
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// A disk that only the new template has is staged like the others, and swapped into an empty slot. The record names it
+// from then on, because the state of a killed run does not, and because the way back has to take it away again.
+
+// Additions has the template's disks that a reinstall puts into empty slots. They keep their options.
+type Additions map[string]codec.Disk
+
+// AddedSlots returns the sorted slots that still have the disks which the reinstall has added, apart from some.
+func (s Swap) AddedSlots(config *guestconfig.Config, except ...string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
+		return codec.VolumeIn(config.Get(slot)) != s.Added[slot] || slices.Contains(except, slot)
+	})
+}
+
+// fillsEmptySlot reports whether a staged disk is an addition whose slot is still empty.
+func (a Additions) fillsEmptySlot(config *guestconfig.Config, slot string) bool {
+	_, isAddition := a[slot]
+	return isAddition && config.Get(slot)+config.Wanted(slot) == ""
+}
+
+// recordOld records the disk that a staged one is to replace. One that an earlier swap has added is no original.
+func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
+	old := codec.VolumeIn(config.Get(slot))
+	if old == "" {
+		return
+	}
+	s.addOld(old)
+	if s.From != "" && s.Added[slot] != old {
+		s.AddOriginal(slot, old)
+	}
+}
+
+// swapIn returns the value that puts a staged volume into its slot.
+func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions Additions) (string, error) {
+	if additions.fillsEmptySlot(config, slot) {
+		s.SetAdded(slot, volid)
+		return withVolume(additions[slot], volid), nil
+	}
+	old, err := codec.ParseDisk(config.Wanted(slot))
+	if s.Added[slot] == old.Volume {
+		s.SetAdded(slot, volid)
+	}
+	return withVolume(old, volid), err
+}
+
+// takeBackAdded makes an update detach the added disks, which become old ones. The staying slots keep theirs.
+func (s *Swap) takeBackAdded(config *guestconfig.Config, update *proxmox.ConfigUpdate, staying []string) {
+	for _, slot := range s.AddedSlots(config, staying...) {
+		s.addOld(s.Added[slot])
+		update.Delete = append(update.Delete, slot)
+	}
+}
