@@ -42,6 +42,11 @@ func NewVolume(storage string) Value {
 	return value.Without("size", "format")
 }
 
+// CopyOf returns a drive with the options of another, and a copy of its volume. storage is as in [NewVolume].
+func CopyOf(drive, storage string) Value {
+	return Value{Text: drive}.withVolume(NewVolume(storage).Text).Without("size", "format")
+}
+
 // Exists tells whether the key is set.
 func (v Value) Exists() Fact {
 	if v.Text != "" {

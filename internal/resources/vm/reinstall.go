@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -39,10 +40,12 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := a.stage(ctx, config); err != nil {
+	added := begun.AddedSlots(config)
+	additions, err := a.stage(ctx, config, slices.Concat(a.Known, added))
+	if err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept, nil, nil)
+	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept, additions, a.listedDisks())
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
 		wasStoppedForSwap := a.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
@@ -51,8 +54,14 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err := a.serve(ctx, swap); err != nil {
 		return a.goBack(ctx, swap, err)
 	}
+	if !a.Decided.RestoresOldDisks {
+		a.Known = slices.AppendSeq(slices.Concat(a.Known, added), maps.Keys(additions))
+	}
 	return a.settleOldDisks(ctx)
 }
+
+// listedDisks returns the slots that keep an added disk if the VM gets its old disks back.
+func (a *vmApply) listedDisks() []string { return vmmodel.ListedDisks(a.Managed, a.Applied) }
 
 // serve configures and starts the VM with its new disks, and waits until it is ready.
 func (a *vmApply) serve(ctx context.Context, swap vmreinstall.Swap) error {
@@ -90,36 +99,38 @@ func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 	return err
 }
 
-// stage discards the disks of an abandoned reinstall, and then creates the new disks.
-func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config) error {
+// stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
+// known is as in [vmmodel.DiskSources].
+func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
 	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: vmmodel.SourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
-	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source, a.replacedSlots()...)
+	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source, a.slotsOfNewDisks()...)
 	if err != nil {
-		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
+		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
 	if !a.Decided.ReplacesVolumes || a.Decided.RestoresOldDisks {
-		return nil
+		return nil, nil
 	}
 	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", a.Guest.VMID))
-	if err := a.stageFromSource(ctx, own, fresh, config); err != nil {
-		return fmt.Errorf("cannot create the new disks: %w", err)
+	additions, err := a.stageFromSource(ctx, own, fresh, config, known)
+	if err != nil {
+		return nil, fmt.Errorf("cannot create the new disks: %w", err)
 	}
-	return nil
+	return additions, nil
 }
 
-func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config) error {
+func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
 	template, err := vmmodel.ReinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	disks, err := a.newDisks(config, template)
+	disks, additions, err := a.newDisks(config, template, known)
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case template != nil && template.Node != config.Node:
-		return a.stageFromElsewhere(ctx, own, fresh, disks, config, template)
+		return additions, a.stageFromElsewhere(ctx, own, fresh, disks, config, template, known)
 	}
-	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks, a.configuredSlots())
+	return additions, vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks, a.configuredSlots())
 }
 
 // configuredSlots returns the slots of the configured drives. If the apply fails with a staged disk in one of
@@ -130,27 +141,32 @@ func (a *vmApply) configuredSlots() []string {
 	return slices.AppendSeq(slots, maps.Keys(a.Managed.CDROMs()))
 }
 
-// replacedSlots returns the slots whose disks the plan replaces.
-func (a *vmApply) replacedSlots() (slots []string) {
+// slotsOfNewDisks returns the slots whose disks the plan replaces or adds.
+func (a *vmApply) slotsOfNewDisks() (slots []string) {
 	for slot, effect := range settings.Entries(a.Plan.Values[vmmodel.ReinstallationName]) {
-		if a.Decided.ReplacesVolumes && settings.TextOf(effect) == vmmodel.DiskReplaced {
+		if text := settings.TextOf(effect); a.Decided.ReplacesVolumes && (text == vmmodel.DiskReplaced || text == vmmodel.DiskAdded) {
 			slots = append(slots, slot)
 		}
 	}
 	return slots
 }
 
-// newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces.
-// Storage and format default to those of the old disk.
-func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]string, error) {
-	sources, disks := vmmodel.DiskSources(a.Managed, a.Plan, a.Known, config, template), map[string]string{}
-	for _, slot := range a.replacedSlots() {
+// newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces or adds, and the
+// template's disks for the latter. Storage and format default to those of the old disk.
+func (a *vmApply) newDisks(config, template *guestconfig.Config, known []string) (map[string]string, vmreinstall.Additions, error) {
+	sources, disks, slots := vmmodel.DiskSources(a.Managed, a.Plan, known, config, template), map[string]string{}, a.slotsOfNewDisks()
+	additions, _ := vmmodel.ExtraDisks(a.Managed, a.Plan, sources, config, template)
+	maps.DeleteFunc(additions, func(slot string, _ codec.Disk) bool { return !slices.Contains(slots, slot) })
+	for slot, disk := range additions {
+		sources[slot] = disk.Volume
+	}
+	for _, slot := range slots {
 		source, found := sources[slot]
 		if !found {
-			return nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
+			return nil, nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
 		}
 		given, old := settings.Fields(a.Managed.Disks()[slot]), config.Disks()[slot]
-		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage()), settings.TextOf(given["format"])
+		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage(), a.storage(config)), settings.TextOf(given["format"])
 		if format == "" && storage == old.Storage() {
 			format = old.VolumeFormat()
 		}
@@ -160,9 +176,9 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config) (map[string]str
 		}
 		disk, err := newDrive(storage, size, source, format)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		disks[slot] = disk
 	}
-	return disks, nil
+	return disks, additions, nil
 }

@@ -84,7 +84,7 @@ func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error
 func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 	ctx, cancel := a.Afterwards(expired)
 	defer cancel()
-	if err := a.RollBack(ctx, nil); err != nil {
+	if err := a.RollBack(ctx, a.listedDisks()); err != nil {
 		return nil, err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.

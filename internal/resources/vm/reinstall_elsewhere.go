@@ -19,7 +19,9 @@ import (
 
 // stageFromElsewhere stages the disks from a temporary clone of the template on the VM's node. disks
 // are those that would be staged from the template itself.
-func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config) (err error) {
+func (a *vmApply) stageFromElsewhere(
+	ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config, known []string,
+) (err error) {
 	way, err := vmmodel.FindCopyRoute(ctx, a.Client, template, config, config.Node)
 	if err != nil {
 		return err
@@ -42,7 +44,7 @@ func (a *vmApply) stageFromElsewhere(ctx context.Context, own *proxmox.Owned, fr
 	if err != nil {
 		return fmt.Errorf("clone template %d to %s: %w", template.VMID, config.Node, err)
 	}
-	if disks, err = a.newDisks(config, copied); err != nil {
+	if disks, _, err = a.newDisks(config, copied, known); err != nil {
 		return err
 	}
 	return vmreinstall.StageDisks(ctx, a.Client, a.Guest, nil, fresh, disks, a.configuredSlots())

@@ -121,6 +121,8 @@ const (
 	DiskKept     = "kept"
 	DiskReplaced = "replaced"
 	DiskCopied   = "copied"
+	DiskAdded    = "added"
+	DiskRemoved  = "removed"
 )
 
 // KeptDisks returns the slots in reinstall.keep.

@@ -48,6 +48,7 @@ type vmFacts struct {
 	// new disks depend on no unknown value.
 	reinstalled, reinstallFrom *guestconfig.Config
 	sourcesKnown               bool
+	extra                      extraDisks
 }
 
 // Needs returns the privilege scope, and the storages that the plan creates volumes on.

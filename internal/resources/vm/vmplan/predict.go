@@ -62,6 +62,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 			values.Set("boot", predict.Unknown)
 			values.Set("vmgenid", predict.Unknown)
 		}
+		v.writeExtraDisks(c, values)
 		writeSettings(values)
 		writeCloudInitDrive(c, values)
 		if !c.Kind.OnlyTemplates {
@@ -79,6 +80,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 	}
 	if c.RunsReinstall {
 		addNewDisks(c, steps)
+		steps.Destroys = append(steps.Destroys, v.extra.earlier...)
 	}
 }
 

@@ -94,6 +94,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
+	lines = append(lines, d.planExtraDisks(effects)...)
 	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
@@ -110,6 +111,8 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 	source, replaced := c.NewDisks[slot]
 	getsNewDisk := replaced || slot == v.systemDisk(c)
 	switch {
+	case c.Decided.RestoresOldDisks && slices.Contains(v.extra.earlier, slot):
+		return vmmodel.DiskRemoved, ", because the unfinished reinstall has added it"
 	case source != "" && c.Decided.RestoresOldDisks:
 		return vmmodel.DiskReplaced, " by its old disk, " + source
 	case source != "":
@@ -140,7 +143,10 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 	}
 	d.reinstalled = d.WithPriorDrives(d.reinstalled)
-	if swap, _ := vmreinstall.SwapOf(d.reinstalled); d.Decided.RestoresOldDisks {
+	swap, _ := vmreinstall.SwapOf(d.reinstalled)
+	d.Known = slices.Concat(d.Known, swap.AddedSlots(d.reinstalled))
+	d.extra = extraDisks{earlier: swap.AddedSlots(d.reinstalled, vmmodel.ListedDisks(d.Config, d.Applied)...)}
+	if d.Decided.RestoresOldDisks {
 		d.NewDisks, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.NewDisks, func(slot, volid string) bool { return d.reinstalled.Volumes()[slot] == volid })
 		if len(d.NewDisks) == 0 {
@@ -165,6 +171,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	for _, slot := range d.Removed("disks") {
 		delete(d.NewDisks, slot)
 	}
+	d.findExtraDisks()
 	return err == nil
 }
 
@@ -200,6 +207,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	}
 	v.warnBootDisk(c, f)
 	boot := v.systemDisk(c)
+	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), func(slot string) bool { return replacesDisk(c, slot) })
 	switch {
 	case slices.Contains(vmmodel.KeptDisks(c.Plan), boot):
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
@@ -210,7 +218,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 		reject("it is protected", guestplan.UnprotectRemedy)
 	case v.reinstalled.Lock() == "suspended":
 		reject("it is hibernated", "Start the VM first.")
-	case len(vmreinstall.SpareSlots(v.reinstalled)) < len(c.NewDisks) && !vmreinstall.HasStaged(v.reinstalled):
+	case len(spares) < len(c.NewDisks) && !vmreinstall.HasStaged(v.reinstalled):
 		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
 	}
 	for _, slot := range vmmodel.KeptDisks(c.Plan) {
@@ -240,11 +248,17 @@ func (v *vmFacts) checkNewDisks(ctx context.Context, c *guestplan.Change, f *gue
 	for _, slot := range slices.Sorted(maps.Keys(c.NewDisks)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), c.NewDisks[slot], v.reinstalled.Disks()[slot]
 		given := settings.Fields(c.Config.Disks()[slot])
-		swap.Old = append(swap.Old, old.Volume)
-		if codec.VolumeIn(v.reinstalled.Wanted(slot)) != old.Volume {
-			reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
+		storage := old.Storage()
+		if _, isAdded := v.extra.added[slot]; isAdded {
+			storage = storageOfNew(c, slot)
+			swap.SetAdded(slot, source) // The copy's ID is about as long.
+		} else {
+			swap.Old = append(swap.Old, old.Volume)
+			if codec.VolumeIn(v.reinstalled.Wanted(slot)) != old.Volume {
+				reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
+			}
 		}
-		checkFormat(ctx, c, f, at, given, old.Storage())
+		checkFormat(ctx, c, f, at, given, storage)
 		if from := v.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
 			if disk := from.Disks()[from.SlotOf(source)]; disk.Size != nil {
 				checkGrowth(c, f, at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
