@@ -200,6 +200,7 @@ func DropInherited(kind, items string) settings.Setting {
 		Name: DropName, Source: settings.Local, Absent: types.SetNull(types.StringType),
 		Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.SizeAtMost(maxDropped)}},
 		Doc: fmt.Sprintf("The devices that a cloned or restored %s does not keep from its source: %s A slot that the source lacks is ignored. "+
-			"The devices are removed before the first start, and their volumes are deleted. After creation, the attribute only lets a device be removed that would otherwise stay when its entry is deleted.", kind, items),
+			"The devices are removed before the first start, and their volumes are deleted. After creation, it lets a device be removed that would otherwise stay when its entry is deleted, "+
+			"and keeps a VM's reinstall from adding the template's disks in these slots.", kind, items),
 	}
 }

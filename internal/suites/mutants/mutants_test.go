@@ -26,6 +26,30 @@ var mutants = []mutant{
 		{"proxmox/guest_mutate.go", "if use == withDigest", "OLD && !PLANTED"},
 	}},
 
+	// Volumes that resemble the provider's own.
+	{name: "identity-ignores-the-storage", edits: []edit{
+		{"proxmox/guestconfig/device.go", "\treturn disk.Volume\n", "if PLANTED { return disk.Volume[strings.Index(disk.Volume, \":\")+1:] }\nOLD"},
+	}, only: test{"engine/guests", "TestUpdateNoticesALookalikeInItsSlot"}},
+	{name: "deletion-covers-a-smaller-volume", edits: []edit{
+		{"proxmox/gate_deletion.go", "d.Size == found.Size", "(OLD || found.Size < d.Size && PLANTED)"},
+	}, only: test{"engine/guests", "TestPlannedDeletionCoversNoLookalike"}},
+
+	// Removals from a guest with pending changes.
+	{name: "pending-boot-order-is-ignored", edits: []edit{
+		{"engine/guestplan/reverts_devices.go", "configs = []map[string]string{config.Current, config.WantedValues()}", "OLD; if PLANTED { configs = configs[:1] }"},
+	}, only: test{"engine/guests", "TestDiskStaysThatTheVMBootsFromNowOrAtItsNextStart"}},
+	{name: "pending-display-is-ignored", edits: []edit{
+		{"engine/guestplan/reverts_devices.go", "return err != nil || isOnPort(config.WantedValues())", "if err == nil && PLANTED { return isOnPort(config.Current) }; OLD"},
+	}, only: test{"engine/guests", "TestSerialPortStaysThatTheDisplayUsesAtTheNextStart"}},
+
+	// The order of a firewall's changes.
+	{name: "security-group-may-block-more-for-a-while", edits: []edit{
+		{"resources/firewall/job.go", "Exact: !j.scope.IsGuest()", "OLD && (j.scope.Kind != proxmox.FirewallGroup || !PLANTED)"},
+	}, only: test{"resources/firewall", "TestUpdateOfRulesIsNeverMoreOpenAndLocksNobodyOut"}},
+	{name: "firewall-option-is-relaxed-first", edits: []edit{
+		{"resources/firewall/job.go", "all := []work{j.setOptions(early)}", "OLD; if PLANTED { all = []work{j.setOptions(early, late)} }"},
+	}, only: test{"resources/firewall", "TestUpdateOfOptionsSetsAndAliasesIsNeverMoreOpen"}},
+
 	// Addresses and clusters.
 	{name: "address-conflict-is-planned", edits: []edit{
 		{"server/claims/server.go", "len(contested) > 0", "OLD && !PLANTED"},
