@@ -1,0 +1,64 @@
+package releases
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+)
+
+func revertCores(t *testing.T, s *stage) {
+	s.apply(t)
+	s.set(t, "cores", "0")
+	s.apply(t)
+}
+
+// revertWithoutRecord checks that only an update starts a record, and that an earlier line still reads the template.
+func revertWithoutRecord(t *testing.T, s *stage) {
+	hasRecord := func() bool {
+		return strings.Contains(recordsOf(t, readFile(t, filepath.Join(s.workspace.Dir(), "terraform.tfstate"))), "\ninherited=")
+	}
+	if acctest.OutputContains(t, s.apply(t), "No changes"); hasRecord() {
+		t.Error("a refresh has added a record")
+	}
+	s.set(t, "cores", "8")
+	if s.apply(t); !hasRecord() {
+		t.Error("an update has added no record")
+	}
+
+	s.byHand(t, http.MethodPut, "/nodes/pve1/qemu/9000/config", "memory=1024&cores=1")
+	s.set(t, "cores", "0")
+	s.set(t, "memory", "0")
+	acctest.OutputContains(t, s.apply(t), "today's values of the template 9000: memory.mib = 1024")
+	config, err := s.Hand.Config(t.Context(), oldVM)
+	acctest.Must(t, err)
+	if config["cores"] != "2" || config["memory"] != "1024" {
+		t.Errorf("the VM has %s cores and %s MiB, want its former 2 and the template's 1024", config["cores"], config["memory"])
+	}
+}
+
+const (
+	systemDisks        = "local-lvm:vm-20000-disk-"
+	oldDisk, otherDisk = systemDisks + "0", systemDisks + "1"
+)
+
+func failReinstall(t *testing.T, s *stage) {
+	s.apply(t)
+	s.Lab.Faults().MuteAgent(oldVM, true)
+	s.set(t, "trigger", "2")
+	s.applyFails(t, "the guest agent", "-var=timeout=20s")
+}
+
+// endReinstall returns the second half that applies a trigger, after which one of the two disks stays.
+func endReinstall(trigger, deleted, stays string) func(*testing.T, *stage) {
+	return func(t *testing.T, s *stage) {
+		s.set(t, "trigger", trigger)
+		acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan"), "volumes with their data", deleted)
+		s.apply(t)
+		if left := onlyVolume(t, s, systemDisks); left.ID != stays {
+			t.Errorf("%s is left, want %s", left.ID, stays)
+		}
+	}
+}
