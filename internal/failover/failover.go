@@ -72,10 +72,10 @@ type Cluster struct {
 	isRefresh bool
 }
 
-// ForPlan returns a Cluster that judges configurations, and counts what the run creates as existing.
+// ForPlan returns a Cluster that judges configurations, and counts what the run creates as existing, also in a refresh.
 func ForPlan(ctx context.Context, client *proxmox.Client) (*Cluster, error) {
 	nodes, err := client.View.Nodes(ctx)
-	return newCluster(client, nodes), err
+	return newCluster(client.Planned(), nodes), err
 }
 
 func newCluster(client *proxmox.Client, nodes []proxmox.Node) *Cluster {

@@ -85,7 +85,7 @@ func (c *Cluster) checkShared(ctx context.Context, g Guest, n need, storage prox
 }
 
 func (c *Cluster) checkStorage(ctx context.Context, name, content, node string) (proxmox.StorageConfig, obstacle) {
-	storage, isVisible, err := c.client.View.StorageConfig(c.seeing(ctx), name)
+	storage, isVisible, err := c.client.View.StorageConfig(ctx, name)
 	switch {
 	case err != nil:
 		return storage, unknown("the storages cannot be listed: %v.", err)
@@ -232,14 +232,14 @@ func (c *Cluster) hasBridge(ctx context.Context, node, name string) (bool, error
 	if !c.canRead(ctx, node) {
 		return false, errors.New("the node is offline")
 	}
-	bridges, err := c.client.View.Bridges(c.seeing(ctx), node)
+	bridges, err := c.client.View.Bridges(ctx, node)
 	bridge, _ := bridges.Lookup(name)
 	return bridge.IsUsable(), err
 }
 
 func (c *Cluster) checkMapping(ctx context.Context, n need, node string) obstacle {
 	kind, name, _ := strings.Cut(n.name, "/")
-	switch mapping, err := c.client.View.Object(c.seeing(ctx), proxmox.ObjectPath("/cluster/mapping/"+kind), "id", name); {
+	switch mapping, err := c.client.View.Object(ctx, proxmox.ObjectPath("/cluster/mapping/"+kind), "id", name); {
 	case err != nil:
 		return unknown("the resource mappings cannot be listed: %v.", err)
 	case mapping == nil:

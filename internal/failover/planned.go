@@ -17,7 +17,7 @@ func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error
 	if err != nil {
 		return manager{}, err
 	}
-	rules, err := client.View.HARules(proxmox.WithPlanned(ctx))
+	rules, err := client.View.Planned().HARules(ctx)
 	return manager{status, rules.InEffect()}, err
 }
 
@@ -68,12 +68,4 @@ func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
 	}
 	risk.IsConfined = len(chosen) == 0 && len(risk.Problems) == 1
 	return risk
-}
-
-// seeing returns the context in which objects are read. A check for a plan sees the planned ones, also in the refresh before it.
-func (c *Cluster) seeing(ctx context.Context) context.Context {
-	if c.replicas != nil {
-		return ctx
-	}
-	return proxmox.WithPlanned(ctx)
 }

@@ -36,7 +36,7 @@ func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	for _, storage := range ownStorages(config) {
 		// The refresh before a destroy, in another process, plans storages that are never created.
 		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
-		_, isListed, _ := c.View.StorageConfig(proxmox.WithoutPlanned(ctx), storage) // After an error, the node is asked.
+		_, isListed, _ := c.View.StorageConfig(ctx, storage) // After an error, the node is asked.
 		if isListed || isAdded {
 			continue
 		}

@@ -27,8 +27,8 @@
 //
 // # Reads
 //
-// The [View] reads each cluster-wide list once for all resources. In a plan, it includes the objects
-// and files that the run has planned so far, so a check needs no exception for them (view_planned.go).
+// The [View] reads each cluster-wide list once for all resources. It shows the cluster as it is.
+// [View.Planned] adds the objects that the run has planned so far, so that a check needs no exception for them.
 //
 // A guest that is not listed may still exist: its node may be down or without quorum, or its pool
 // hidden from the token. The guests of a silent node also lose their names in the cluster's list. So

@@ -115,7 +115,7 @@ func (s *HAService) Binding(ctx context.Context, kind guestconfig.Kind, vmid int
 	for i, node := range nodes {
 		names[i] = node.Node
 	}
-	rule := HARules(rules).after(s.c.View.savedHARules(ctx)).InEffect().NodeRuleOf(vmid, resource.Group)
+	rule := HARules(rules).after(s.c.View.savedHARules()).InEffect().NodeRuleOf(vmid, resource.Group)
 	failback := !rule.NoFailback && (resource.Failback == nil || bool(*resource.Failback))
 	return HABinding{rule.Name, rule.NodesAmong(names), rule.Strict, failback, resource.Group != "" && resource.Group == rule.Name}, cmp.Or(rulesErr, nodesErr)
 }

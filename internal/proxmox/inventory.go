@@ -123,5 +123,5 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	contents, available := found.storages[nodeStorage{node, storage}]
-	return err == nil && available && slices.Contains(strings.Split(contents, ","), content) && !v.seesPlanned(ctx, StoragesPath, storage)
+	return err == nil && available && slices.Contains(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
 }

@@ -57,7 +57,7 @@ func (s *VMService) CheckMigration(ctx context.Context, node string, vmid int, t
 	var m Migration
 	err := s.c.get(ctx, s.path(node, vmid, "migrate"), url.Values{"target": {target}}, &m)
 	view := s.c.View
-	if m.lacksNothing(target) && len(view.savedHARules(ctx)) > 0 {
+	if m.lacksNothing(target) && len(view.savedHARules()) > 0 {
 		delete(m.Refused, target) // Only HA objects, and [HAService.Affinity] tells whether it still will.
 	}
 	return m.Without(target,
@@ -87,7 +87,7 @@ func (m Migration) lacksNothing(target string) bool {
 
 // plansStorageOn reports whether the plan enables a storage on a node.
 func (v *View) plansStorageOn(ctx context.Context, storage, node string) bool {
-	if !v.seesPlanned(ctx, StoragesPath, storage) {
+	if !v.seesPlanned(StoragesPath, storage) {
 		return false
 	}
 	config, isVisible, _ := v.StorageConfig(ctx, storage) // After an error, PVE's response stands.
@@ -97,7 +97,7 @@ func (v *View) plansStorageOn(ctx context.Context, storage, node string) bool {
 // plansMappingOn reports whether the plan gives the mapping of a VM's device an entry for a node.
 func (v *View) plansMappingOn(ctx context.Context, vm Guest, slot, node string) bool {
 	kind := map[string]ObjectPath{"usb": "usb", "hostpci": "pci", "virtiofs": "dir"}[strings.TrimRight(slot, "0123456789")]
-	return slices.ContainsFunc(v.planned(ctx, "/cluster/mapping/"+kind), func(mapping runfacts.Object) bool {
+	return slices.ContainsFunc(v.planned("/cluster/mapping/"+kind), func(mapping runfacts.Object) bool {
 		config, err := v.VMConfig(ctx, vm.Node, vm.VMID)
 		namesIt := func(property string) bool {
 			return slices.Contains([]string{"mapping=" + mapping.ID, "dirid=" + mapping.ID, mapping.ID}, property)

@@ -80,17 +80,17 @@ func TestPlannedObjectsCountAsExisting(t *testing.T) {
 	c.View.PlanObject("/pools", "planned", nil)
 	c.View.PlanObject("/nodes/{node}/network", "pve2/vmbr77", map[string]string{"type": "bridge"})
 	for pool, want := range map[string]bool{"there": true, "planned": true, "vmbr77": false} {
-		if exists, err := c.View.PoolExists(proxmox.WithPlanned(t.Context()), pool); err != nil || exists != want {
+		if exists, err := c.View.Planned().PoolExists(t.Context(), pool); err != nil || exists != want {
 			t.Errorf("pool %s exists: %t, %v", pool, exists, err)
 		}
 	}
 	for node, want := range map[string]bool{"pve1": false, "pve2": true} {
-		bridges, err := c.View.Bridges(proxmox.WithPlanned(t.Context()), node)
+		bridges, err := c.View.Planned().Bridges(t.Context(), node)
 		if has := slices.ContainsFunc(bridges, func(each proxmox.Interface) bool { return each.Name == "vmbr77" }); err != nil || has != want {
 			t.Errorf("%s has the planned bridge: %t, %v", node, has, err)
 		}
 	}
 	if exists, err := c.View.PoolExists(t.Context(), "planned"); err != nil || exists {
-		t.Errorf("the planned pool exists outside a plan: %t, %v", exists, err)
+		t.Errorf("the planned pool exists in the real cluster: %t, %v", exists, err)
 	}
 }

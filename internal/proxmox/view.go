@@ -21,8 +21,14 @@ import (
 const viewTTL = 30 * time.Second
 
 // View is a cache of cluster state that all concurrent readers share. Each list is fetched once and
-// kept for 30 seconds. The gate never uses it.
+// kept for 30 seconds. The gate never uses it. It shows the cluster as it is: see [View.Planned].
 type View struct {
+	*viewCache
+	isPlanned bool
+}
+
+// viewCache has only what was read from PVE, so that the planned view can share it.
+type viewCache struct {
 	c *Client
 
 	mu      sync.Mutex
@@ -64,7 +70,7 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{c: c, entries: map[anyKey]*viewEntry{}, sources: map[anyKey]int{}, slowStorages: map[string]time.Time{}}
+	return &View{viewCache: &viewCache{c: c, entries: map[anyKey]*viewEntry{}, sources: map[anyKey]int{}, slowStorages: map[string]time.Time{}}}
 }
 
 // Guests lists the VMs and containers that the token can see.
@@ -89,10 +95,10 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 	return guest, listed, err
 }
 
-// PoolExists reports whether a pool exists or is planned. Pools that the token can see are found in
+// PoolExists reports whether a pool exists. Pools that the token can see are found in
 // the cached resource list.
 func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
-	if v.seesPlanned(ctx, poolsPath, id) {
+	if v.seesPlanned(poolsPath, id) {
 		return true, nil
 	}
 	found, err := v.Inventory(IgnoringNewGuests(ctx))
@@ -145,7 +151,7 @@ func (v *View) StorageConfigs(ctx context.Context) ([]StorageConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	return v.withPlannedConfigs(ctx, configs), nil
+	return v.withPlannedConfigs(configs), nil
 }
 
 // StorageConfig looks up a storage by name. One that is not visible may exist, hidden from the token.
@@ -335,7 +341,7 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	proving := wire.RequiresQuorum(ctx)
 	if !ok || !entry.fresh(key, now) || !entry.serves(ctx, now) || entry.Ended() && entry.Err != nil || proving && !entry.proven {
 		v.sweep(now)
-		entry = &viewEntry{Read: sharedread.Begin(WithoutPlanned(ctx), nil, load), start: now, proven: proving}
+		entry = &viewEntry{Read: sharedread.Begin(ctx, nil, load), start: now, proven: proving}
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()

@@ -7,11 +7,15 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// The CLI plans and applies a resource after those that it refers to. So in a plan, the view has PVE's objects with
+// The CLI plans and applies a resource after those that it refers to. So the planned view has PVE's objects with
 // the changes that the run has planned so far. A planned deletion hides nothing, because the CLI may plan it at any time.
+//
+// The context does not choose the view. A call would then not show which cluster it reads, and each check of a
+// deletion, which comes before the planned changes, would have to undo that choice.
 
 // The lists whose planned objects the view interprets.
 const (
@@ -27,16 +31,15 @@ const (
 // UnknownValue stands for a planned value that is unknown until apply. It permits whatever it could turn out to permit.
 const UnknownValue = "?"
 
-type plannedKey struct{}
+// Planned returns the view that includes the objects that the run has planned so far.
+func (v *View) Planned() *View { return &View{v.viewCache, true} }
 
-// WithPlanned returns the context of a plan, in which the view includes the planned objects.
-func WithPlanned(ctx context.Context) context.Context {
-	return context.WithValue(ctx, plannedKey{}, true)
-}
-
-// WithoutPlanned returns a context in which the view shows the cluster as it is.
-func WithoutPlanned(ctx context.Context) context.Context {
-	return context.WithValue(ctx, plannedKey{}, false)
+// Planned returns a client with the planned view. Its checks of migrations and HA rules count the planned objects too.
+func (c *Client) Planned() *Client {
+	planned := *c
+	planned.View, planned.HA = c.View.Planned(), &HAService{c: &planned}
+	planned.VMs = &VMService{GuestService: GuestService{c: &planned, kind: guestconfig.KindVM}}
+	return &planned
 }
 
 // PlanObject records that the run creates or changes an object. A key that it lacks keeps its value.
@@ -50,15 +53,13 @@ func (v *View) IsPlanned(list ObjectPath, id string) bool {
 	return isPlanned
 }
 
-func isInPlan(ctx context.Context) bool { return ctx.Value(plannedKey{}) == true }
-
-func (v *View) seesPlanned(ctx context.Context, list ObjectPath, id string) bool {
-	return isInPlan(ctx) && v.IsPlanned(list, id)
+func (v *View) seesPlanned(list ObjectPath, id string) bool {
+	return v.isPlanned && v.IsPlanned(list, id)
 }
 
-// planned returns the planned objects of a list that the context sees, sorted by ID.
-func (v *View) planned(ctx context.Context, list ObjectPath) []runfacts.Object {
-	if !isInPlan(ctx) {
+// planned returns the planned objects of a list that the view includes, sorted by ID.
+func (v *View) planned(list ObjectPath) []runfacts.Object {
+	if !v.isPlanned {
 		return nil
 	}
 	return slices.SortedFunc(maps.Values(v.c.Facts.Objects(string(list))), func(a, b runfacts.Object) int { return strings.Compare(a.ID, b.ID) })
@@ -72,7 +73,7 @@ func (v *View) Object(ctx context.Context, list ObjectPath, key, id string) (Obj
 	if i := slices.IndexFunc(all, func(each Object) bool { return each[key] == id }); i >= 0 {
 		found = all[i]
 	}
-	for _, planned := range v.planned(ctx, list) {
+	for _, planned := range v.planned(list) {
 		if planned.ID == id {
 			changed := Object{key: id}
 			maps.Copy(changed, found)
@@ -110,16 +111,16 @@ func (v *View) withPlannedBridges(ctx context.Context, node string, bridges []In
 		others := slices.DeleteFunc(slices.Clone(bridges), func(each Interface) bool { return each.Name == name })
 		bridges = slices.Concat(others, []Interface{{Name: name, Type: kind, Active: true}})
 	}
-	for _, planned := range v.planned(ctx, InterfacesPath) {
+	for _, planned := range v.planned(InterfacesPath) {
 		of, name, _ := strings.Cut(planned.ID, "/")
 		if isOnNode := of == node || of == UnknownValue; isOnNode && strings.HasSuffix(planned.Values["type"], "bridge") {
 			add(name, "bridge")
 		}
 	}
-	for _, planned := range v.planned(ctx, VNetsPath) {
+	for _, planned := range v.planned(VNetsPath) {
 		add(planned.ID, "vnet")
 	}
-	for _, zone := range v.planned(ctx, zonesPath) {
+	for _, zone := range v.planned(zonesPath) {
 		vnets, _ := v.List(ctx, VNetsPath, nil, nil) // A VNet that is not listed counts as missing.
 		for _, vnet := range vnets {
 			if vnet["zone"] == zone.ID && includesNode(plannedNodes(zone.Values["nodes"]), node) {

@@ -19,10 +19,10 @@ func (o Object) Params() url.Values {
 	return params
 }
 
-// PlannedHARules returns the parameters that this process has planned for rules and groups, by name.
-func (v *View) PlannedHARules(ctx context.Context) map[string]url.Values {
+// HARuleChanges returns the parameters that this process has planned for rules and groups, by name. Only the planned view has any.
+func (v *View) HARuleChanges() map[string]url.Values {
 	changes := map[string]url.Values{}
-	for _, planned := range slices.Concat(v.planned(ctx, HARulesPath), v.planned(ctx, haGroupsPath)) {
+	for _, planned := range slices.Concat(v.planned(HARulesPath), v.planned(haGroupsPath)) {
 		if planned.IsOwn && len(planned.Values) > 0 {
 			changes[planned.ID] = Object(planned.Values).Params()
 		}
@@ -30,9 +30,9 @@ func (v *View) PlannedHARules(ctx context.Context) map[string]url.Values {
 	return changes
 }
 
-// savedHARules is like [View.PlannedHARules] without the deletions, which must not decide on a refusal.
-func (v *View) savedHARules(ctx context.Context) map[string]url.Values {
-	changes := v.PlannedHARules(ctx)
+// savedHARules is like [View.HARuleChanges] without the deletions, which must not decide on a refusal.
+func (v *View) savedHARules() map[string]url.Values {
+	changes := v.HARuleChanges()
 	maps.DeleteFunc(changes, func(_ string, params url.Values) bool { return params.Has("deleted") })
 	return changes
 }
@@ -57,18 +57,18 @@ func (rules HARules) Named(name string) (_ HARule, exists bool) {
 // HAGroup looks up an HA group. A planned one has no nodes while those are unknown.
 func (v *View) HAGroup(ctx context.Context, name string) (_ HARule, exists bool, _ error) {
 	groups, err := v.c.HA.groupsAsRules(ctx)
-	group, exists := HARules(groups).after(v.savedHARules(ctx)).Named(name)
+	group, exists := HARules(groups).after(v.savedHARules()).Named(name)
 	return group, exists || v.IsPlanned(haGroupsPath, name), err
 }
 
 // withPlannedRules drops those of PVE's objections to a migration that the planned rules may end. [HAService.Binding]
 // has the nodes that they permit.
 func (v *View) withPlannedRules(ctx context.Context, vmid int, affinity HAAffinity) (HAAffinity, error) {
-	changes := v.savedHARules(ctx)
+	changes := v.savedHARules()
 	if len(changes) == 0 {
 		return affinity, nil
 	}
-	now, err := v.HARules(WithoutPlanned(ctx))
+	now, err := v.c.View.HARules(ctx)
 	then := now.after(changes).InEffect()
 	if changes[now.InEffect().NodeRuleOf(vmid, "").Name] != nil {
 		affinity.Forbidden = nil

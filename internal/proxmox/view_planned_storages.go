@@ -36,8 +36,8 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 }
 
 // withPlannedConfigs returns the cluster's storages with the planned changes.
-func (v *View) withPlannedConfigs(ctx context.Context, configs []StorageConfig) []StorageConfig {
-	for _, planned := range v.planned(ctx, StoragesPath) {
+func (v *View) withPlannedConfigs(configs []StorageConfig) []StorageConfig {
+	for _, planned := range v.planned(StoragesPath) {
 		configs = slices.Clone(configs)
 		if i := slices.IndexFunc(configs, func(each StorageConfig) bool { return each.Storage == planned.ID }); i >= 0 {
 			configs[i] = configs[i].after(planned)
@@ -50,7 +50,7 @@ func (v *View) withPlannedConfigs(ctx context.Context, configs []StorageConfig) 
 
 // withPlannedStorages returns a node's storages with the planned changes.
 func (v *View) withPlannedStorages(ctx context.Context, node string, storages NodeStorages) (NodeStorages, error) {
-	for _, planned := range v.planned(ctx, StoragesPath) {
+	for _, planned := range v.planned(StoragesPath) {
 		config, _, err := v.StorageConfig(ctx, planned.ID)
 		if err != nil {
 			return nil, err
@@ -72,7 +72,7 @@ func (s NodeStorage) Awaits(content string) bool { return slices.Contains(s.awai
 
 // Awaits is [NodeStorage.Awaits] by name. It makes no call unless the storage is planned.
 func (v *View) Awaits(ctx context.Context, node, storage, content string) bool {
-	if !v.seesPlanned(ctx, StoragesPath, storage) {
+	if !v.seesPlanned(StoragesPath, storage) {
 		return false
 	}
 	storages, _ := v.Storages(ctx, node) // The caller's own read reports an error.

@@ -72,14 +72,14 @@ func (d *ProviderData) suggestDefaults(ctx context.Context) (defaults []string) 
 	if node == "" {
 		return defaults
 	}
-	storages, _ := d.Client.View.Storages(ctx, node)
+	storages, _ := d.Client.View.Planned().Storages(ctx, node)
 	for _, storage := range slices.SortedFunc(slices.Values(storages), func(a, b proxmox.NodeStorage) int { return cmp.Compare(b.Avail, a.Avail) }) {
 		if bool(storage.Active) && storage.Allows("images") && storage.Allows("rootdir") {
 			roomiest = append(roomiest, storage.Storage)
 		}
 	}
 	suggest("storage", d.Defaults.Storage, roomiest)
-	interfaces, _ := d.Client.View.Bridges(ctx, node)
+	interfaces, _ := d.Client.View.Planned().Bridges(ctx, node)
 	for _, each := range interfaces {
 		bridges = append(bridges, each.Name)
 	}

@@ -125,7 +125,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 		use.Check(ctx, a.Data.Client, diags)
 	}
 	if a.check != nil && !diags.HasError() {
-		a.check(ctx, a.Data.Client, req.Config, found, diags)
+		a.check(ctx, a.Data.Client.Planned(), req.Config, found, diags)
 	}
 }
 

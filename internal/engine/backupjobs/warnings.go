@@ -46,7 +46,7 @@ func Plan(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diag
 }
 
 func warnOfPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *diag.Diagnostics) {
-	storage, _, _ := client.View.StorageConfig(ctx, a.Storage)
+	storage, _, _ := client.View.Planned().StorageConfig(ctx, a.Storage)
 	inherited := cmp.Or(storage.Retention, proxmox.KeepAll)
 	if a.prunes(b, inherited) || b.prunes(a, inherited) {
 		diags.AddWarning("A backup job prunes the backups of another job",

@@ -25,7 +25,7 @@ type Change struct {
 	Defaults            tfbase.Defaults
 	// Known lists the slots of the volumes that are destroyed with the guest.
 	Known []string
-	// Client and Data are nil while the cluster cannot be queried.
+	// Client and Data are nil while the cluster cannot be queried. Client is [proxmox.Client.Planned].
 	Client *proxmox.Client
 	Data   *tfbase.ProviderData
 	// Imported is set from the import until the first change.

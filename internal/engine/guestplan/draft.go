@@ -59,7 +59,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 		backups:    map[string]backupRead{},
 	}}
 	if r.Ready() {
-		d.Client, d.Data = r.Client(d.Diags), r.Data
+		d.Client, d.Data = r.Data.Client.Planned(), r.Data
 	}
 	d.Applied, d.Known = guests.AppliedIn(ctx, d.State, req.Private, d.Diags)
 	d.Adopting = guests.PrivateAdopting.Get(ctx, req.Private, d.Diags)

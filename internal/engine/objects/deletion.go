@@ -76,7 +76,6 @@ func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 
 // checkDeletion runs the plan's checks of an object that is destroyed or replaced.
 func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
-	ctx = proxmox.WithoutPlanned(ctx) // The planned object is the successor.
 	allowed := c.waived || k.Deletion.allows(c.Plan) || !c.Plan.Exists() && k.Deletion.allows(c.State)
 	if k.Deletion.Refuse != nil && !allowed {
 		k.Deletion.Refuse(ctx, c)

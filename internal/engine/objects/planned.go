@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// recordPlanned lets the checks of the resources that are planned later see the object: see [proxmox.WithPlanned].
+// recordPlanned lets the checks of the resources that are planned later see the object: see [proxmox.View.Planned].
 func (k *Kind) recordPlanned(c *Change) {
 	if k.Planned == nil || !c.Plan.Exists() {
 		return

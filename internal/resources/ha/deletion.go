@@ -45,7 +45,7 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 	if !change.IsRecreated() {
 		change.Client.View.PlanObject(proxmox.HARulesPath, name, proxmox.DeletedHARule)
 	}
-	planned := change.Client.View.PlannedHARules(proxmox.WithPlanned(ctx))
+	planned := change.Client.View.Planned().HARuleChanges()
 	planned[name] = asDeleted
 	c.warnOfMoves(change.Diags, "deleted", planned)
 	if !change.Plan.Exists() && !change.IsInDestroy() {

@@ -224,7 +224,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	}
 	c.afterUpdates = true
 	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
-		c.warnOfMoves(change.Diags, "saved", change.Client.View.PlannedHARules(ctx))
+		c.warnOfMoves(change.Diags, "saved", change.Client.View.Planned().HARuleChanges())
 		c.warnOfFailover(ctx, change.Diags)
 	}
 }

@@ -55,7 +55,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
-		d.announce(ctx, r.Data.Client)
+		d.announce(ctx, r.Data.Client.Planned())
 	}
 	if len(d.replaces) > 0 {
 		r.warnOfUsers(ctx, &d.state, true, d.diags)
@@ -106,7 +106,7 @@ func (d *draft) planNode(ctx context.Context, r *Resource) {
 		d.replace("node")
 		return
 	}
-	shared, err := r.Data.Client.View.IsShared(ctx, d.plan.Node.ValueString(), d.state.Storage.ValueString())
+	shared, err := r.Data.Client.View.Planned().IsShared(ctx, d.plan.Node.ValueString(), d.state.Storage.ValueString())
 	explain.AddAttributeError(d.diags, path.Root("node"), "list the storages of node "+d.plan.Node.ValueString(), err)
 	if !shared {
 		d.replace("node")
@@ -270,7 +270,7 @@ func verifies(state, plan model) bool {
 
 // check checks that the file can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
-	client, node, storage, content := r.Data.Client, d.through, d.plan.Storage.ValueString(), d.plan.Content.ValueString()
+	client, node, storage, content := r.Data.Client.Planned(), d.through, d.plan.Storage.ValueString(), d.plan.Content.ValueString()
 	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
 		return
 	}

@@ -18,7 +18,7 @@ func warnOfFailingRenewal(ctx context.Context, c *objects.Change) {
 	}
 	planned := orderOf(c.Plan.Values["acme"])
 	warn := func(k *objects.Kind, key, name, remedy string) {
-		if found, err := c.Client.View.Object(ctx, k.List, key, name); err != nil || found != nil {
+		if found, err := c.Client.View.Planned().Object(ctx, k.List, key, name); err != nil || found != nil {
 			return
 		}
 		c.Diags.AddWarning("A certificate cannot be renewed: its "+k.Noun+" does not exist",

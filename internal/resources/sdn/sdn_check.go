@@ -258,7 +258,7 @@ const maxVLAN = 4096
 // checkVNetInZone checks a VNet against its zone.
 func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	name := c.Plan.Text("zone")
-	zone, _ := c.Client.View.Object(ctx, inuse.ZonesPath, "zone", name) // PVE checks again.
+	zone, _ := c.Client.View.Planned().Object(ctx, inuse.ZonesPath, "zone", name) // PVE checks again.
 	kind, tag := zone["type"], c.Plan.Values["tag"]
 	refuse := func(attribute, rule string) {
 		c.Diags.AddAttributeError(path.Root(attribute), "Invalid VNet for this type of zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
@@ -290,7 +290,7 @@ func checkSubnet(ctx context.Context, c *objects.Change) {
 	if name == "" {
 		return
 	}
-	if vnet, _ := c.Client.View.Object(ctx, vnetsPath, "vnet", name); vnet["vlanaware"] == "1" { // PVE checks again.
+	if vnet, _ := c.Client.View.Planned().Object(ctx, vnetsPath, "vnet", name); vnet["vlanaware"] == "1" { // PVE checks again.
 		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another VNet.")
 	}
 }

@@ -157,6 +157,6 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage.IsUnknown() {
 		return
 	}
-	seedconfig.CheckStorage(ctx, client, node, storage.ValueString(), path.Root("storage"), d.diags)
+	seedconfig.CheckStorage(ctx, client.Planned(), node, storage.ValueString(), path.Root("storage"), d.diags)
 	d.config.CheckResolver(ctx, client, node, path.Empty(), d.diags)
 }

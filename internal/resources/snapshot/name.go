@@ -31,7 +31,7 @@ func thingOf(vmid, name string) claim.Thing {
 
 // checkName rejects a new snapshot whose name is taken, unless the run may destroy the existing one and can.
 func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan model, diags *diag.Diagnostics) {
-	client, name, at := r.Data.Client, plan.Name.ValueString(), path.Root("name")
+	client, name, at := r.Data.Client.Planned(), plan.Name.ValueString(), path.Root("name")
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
 	if err != nil {
 		return // The apply checks the name.

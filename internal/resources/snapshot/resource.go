@@ -61,7 +61,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
-	tfbase.CheckPlannedSnapshot(ctx, r.Data.Client, vmid, diags)
+	tfbase.CheckPlannedSnapshot(ctx, r.Data.Client.Planned(), vmid, diags)
 	if plan.VMID.IsUnknown() || r.IsReplaced(vmid) {
 		return // The current guest is irrelevant to its replacement.
 	}
@@ -83,7 +83,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !plan.Name.IsUnknown() {
 		r.checkName(ctx, guest, plan, diags)
 	}
-	checkStorages(ctx, r.Data.Client, guest, diags)
+	checkStorages(ctx, r.Data.Client.Planned(), guest, diags)
 }
 
 // checkStorages rejects a guest whose volumes cannot have snapshots, once the run has updated it.

@@ -169,7 +169,6 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	ctx = proxmox.WithoutPlanned(ctx) // The volumes are where the storage is now.
 	name := storageTypeOf(c.Plan)
 	planned, isNew := settings.Fields(c.Plan.Values[name]), !c.State.Exists() || c.Deletes
 	if dir := settings.TextOf(planned["path"]); isNew && dir != "" && !directoryPath.MatchString(dir) {

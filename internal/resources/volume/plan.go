@@ -144,7 +144,7 @@ func (r *Resource) isStandIn(ctx context.Context, node string) bool {
 // warnUnguarded warns if the token cannot keep bulk actions from a new holder.
 func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.Diagnostics) {
 	spec := volumes.VolumeSpec{Node: plan.Node.ValueString(), Storage: plan.Storage.ValueString(), Pool: r.Data.Defaults.Pool}
-	if _, complete, err := volumes.NewGuards(ctx, r.Data.Client, spec); err == nil && !complete {
+	if _, complete, err := volumes.NewGuards(ctx, r.Data.Client.Planned(), spec); err == nil && !complete {
 		diags.AddWarning("A bulk action can start or migrate the holder VM of a volume",
 			fmt.Sprintf("That can corrupt %s, or take it from the VM that uses it. To prevent it, the API token needs VM.Config.HWType on the holder VM "+
 				"and, for a local storage, Mapping.Use on %s.", plan, volumes.GuardMappingPath))
@@ -166,7 +166,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 		if !node.Online() {
 			continue
 		}
-		storages, _ := r.Data.Client.View.Storages(ctx, node.Node) // Another node may respond.
+		storages, _ := r.Data.Client.View.Planned().Storages(ctx, node.Node) // Another node may respond.
 		if status := storages.Named(storage.ValueString()); len(nodes) == 1 || bool(status.Shared && status.Active) {
 			return types.StringValue(node.Node)
 		}
@@ -178,7 +178,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 
 // checkStorage checks the planned node, storage and format, and the token's privileges.
 func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
-	client, node := r.Data.Client, plan.Node.ValueString()
+	client, node := r.Data.Client.Planned(), plan.Node.ValueString()
 	if node == "" || plan.Storage.IsUnknown() || !tfbase.CheckNode(ctx, client, node, path.Root("node"), diags) {
 		return proxmox.NodeStorage{}, false
 	}
@@ -271,7 +271,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 // keepImmovableHolder leaves the holder of a shared volume on its node if the token cannot migrate it.
 // The volume works from any node, and after a bulk migration an error would block every plan.
 func (r *Resource) keepImmovableHolder(ctx context.Context, plan, state *model, diags *diag.Diagnostics) {
-	client, node := r.Data.Client, state.Node.ValueString()
+	client, node := r.Data.Client.Planned(), state.Node.ValueString()
 	if plan.Node.IsUnknown() || plan.Node.Equal(state.Node) {
 		return
 	}
@@ -333,7 +333,7 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 
 // checkUpdate checks an in-place update.
 func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual volumes.VolumeState, diags *diag.Diagnostics) {
-	client, v := r.Data.Client, actual.HeldVolume
+	client, v := r.Data.Client.Planned(), actual.HeldVolume
 	if actual.Started {
 		tfbase.Use{Capability: "vm.stop", Action: "stop the holder VM of " + state.String(), Scope: privileges.Scope{"vmid": {state.HolderVMID.String()}}}.Check(ctx, client, diags)
 	}

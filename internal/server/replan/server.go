@@ -81,9 +81,6 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		OmitsNullEntries:   s.openTofu.Load(),
 		RefreshesForgotten: s.openTofu.Load(),
 	}
-	if !rawvalue.Of(req.ProposedNewState).IsNull() { // A destroy comes before the changes of what it refers to.
-		ctx = handover.WithPlannedObjects(ctx)
-	}
 	resp, err := s.Server.PlanResourceChange(handover.WithPlan(ctx, plan), req)
 	if err != nil || resp.PlannedState == nil {
 		return resp, err
@@ -93,11 +90,6 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		markNewTemplate(resp.PlannedState, "vmid")
 	}
 	return resp, nil
-}
-
-// PlanAction lets an action's checks see the planned objects.
-func (s *server) PlanAction(ctx context.Context, req *tfprotov6.PlanActionRequest) (*tfprotov6.PlanActionResponse, error) {
-	return s.Server.PlanAction(handover.WithPlannedObjects(ctx), req)
 }
 
 // ApplyResourceChange passes the plan's private state to the resource.

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/claim"
 )
 
@@ -107,6 +106,3 @@ func PlanOf(ctx context.Context) *Plan {
 		FateOf: func(claim.Thing) claim.Fate { return claim.Unmanaged },
 	}
 }
-
-// WithPlannedObjects returns a context in which checks see the objects that the run has planned so far.
-func WithPlannedObjects(ctx context.Context) context.Context { return proxmox.WithPlanned(ctx) }
