@@ -5,11 +5,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 )
-
-// PlannedGuests has the HA guests that the run creates or changes, by VMID.
-var PlannedGuests runfacts.Map[int, Guest]
 
 // plannedManager returns the manager with the cluster's rules, as far as the run has planned changes to them.
 func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error) {

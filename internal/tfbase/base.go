@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // base stores the data from the provider's Configure.
@@ -61,6 +62,13 @@ func (b *ResourceBase) Metadata(_ context.Context, req resource.MetadataRequest,
 // the provider is not configured yet.
 func (b *ResourceBase) Configure(_ context.Context, req resource.ConfigureRequest, resp *resource.ConfigureResponse) {
 	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
+}
+
+// RecordDestroyed records that the plan destroys a resource.
+func (b *ResourceBase) RecordDestroyed(resourceType, id string) {
+	if b.Ready() {
+		b.Data.Run().RecordDestroyed(run.ResourceID{Type: resourceType, ID: id})
+	}
 }
 
 // DataSourceBase is embedded by every data source.

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ProviderData is passed by the provider's Configure to every resource and data source.
@@ -50,21 +51,14 @@ type ProviderData struct {
 // Fences tracks the fences that this run has read or performed.
 func (d *ProviderData) Fences() *FenceRun { return runfacts.Of[FenceRun](d.Facts) }
 
-// Replacements tracks the guests that this run may replace.
-func (d *ProviderData) Replacements() *Replacements { return runfacts.Of[Replacements](d.Facts) }
+// Run has what this run does with guests and other resources.
+func (d *ProviderData) Run() *run.Run { return run.Of(d.Facts) }
+
+// Deferred has the warnings that wait for the plan of a later resource.
+func (d *ProviderData) Deferred() *run.Deferred { return runfacts.Of[run.Deferred](d.Facts) }
 
 // Volumes tracks this run's plans for volumes and the disks that use them.
-func (d *ProviderData) Volumes() *VolumeRun { return runfacts.Of[VolumeRun](d.Facts) }
-
-// managed has the objects that this run has read for its resources.
-var managed runfacts.Set[string]
-
-// AnnounceManaged records that a resource of this run manages the object.
-func (d *ProviderData) AnnounceManaged(object string) { managed.Add(d.Facts, object) }
-
-// IsManaged reports whether a resource has announced the object in this process. Unlike InState of a
-// plan's handover, it is false for an object that is merely in the state, as in `terraform destroy`.
-func (d *ProviderData) IsManaged(object string) bool { return managed.Has(d.Facts, object) }
+func (d *ProviderData) Volumes() *run.Volumes { return runfacts.Of[run.Volumes](d.Facts) }
 
 // Defaults are the provider's defaults. An empty string means no default.
 type Defaults struct {

@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -90,4 +92,26 @@ func LUNUses(ctx context.Context, client *proxmox.Client, volid, risk string, at
 				"Plan again when they can be read, or run `grep -rF %s /etc/pve/nodes` on any node.", strings.Join(nodes, ", "), volid, risk, client.View.LUN(ctx, volid).SearchText()))
 	}
 	return uses
+}
+
+// UseOfVolume returns the privileges needed to attach another guest's volume. Datastore.Allocate on
+// the volume's storage replaces all of them except those on the VM itself.
+func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use {
+	storage, _, _ := codec.SplitVolID(volid)
+	granted, err := client.View.Permissions(ctx)
+	spared := err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
+	return Use{
+		Capability: "volume.attach", Action: "attach " + volid,
+		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
+		Skip:  func(need privileges.Need) bool { return spared && need.Object() != "vmid" },
+	}
+}
+
+// WarnUnseenUsers warns if a guest that the token cannot see may use a volume. risk is what the
+// planned change would do to such a guest.
+func WarnUnseenUsers(ctx context.Context, client *proxmox.Client, volid, risk string, diags *diag.Diagnostics) {
+	if granted, err := client.View.Permissions(ctx); err != nil || !granted.Below("/vms", "VM.Audit") {
+		diags.AddWarning("The API token cannot see every guest that may use a volume",
+			"If a guest that the token cannot see has "+volid+" attached, "+risk+". Check that in Proxmox VE, or grant VM.Audit on /vms so that the provider can.")
+	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // The CLI plans a guest before the resources that refer to it, so these can check a guest that does
@@ -21,7 +21,7 @@ import (
 // CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage
 // without linked clones. vmid is 0 if it is unknown.
 func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, vmid int, diags *diag.Diagnostics) {
-	templates := slices.DeleteFunc(client.View.PlannedGuests(vmid), func(g proxmox.PlannedGuest) bool { return !g.Template || g.Kind != kind })
+	templates := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return !g.Template || g.Kind != kind })
 	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })
 	if volume != "" {
 		reportPlanned(diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
@@ -32,7 +32,7 @@ func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind gues
 // CheckPlannedSnapshot rejects a snapshot of a guest that this run creates on a storage without
 // snapshots. vmid is 0 if it is unknown.
 func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int, diags *diag.Diagnostics) {
-	guests := slices.DeleteFunc(client.View.PlannedGuests(vmid), func(g proxmox.PlannedGuest) bool { return g.Template })
+	guests := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return g.Template })
 	if volume := lackingVolume(ctx, client, guests, proxmox.NodeStorage.LacksSnapshots); volume != "" {
 		reportPlanned(diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
 			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
@@ -40,27 +40,19 @@ func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int,
 	}
 }
 
-// changedVolumes has the existing guests whose volumes this run changes, by VMID.
-var changedVolumes runfacts.Map[int, proxmox.PlannedGuest]
-
-// RecordChangedVolumes records the volumes that an existing guest has after its update.
-func RecordChangedVolumes(client *proxmox.Client, vmid int, guest proxmox.PlannedGuest) {
-	changedVolumes.Put(client.Facts, vmid, guest)
-}
-
 // LacksSnapshotsAfterUpdate describes a volume that prevents snapshots once this run has changed the guest's volumes, or
 // returns "". Unless isChanged is set, the guest's present volumes decide.
 func LacksSnapshotsAfterUpdate(ctx context.Context, client *proxmox.Client, vmid int) (volume string, isChanged bool) {
-	guest, isChanged := changedVolumes.Get(client.Facts, vmid)
-	if guest.Node == "" { // The repeated plan knows it.
-		return "", isChanged
+	guest := run.Of(client.Facts).Guest(vmid).ChangedVolumes
+	if guest == nil || guest.Node == "" { // The repeated plan knows the node.
+		return "", guest != nil
 	}
-	return lackingVolume(ctx, client, []proxmox.PlannedGuest{guest}, proxmox.NodeStorage.LacksSnapshots), isChanged
+	return lackingVolume(ctx, client, []run.Layout{*guest}, proxmox.NodeStorage.LacksSnapshots), true
 }
 
 // lackingVolume describes a volume whose storage lacks a feature, if every guest has such a volume.
 // Otherwise it returns "".
-func lackingVolume(ctx context.Context, client *proxmox.Client, guests []proxmox.PlannedGuest, lacks func(s proxmox.NodeStorage, format string) bool) string {
+func lackingVolume(ctx context.Context, client *proxmox.Client, guests []run.Layout, lacks func(s proxmox.NodeStorage, format string) bool) string {
 	var found []string
 	for i, guest := range guests {
 		if len(guest.Volumes) == 0 {

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Use describes a planned operation for which the token needs privileges.
@@ -96,7 +97,7 @@ func inheritFromPlannedPool(client *proxmox.Client, granted proxmox.Permissions,
 		return
 	}
 	vmid, _ := strconv.Atoi(name) // A pattern gives 0.
-	for _, guest := range client.View.PlannedGuests(vmid) {
+	for _, guest := range run.Of(client.Facts).Guest(vmid).Created {
 		pool := "/pool/" + guest.Pool
 		grants := func(privilege string) bool {
 			if guest.PoolUnknown {

@@ -47,7 +47,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	// The CLI defers the read only for a direct reference to the VM, not for one through a local value.
-	if d.Data.IsChanging(m.vmid()) && d.Data.LosesSystem(m.vmid()) {
+	if d.Data.Run().IsChanging(m.vmid()) && d.Data.Run().Guest(m.vmid()).LosesSystem() {
 		diags.AddWarning("A file is read from a VM that may be replaced or reinstalled",
 			fmt.Sprintf("This run uses %s as VM %d has it now. To read it from the new system, add the VM to depends_on.", m.Path.ValueString(), m.vmid()))
 	}

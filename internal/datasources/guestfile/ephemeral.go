@@ -48,7 +48,7 @@ func (e *ephemeralFile) Open(ctx context.Context, req ephemeral.OpenRequest, res
 	if client == nil {
 		return
 	}
-	if e.Data.IsChanging(m.vmid()) {
+	if e.Data.Run().IsChanging(m.vmid()) {
 		m.preview(ctx, e.Data, diags)
 	} else {
 		m.read(ctx, client, 0, diags)
@@ -64,7 +64,7 @@ func (m *model) preview(ctx context.Context, data *tfbase.ProviderData, diags *d
 	ctx, cancel := context.WithTimeout(ctx, data.Timeouts.Read)
 	defer cancel()
 	m.Content, m.ContentBase64 = types.StringUnknown(), types.StringUnknown()
-	if use := (tfbase.Use{Capability: "guest.file", Action: "read a file in the VM"}); !use.Check(ctx, data.Client, diags) || data.LosesSystem(m.vmid()) {
+	if use := (tfbase.Use{Capability: "guest.file", Action: "read a file in the VM"}); !use.Check(ctx, data.Client, diags) || data.Run().Guest(m.vmid()).LosesSystem() {
 		return
 	}
 	attempt := *m

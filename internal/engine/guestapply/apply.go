@@ -198,8 +198,7 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 		return nil
 	}
 	a.facts, a.interrupted, a.turn.run = r.Data.Facts, ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
-	// The clones that depend on a template are planned after this apply.
-	r.Data.Facts.UpdateGuest(a.Plan.VMID(), func(g *runfacts.Guest) { g.Template.AwaitsChange = false })
+	r.Data.Run().RecordTemplateApplied(a.Plan.VMID())
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
 	return a
 }

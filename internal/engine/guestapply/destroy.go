@@ -21,6 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Deletion is the deletion of one guest.
@@ -49,7 +50,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	d.defaults, d.hidden = r.Data.Defaults, losses.TakeHidden(ctx, req.Private, resp.Private, diags)
-	r.Data.AnnounceReplaced(d.State.VMID())
+	r.Data.Run().RecordReplaced(d.State.VMID())
 	if vmid, replaced := guests.PrivateSuccessor.Lookup(ctx, req.Private, diags); replaced {
 		d.Client.IDs.Keep(vmid)
 	}
@@ -132,7 +133,7 @@ func (d *Deletion) asPlanned(ctx context.Context) context.Context {
 }
 
 // options returns how the guest is destroyed, and what is checked right before each step.
-func (d *Deletion) options(ctx context.Context, guest tfbase.ManagedGuest) lifecycle.DestroyOptions {
+func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycle.DestroyOptions {
 	o := lifecycle.DestroyOptions{
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
 		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
@@ -177,7 +178,7 @@ func (d *Deletion) checkGone(ctx context.Context) error {
 // recheckUses repeats [guests.Resource.ForeignUses] in the apply of a destroy, unless its plan is recent.
 func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid := d.State.VMID()
-	r.AnnounceDestroyed("guest", strconv.Itoa(vmid))
+	r.Data.Run().RecordDestroyed(run.GuestID(vmid))
 	checked := guests.PrivateUsesChecked.Get(ctx, d.private, d.Diags)
 	if time.Since(time.Unix(checked, 0)).Abs() < guests.UsesCheckedFor {
 		return
@@ -194,7 +195,7 @@ func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 
 // checkAccepted returns an error if PVE would reject the request that destroys a guest, even after
 // its own HA resource and replication jobs are removed.
-func checkAccepted(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest) error {
+func checkAccepted(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest) error {
 	if granted, err := client.View.Permissions(ctx); err == nil {
 		scope := privileges.Scope{"vmid": {strconv.Itoa(guest.VMID)}}
 		_, lacks := privileges.CheckNeeds(granted, []privileges.Need{privileges.NeedAllocate}, scope, proxmox.Version{})

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // withPlacement calls work, after choosing the node if the plan has left that to the apply.
@@ -30,7 +31,7 @@ func (a *Apply) withPlacement(ctx context.Context, work func(context.Context) er
 	if a.Guest.VMID == 0 {
 		a.placements.Forget(guest)
 	} else {
-		a.Client.Facts.UpdateGuest(a.Guest.VMID, func(g *runfacts.Guest) { g.IsNew = true })
+		run.Of(a.Client.Facts).RecordNew(a.Guest.VMID)
 	}
 	return err
 }

@@ -60,9 +60,8 @@ func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *di
 
 // claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and its own plan has not done so.
 func claimForOriginal(ctx context.Context, c *guestplan.Change) {
-	id := proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName))
-	vmid, _ := strconv.Atoi(id)
-	if vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || c.Data.IsDestroyed("guest", id) || plannedForAddresses.Has(c.Client.Facts, vmid) {
+	vmid, _ := strconv.Atoi(proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName)))
+	if vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || c.Data.Run().Guest(vmid).IsDestroyed || plannedForAddresses.Has(c.Client.Facts, vmid) {
 		return
 	}
 	listed, exists, _ := c.Client.View.Guest(ctx, vmid)

@@ -53,7 +53,7 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	case !isSecond:
 		f.Append(found...)
 	case !warnedOfBackups.Has(c.Client.Facts, vmid):
-		c.Data.Replacements().Defer(found)
+		c.Data.Deferred().Add(found)
 	}
 	if len(c.Replaces) > 0 {
 		warnedOfBackups.Add(c.Client.Facts, vmid)

@@ -107,7 +107,7 @@ func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	guest.Group = plannedHAGroup(ctx, c)
-	failover.PlannedGuests.Put(c.Client.Facts, guest.VMID, guest)
+	c.Data.Run().RecordFailover(guest)
 	risk := cluster.Judge(ctx, guest)
 	if risk.IsFinal || len(standingOf(c).Risk.Problems) > 0 {
 		warnOfRisk(c, f, c.Node, risk, cluster.AdviseRule(ctx, guest, risk))

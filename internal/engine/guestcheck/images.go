@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ReplacedImages warns about images that the guest refers to, and whose replacement in this run fails or
@@ -43,7 +43,7 @@ func warnOfDrives(c *guestplan.Change, f *guestplan.Findings) {
 		if keepsName {
 			summary = "The apply will fail: an ISO image cannot be replaced while it is in a drive"
 			remedy = "Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it."
-		} else if settings.IsSame(wanted, prior) || !tfbase.ReplacedISOImages.Has(c.Client.Facts, settings.TextOf(prior)) {
+		} else if settings.IsSame(wanted, prior) || !run.ReplacedISOImages.Has(c.Client.Facts, settings.TextOf(prior)) {
 			continue
 		}
 		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), summary,

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -114,7 +113,7 @@ func tiedByVolumes(ctx context.Context, c *guestplan.Change) (refusal string, _ 
 // tiedByOtherUsers returns a refusal if a guest that this run does not destroy has one of the local volumes attached.
 func tiedByOtherUsers(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()})
-	uses = slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return c.Data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) })
+	uses = slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return c.Data.Run().Guest(use.User.VMID).IsDestroyed })
 	return lifecycle.TiedByUses(uses), err
 }
 

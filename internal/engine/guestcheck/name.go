@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -26,7 +25,7 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var silent []string
 	for other := range listed.MayBeNamed(name) {
 		isNamesake := other.Type == string(c.Kind.Kind) && other.VMID != c.Config.VMID() && c.Data.VMIDRange.Contains(other.VMID)
-		if !isNamesake || c.Data.IsReplaced(other.VMID) || c.Data.IsDestroyed("guest", strconv.Itoa(other.VMID)) {
+		if !isNamesake || c.Data.Run().Guest(other.VMID).IsReplaced || c.Data.Run().Guest(other.VMID).IsDestroyed {
 			continue
 		}
 		if !other.IsKnownAs(name) {

@@ -102,11 +102,11 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	here := settings.At(guestschema.RollingName).AtName("hook_vmid")
-	if hooks.VMID != 0 && !c.Data.LosesSystem(hooks.VMID) && len(c.Client.View.PlannedGuests(hooks.VMID)) == 0 {
+	if hooks.VMID != 0 && !c.Data.Run().Guest(hooks.VMID).LosesSystem() && len(c.Data.Run().Guest(hooks.VMID).Created) == 0 {
 		switch _, err := agent.FindVM(ctx, c.Client, hooks.VMID, ""); {
 		case err == nil:
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
-		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.IsChanging(hooks.VMID): // The change may adopt it.
+		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID): // The change may adopt it.
 		case proxmox.HasOwnership(err, proxmox.Unreachable) && !mayGoDown(c):
 		default:
 			explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err)

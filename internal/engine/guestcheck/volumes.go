@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // RejectForeign rejects an action, such as "grow", on the volume in a slot if it is a LUN or another
@@ -63,14 +63,14 @@ func RecordVolumes(_ context.Context, c *guestplan.Change, _ *guestplan.Findings
 		recordChangedVolumes(c)
 		return
 	}
-	volumes := map[string]proxmox.PlannedVolume{}
+	volumes := map[string]run.PlannedVolume{}
 	for slot, device := range c.After().Wanted.All() {
 		isDisk := guestconfig.DiskSlots.Has(slot) && !device.IsCDROM() || guestconfig.IsMount(slot)
 		if volume, isKnown := plannedVolume(c, slot, device); isDisk && isKnown && c.Node != "" {
 			volumes[slot] = volume
 		}
 	}
-	c.Client.View.PlanGuest(c.Config.VMID(), proxmox.PlannedGuest{
+	c.Data.Run().RecordCreated(c.Config.VMID(), run.Layout{
 		Kind: c.Kind.Kind, Template: c.Data.ForTemplates, Node: c.Node, Volumes: volumes,
 		Pool: guests.PoolOf(c.Plan, c.Defaults), PoolUnknown: c.Config.Values["pool"].IsUnknown(),
 	})
@@ -78,7 +78,7 @@ func RecordVolumes(_ context.Context, c *guestplan.Change, _ *guestplan.Findings
 
 // recordChangedVolumes records the volumes that a guest has after its update, if their slots, storages or formats change.
 func recordChangedVolumes(c *guestplan.Change) {
-	before, after := map[string]proxmox.PlannedVolume{}, map[string]proxmox.PlannedVolume{}
+	before, after := map[string]run.PlannedVolume{}, map[string]run.PlannedVolume{}
 	for slot, device := range guests.DevicesIn(c.State) {
 		if volume, isKnown := diskVolume(c, slot, predict.Value{Text: device}); isKnown {
 			before[slot] = volume
@@ -97,22 +97,22 @@ func recordChangedVolumes(c *guestplan.Change) {
 		after[slot] = volume
 	}
 	if !maps.Equal(before, after) {
-		tfbase.RecordChangedVolumes(c.Client, c.State.VMID(), proxmox.PlannedGuest{Kind: c.Kind.Kind, Node: c.Node, Volumes: after})
+		c.Data.Run().RecordChangedVolumes(c.State.VMID(), run.Layout{Kind: c.Kind.Kind, Node: c.Node, Volumes: after})
 	}
 }
 
 // diskVolume is like plannedVolume, for the devices that a snapshot includes.
-func diskVolume(c *guestplan.Change, slot string, device predict.Value) (proxmox.PlannedVolume, bool) {
+func diskVolume(c *guestplan.Change, slot string, device predict.Value) (run.PlannedVolume, bool) {
 	if !guestconfig.IsDrive(slot) || device.IsCDROM() {
-		return proxmox.PlannedVolume{}, false
+		return run.PlannedVolume{}, false
 	}
 	return plannedVolume(c, slot, device)
 }
 
 // plannedVolume returns the storage and format of a guest's volume, and whether its storage is known. That of a
 // proxmox_volume which this run creates is known if all of those are alike.
-func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (proxmox.PlannedVolume, bool) {
-	volume := proxmox.PlannedVolume{Storage: device.Storage()}
+func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (run.PlannedVolume, bool) {
+	volume := run.PlannedVolume{Storage: device.Storage()}
 	switch size, _ := device.Property("size"); {
 	case settings.IsUnknown(settings.Field(c.Config.Disks()[slot], "volume")):
 		return c.Data.Volumes().CreatedAlike()

@@ -50,7 +50,7 @@ func checkTemplateReplacement(ctx context.Context, r *guests.Resource, d *Draft)
 		var diags diag.Diagnostics
 		checkLinkedClones(ctx, r, d.Predecessor, &diags)
 		d.Diags.Append(diags.Errors()...)
-		r.Data.Replacements().Defer(diags.Warnings())
+		r.Data.Deferred().Add(diags.Warnings())
 	}
 }
 

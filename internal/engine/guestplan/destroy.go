@@ -3,7 +3,6 @@ package guestplan
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -19,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // planDestroy checks the destroy of a guest, or its replacement because of a configuration change. It returns the
@@ -35,8 +35,8 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		if !r.Data.RequireQuorum(ctx, diags) {
 			return nil
 		}
-		r.Data.Replacements().Take(guest.VMID)
-		r.AnnounceDestroyed("guest", strconv.Itoa(guest.VMID))
+		r.Data.Run().TakeManaged(guest.VMID)
+		r.Data.Run().RecordDestroyed(run.GuestID(guest.VMID))
 		if !l.Replaced {
 			successor.PlanRemoval(ctx, r, state, req, resp)
 		}
@@ -51,7 +51,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 }
 
 // lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
-func lastKnown(state settings.Document, guest tfbase.ManagedGuest) *guestconfig.Config {
+func lastKnown(state settings.Document, guest run.ManagedGuest) *guestconfig.Config {
 	values := map[string]string{}
 	for slot, device := range state.Devices() {
 		values[slot] = settings.TextOf(device)
@@ -123,7 +123,7 @@ func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostic
 }
 
 // refusalsOf returns why a guest with this configuration cannot be destroyed.
-func refusalsOf(k *guests.Kind, guest tfbase.ManagedGuest, config *guestconfig.Config) []guests.Refusal {
+func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Config) []guests.Refusal {
 	if guest.Adopting {
 		return []guests.Refusal{k.Unmarked(guest)}
 	}

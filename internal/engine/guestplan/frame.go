@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Planner is a kind's own part of a plan. [Plan] calls its methods in this order.
@@ -65,7 +65,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planPredicted()
 	d.announce()
 	if d.Client != nil && d.UpdatesInPlace() {
-		d.Data.AnnounceStaying(tfbase.GuestID(d.State.VMID()), d.Diags)
+		d.Diags.Append(d.Data.Run().RecordKept(run.GuestID(d.State.VMID()))...)
 	}
 	if d.Client != nil {
 		successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -14,22 +13,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
 func (c *Change) DestroysTemplate(vmid int) bool {
-	return c.Client.Facts.Guest(vmid).Template.IsDestroyed
+	return c.Data.Run().Guest(vmid).Template.IsDestroyed
 }
 
 // checkLinkedClones reports, once per run, the linked clones that prevent a template from being
 // destroyed. Managed clones are only a warning, because the run can replace them first.
 func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {
-	if vmid == 0 || !r.Ready() {
-		return
-	}
-	if before := r.Data.Facts.UpdateGuest(vmid, func(g *runfacts.Guest) { g.Template.IsDestroyed = true }); before.Template.IsDestroyed {
+	if vmid == 0 || !r.Ready() || !r.Data.Run().RecordTemplateDestroyed(vmid) {
 		return
 	}
 	clones, err := LinkedClonesOf(ctx, r.Kind, r.Data.Client, vmid, func(string) bool { return true })
@@ -39,7 +34,7 @@ func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags 
 		guestName, marked := Identify(ctx, r.Data.Client, clone)
 		name := proxmox.NameGuest(r.Kind.Kind, clone.VMID, guestName, clone.Node)
 		switch {
-		case r.Data.IsDestroyed("guest", strconv.Itoa(clone.VMID)):
+		case r.Data.Run().Guest(clone.VMID).IsDestroyed:
 		case marked:
 			managed = append(managed, name)
 		case clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID): // The run may finish its destroy.

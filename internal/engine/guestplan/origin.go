@@ -94,7 +94,7 @@ func (c *Change) lookUpOrigin(ctx context.Context) *Origin {
 	if planned.IsUnknown() {
 		named = c.State // Its successor most likely has the same devices.
 	}
-	origin.isOpen = origin.isOpen || c.Client.Facts.Guest(named.Integer(name)).Template.AwaitsChange
+	origin.isOpen = origin.isOpen || c.Data.Run().Guest(named.Integer(name)).Template.AwaitsChange
 	var guest *guestconfig.Config
 	if mayReinstall := !settings.IsNull(c.Plan.Values["reinstall"]) && c.Differs(name, "reinstall"); named.Integer(name) != 0 && !mayReinstall {
 		guest, _ = c.peek(ctx) // The refresh or the apply reports a guest that cannot be read.

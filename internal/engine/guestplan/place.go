@@ -164,7 +164,7 @@ func (d *Draft) planVMID() {
 // PlanClone makes a template or container the source of a new guest, and plans the guest's node if it has none yet:
 // see [guests.NodeOfClone]. The source is taken as the clone will find it: on another node if the run migrates it first.
 func (d *Draft) PlanClone(source *guestconfig.Config) {
-	planned := d.Client.Facts.Guest(source.VMID).Template
+	planned := d.Data.Run().Guest(source.VMID).Template
 	node, changes := planned.Node, planned.AwaitsChange
 	if changes && node != "" {
 		source = new(*source)

@@ -140,7 +140,7 @@ func (c *Change) isStale(key string) bool {
 
 // awaitsSource reports whether the run has yet to change the template that a new guest was read from.
 func (c *Change) awaitsSource() bool {
-	return c.Client.Facts.Guest(c.Source.VMID).Template.AwaitsChange && !guests.IsRestored(c.Config)
+	return c.Data.Run().Guest(c.Source.VMID).Template.AwaitsChange && !guests.IsRestored(c.Config)
 }
 
 // withoutRecords returns a guest that was read, without its marker and the tags of its groups.

@@ -22,10 +22,9 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	if d.Client == nil {
 		return
 	}
-	run := r.Data.Replacements()
 	if !d.Creates() {
 		guests.PrivateRemoved.Drop(ctx, resp.Private, d.Diags) // A refused destroy has left it.
-		run.Planned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
+		r.Data.Run().RecordPlanned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
 		guests.PrivatePlanned.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
 		return
@@ -39,21 +38,21 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 		r.Data.PlanVMID(ctx, vmid, &found)
 	}
 	if old, second := guests.PrivatePlanned.Lookup(ctx, req.Private, d.Diags); second {
-		r.Data.AnnounceReplaced(old)
-		if guest, unchecked := run.Take(old); unchecked {
+		r.Data.Run().RecordReplaced(old)
+		if guest := r.Data.Run().TakeManaged(old); guest != nil {
 			var wasRead bool
-			if d.loss, wasRead = checkLoss(ctx, r, losses.Loss{Guest: guest, Replaced: true, KeepsID: vmid == old}, &found); wasRead {
+			if d.loss, wasRead = checkLoss(ctx, r, losses.Loss{Guest: *guest, Replaced: true, KeepsID: vmid == old}, &found); wasRead {
 				saveUsesChecked(ctx, resp.Private, d.Diags)
 			}
 		}
 		d.Diags.Append(found.Errors()...)
-		run.Defer(found.Warnings())
+		r.Data.Deferred().Add(found.Warnings())
 		return
 	}
 	d.Diags.Append(found...)
 	if vmid != 0 {
 		if _, taken, _ := d.Client.View.Guest(ctx, vmid); taken { // The VMID check reports any error.
-			r.Data.AnnounceReplaced(vmid)
+			r.Data.Run().RecordReplaced(vmid)
 		}
 	}
 	checkTainted(ctx, r, d, vmid)
@@ -66,8 +65,8 @@ func (d *Draft) forgetPredecessor() { d.Adopting, d.Imported, d.ownership = "", 
 // checkTainted checks the destroy of a tainted guest. The CLI refreshes it, and then plans a new
 // guest with no reference to it, so the two are matched by VMID or, if none is configured, by name.
 func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
-	name, run := d.Config.Text(r.Kind.NameAttribute), r.Data.Replacements()
-	for _, guest := range run.Unplanned() {
+	name := d.Config.Text(r.Kind.NameAttribute)
+	for _, guest := range r.Data.Run().MayBeTainted(r.Data.ForTemplates) {
 		byName := vmid == 0 && name != "" && guest.Name == name
 		matches := guest.VMID == vmid || byName
 		if guest.Kind != r.Kind.Kind || !matches {
@@ -78,7 +77,7 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName, MayBeForgotten: byName && handover.PlanOf(ctx).RefreshesForgotten,
 		}, &found)
 		isNotTainted := byName && (len(found) > 0 || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
-		if isNotTainted || !run.TakeUnplanned(guest.VMID) {
+		if isNotTainted || !r.Data.Run().TakeTainted(guest.VMID) {
 			continue
 		}
 		d.Diags.Append(found...)
@@ -104,7 +103,7 @@ const (
 func getsPlanned(ctx context.Context, r *guests.Resource, vmid int) bool {
 	ctx, cancel := context.WithTimeout(ctx, planGrace)
 	defer cancel()
-	for r.Data.Replacements().IsUnplanned(vmid) {
+	for r.Data.Run().Guest(vmid).MayBeTainted {
 		select {
 		case <-ctx.Done():
 			return false

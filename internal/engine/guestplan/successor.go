@@ -58,5 +58,5 @@ func (d *Draft) warnOfLoss(ctx context.Context, private tfbase.PrivateWriter) {
 	}
 	var found diag.Diagnostics
 	loss.Warn(ctx, &found)
-	losses.SaveHidden(ctx, private, d.Data.Replacements().Defer(found), d.Diags)
+	losses.SaveHidden(ctx, private, d.Data.Deferred().Add(found), d.Diags)
 }

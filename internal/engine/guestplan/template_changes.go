@@ -12,7 +12,7 @@ func (c *Change) FinishesTemplate(source *guestconfig.Config) bool {
 	if source == nil || !guests.IsUnfinishedTemplate(source) {
 		return false
 	}
-	return c.Client.Facts.Guest(source.VMID).Template.AwaitsChange
+	return c.Data.Run().Guest(source.VMID).Template.AwaitsChange
 }
 
 // AwaitsTemplate reports whether the run changes the template that an attribute of a new guest names.
@@ -21,5 +21,5 @@ func (c *Change) AwaitsTemplate(name string) bool {
 	if !c.Creates() || c.Client == nil {
 		return false
 	}
-	return c.Client.Facts.Guest(c.Config.Integer(name)).Template.AwaitsChange
+	return c.Data.Run().Guest(c.Config.Integer(name)).Template.AwaitsChange
 }

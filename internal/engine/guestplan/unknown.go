@@ -59,6 +59,6 @@ func (c *Change) FollowsTemplate(ctx context.Context, name string) bool {
 	if c.Creates() || !c.Config.Values[name].IsUnknown() {
 		return false
 	}
-	hasSuccessor := c.Client != nil && c.Client.Facts.Guest(c.State.Integer(name)).Template.HasSuccessor
+	hasSuccessor := c.Client != nil && c.Data.Run().Guest(c.State.Integer(name)).Template.HasSuccessor
 	return hasSuccessor || handover.PlanOf(ctx).IsNewTemplate(name)
 }

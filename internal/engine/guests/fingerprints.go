@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // PVE gives a deleted volume's name to the guest's next one. So the state's known volumes have a record with the
@@ -87,7 +87,7 @@ func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconf
 // WithProvenVolumes returns a guest whose known volumes have the IDs of the unused disks that its destroy may delete:
 // the leftovers, copies from a backup and old disks of a reinstall that are proven to be the recorded ones. One that
 // cannot be read stays unknown. Without a client only the names are compared, which leaves the rest to the apply.
-func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest, config *guestconfig.Config) tfbase.ManagedGuest {
+func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) run.ManagedGuest {
 	known := guest.Known
 	guest.Known = slices.DeleteFunc(slices.Clone(known), func(each string) bool { return IsLeftover(each) && !codec.Disk{Volume: each}.IsCloudInit() })
 	for _, disk := range config.Unused() {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Refusal is a reason why a guest cannot be destroyed.
@@ -32,7 +32,7 @@ func (r Refusal) Report(who, more string, diags *diag.Diagnostics) {
 const OnlyInPVE = "For a deposed object, only the step in Proxmox VE works."
 
 // Unmarked returns the refusal for a guest without a marker, which the gate never lets be destroyed.
-func (k *Kind) Unmarked(guest tfbase.ManagedGuest) Refusal {
+func (k *Kind) Unmarked(guest run.ManagedGuest) Refusal {
 	if guest.Adopting {
 		return Refusal{"it is not adopted yet", fmt.Sprintf("Nothing was stopped or destroyed. The provider destroys only guests that have its marker, which the first apply after a move or "+
 			"import writes. Apply the move or import first, with a resource for this %s that does not replace it: same vmid, not tainted, no -replace, "+
@@ -56,7 +56,7 @@ func ListedHA(ctx context.Context, client *proxmox.Client, vmid int) string {
 // UnmanagedServices returns the refusal for a guest's HA resource and replication jobs that are not
 // in its state. ha is its HA state, or "". Read errors are ignored, because PVE rejects the destroy
 // as well.
-func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest tfbase.ManagedGuest, ha string) (Refusal, bool) {
+func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, ha string) (Refusal, bool) {
 	if guest.Purge {
 		return Refusal{}, false
 	}
@@ -97,7 +97,7 @@ func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected 
 	var kept []string
 	for _, use := range uses {
 		isSelected := selected == nil || slices.Contains(selected, use.Volume)
-		if isSelected && !data.IsDestroyed("guest", strconv.Itoa(use.User.VMID)) {
+		if isSelected && !data.Run().Guest(use.User.VMID).IsDestroyed {
 			kept = append(kept, use.String())
 		}
 	}

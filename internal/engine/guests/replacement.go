@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Keys of private state that pass from one step of a replacement to the next.
@@ -27,9 +28,9 @@ const (
 )
 
 // Managed returns what a destroy and its plan need from a guest's state.
-func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) tfbase.ManagedGuest {
+func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) run.ManagedGuest {
 	_, known := AppliedIn(ctx, state, private, diags)
-	return tfbase.ManagedGuest{
+	return run.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
 		RestoresMarker: RestoresMarker(state),
 		Known:          known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
@@ -45,5 +46,5 @@ func RestoresMarker(state settings.Document) bool {
 // RecordRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
 func (r *Resource) RecordRefreshed(ctx context.Context, state settings.Document, private PrivateState, diags *diag.Diagnostics) {
 	PrivateInDestroy.SetOrDrop(ctx, private, r.Data.Command.Destroys, diags)
-	r.Data.Replacements().Refreshed(r.Kind.Managed(ctx, state, private, diags))
+	r.Data.Run().RecordRefreshed(r.Kind.Managed(ctx, state, private, diags), r.Data.ForTemplates)
 }

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // OnDestroy reports whether an on_destroy option is true.
@@ -27,7 +27,7 @@ func DestroysUnknownDisks(d settings.Document) bool {
 
 // CheckVolumes rejects destroying unknown volumes. The volumes in the [CreationSlots] of an unfinished guest come
 // from its own creation. A VM's unused ones may not: its restore adds all older volumes with the VMID.
-func (k *Kind) CheckVolumes(guest tfbase.ManagedGuest, config *guestconfig.Config) error {
+func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
 		return nil
 	}

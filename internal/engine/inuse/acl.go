@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ACLEntries returns the ACL entries that the provider may see. The result is shared and must not
@@ -40,7 +40,7 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 		if names(line) {
 			principal := UserIDs.Decode(line["principal"])
 			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
-			id := tfbase.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
+			id := run.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
 			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
 		}
 	}

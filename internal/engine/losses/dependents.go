@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // dependent is something that PVE deletes with a guest, and that a resource of its own may manage.
@@ -23,7 +23,7 @@ type dependent struct {
 	// text describes it in a warning.
 	text string
 	// resource is what the plan of its destroy announces.
-	resource tfbase.ResourceID
+	resource run.ResourceID
 }
 
 // warnOfDependents warns of the dependents that the plan has not destroyed so far.
@@ -68,7 +68,7 @@ const (
 // planned after the guest, or not at all under -target.
 func (l Loss) lost(dependents []dependent) (texts []string) {
 	for _, each := range dependents {
-		if !l.Data.IsDestroyed(each.resource.Type, each.resource.ID) {
+		if !l.Data.Run().IsDestroyed(each.resource) {
 			texts = append(texts, each.text)
 		}
 	}
@@ -76,7 +76,7 @@ func (l Loss) lost(dependents []dependent) (texts []string) {
 }
 
 func newDependent(resourceType, id, text string) dependent {
-	return dependent{text, tfbase.ResourceID{Type: resourceType, ID: id}}
+	return dependent{text, run.ResourceID{Type: resourceType, ID: id}}
 }
 
 // snapshots makes no API call if the guest's configuration has no parent snapshot.
@@ -104,7 +104,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	add := func(part, content string) {
 		found = append(found, newDependent(part, scope.String(), "firewall "+scope.String()+" ("+content+")"))
 	}
-	if !l.Data.IsDestroyed("firewall rules", scope.String()) {
+	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall rules", ID: scope.String()}) {
 		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
 		if err != nil {
 			return nil, err
@@ -113,7 +113,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)))
 		}
 	}
-	if !l.Data.IsDestroyed("firewall", scope.String()) {
+	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall", ID: scope.String()}) {
 		options, err := l.Data.Client.Firewall.Options(ctx, scope)
 		if err != nil {
 			return found, err

@@ -13,11 +13,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Loss is a guest that a plan destroys.
 type Loss struct {
-	Guest tfbase.ManagedGuest
+	Guest run.ManagedGuest
 	// Replaced is set if a new guest takes its place, KeepsID if that guest is configured with the
 	// same VMID.
 	Replaced, KeepsID bool

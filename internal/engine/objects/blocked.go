@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // The CLI deletes a removed object before it updates the object's former users, and plans both at the same time. So no
@@ -79,7 +80,7 @@ func (b *Blocked) WarnOfRemoval(ctx context.Context, data *tfbase.ProviderData, 
 	if handover.PlanOf(ctx).Refreshed { // Otherwise it may be `terraform destroy`, which has planned the users already.
 		order = "Terraform deletes it before it updates its users, unless it was applied with create_before_destroy. " + unordered
 		b.Users = slices.DeleteFunc(b.Users, func(user User) bool {
-			return user.isGuestIn(data) && data.LeaveToUser(warning(user.Name), user.Resource, user.Part)
+			return user.isGuestIn(data) && data.Run().LeaveToUser(warning(user.Name), user.Resource, user.Part)
 		})
 	}
 	if users := b.staying(data); users != "" {
@@ -90,7 +91,7 @@ func (b *Blocked) WarnOfRemoval(ctx context.Context, data *tfbase.ProviderData, 
 // isGuestIn reports whether the user is a guest in the provider's vmid_range, whose own plan is to be expected.
 func (u User) isGuestIn(data *tfbase.ProviderData) bool {
 	vmid, err := strconv.Atoi(u.Resource.ID)
-	return err == nil && u.Resource == tfbase.GuestID(vmid) && data.Client.VMIDRange().Contains(vmid)
+	return err == nil && u.Resource == run.GuestID(vmid) && data.Client.VMIDRange().Contains(vmid)
 }
 
 // WarnOfReplacement is like [Blocked.WarnOfRemoval] for a replacement.

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Deletion has the checks that run before an object is destroyed or replaced. Each function may be
@@ -50,7 +51,7 @@ func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase
 	if !r.Kind.Deletion.AllowedInDestroy || !r.Ready() {
 		return
 	}
-	c.waived = !r.Data.IsManaged(r.Kind.describe(c.State))
+	c.waived = !run.Managed.Has(r.Data.Facts, r.Kind.describe(c.State))
 	privateAllowed.SetOrDrop(ctx, private, c.waived, c.Diags)
 }
 

@@ -39,7 +39,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	defer change.recordUsers(ctx, resp.Private)
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
-		r.AnnounceDestroyed(r.Kind.Name, r.Kind.id(change.State))
+		r.RecordDestroyed(r.Kind.Name, r.Kind.id(change.State))
 		r.waiveInDestroy(ctx, &change, resp.Private)
 		r.check(ctx, &change)
 		r.Kind.warnOfSharedSettings(ctx, &change, resp.Private, false)

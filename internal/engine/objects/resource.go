@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -151,7 +152,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.State.RemoveResource(ctx)
 	default:
 		r.recordShownSecrets(state, found)
-		r.Data.AnnounceManaged(r.Kind.describe(state))
+		run.Managed.Add(r.Data.Facts, r.Kind.describe(state))
 		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		known := state

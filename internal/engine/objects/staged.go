@@ -10,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // stagedKey is a key of an object, or the whole object if the key is "".
@@ -27,9 +26,9 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 		runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
-// AwaitOtherPlans calls [tfbase.AwaitOtherPlans].
+// AwaitOtherPlans calls [run.Run.Await].
 func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
-	return tfbase.AwaitOtherPlans(ctx, c.data, isAllowed)
+	return c.data.Run().Await(ctx, isAllowed)
 }
 
 func (k *Kind) announcePlan(c *Change) {

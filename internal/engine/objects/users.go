@@ -9,14 +9,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // User is a guest or an object that is affected by a change of another object.
 type User struct {
 	// Resource is the resource that would manage it.
-	Resource tfbase.ResourceID
+	Resource run.ResourceID
 	// Part is optional: the resource that would manage the only part of it that is affected.
-	Part tfbase.ResourceID
+	Part run.ResourceID
 	// Name identifies it in the apply, and in its error: "guest 110".
 	Name string
 	// Label stands for it in a warning's list: "110 (web)".
@@ -26,14 +27,14 @@ type User struct {
 }
 
 func (u User) isDestroyed(data *tfbase.ProviderData) bool {
-	return data.IsDestroyed(u.Resource.Type, u.Resource.ID) || data.IsDestroyed(u.Part.Type, u.Part.ID)
+	return data.Run().IsDestroyed(u.Resource) || data.Run().IsDestroyed(u.Part)
 }
 
 // Users returns the objects of a resource type with the given import IDs.
 func Users(resourceType, noun string, ids []string) []User {
 	users := make([]User, len(ids))
 	for i, id := range ids {
-		users[i] = User{Resource: tfbase.ResourceID{Type: resourceType, ID: id}, Name: noun + " " + id, Label: id}
+		users[i] = User{Resource: run.ResourceID{Type: resourceType, ID: id}, Name: noun + " " + id, Label: id}
 	}
 	return users
 }
@@ -41,7 +42,7 @@ func Users(resourceType, noun string, ids []string) []User {
 // Guest returns a guest as a user. Its name may be "".
 func Guest(vmid int, name string) User {
 	id := strconv.Itoa(vmid)
-	return User{Resource: tfbase.GuestID(vmid), Name: "guest " + id, Label: strings.TrimSuffix(id+" ("+name+")", " ()")}
+	return User{Resource: run.GuestID(vmid), Name: "guest " + id, Label: strings.TrimSuffix(id+" ("+name+")", " ()")}
 }
 
 // Staying returns the labels of the users that the plans so far do not destroy.

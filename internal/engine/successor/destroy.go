@@ -34,7 +34,7 @@ type oldGuest struct {
 // Check rejects the destroy of a guest whose successor is not ready.
 func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) {
 	vmid, who := strconv.Itoa(state.VMID()), r.Kind.Describe(state)
-	isDeposed := r.Data.IsDestroyed("guest", vmid)
+	isDeposed := r.Data.Run().Guest(state.VMID()).IsDestroyed
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags) // No successor stays.
 	toCreate, isRemoved := guests.PrivateRemoved.Lookup(ctx, private, diags)
 	if !isDeposed && (!isRemoved || isInDestroy || !state.Provisioned()) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -13,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // guestName is how a kept guest finds its successor, also if the successor has been replaced.
@@ -48,7 +46,7 @@ func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.D
 // asPlanned returns a recorded successor with what the plan of a guest with its name shows, and whether there is such a plan.
 func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
 	var planned Guest
-	tfbase.AwaitOtherPlans(ctx, r.Data, func() bool {
+	r.Data.Run().Await(ctx, func() bool {
 		planned, isPlanned = plannedGuests.Get(r.Data.Facts, guestName{r.Kind, recorded.Name})
 		return isPlanned
 	})
@@ -79,7 +77,7 @@ func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 	created := []string{}
 	for _, recorded := range privateSuccessors.Get(ctx, req.Private, diags) {
 		successor, isPlanned := asPlanned(ctx, r, recorded)
-		if !isPlanned && r.Data.IsDestroyed("guest", strconv.Itoa(successor.VMID)) {
+		if !isPlanned && r.Data.Run().Guest(successor.VMID).IsDestroyed {
 			continue
 		}
 		name, isGone := guestName{r.Kind, successor.Name}, isDeleted(ctx, r, successor)

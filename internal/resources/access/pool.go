@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -70,7 +70,7 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	var members []objects.User
 	for _, member := range proxmox.NestedObjects(found[0]["members"]) {
 		if member["type"] == "storage" {
-			members = append(members, objects.User{Resource: tfbase.ResourceID{Type: "pool_storage", ID: name + ":" + member["storage"]}, Name: "storage " + member["storage"]})
+			members = append(members, objects.User{Resource: run.ResourceID{Type: "pool_storage", ID: name + ":" + member["storage"]}, Name: "storage " + member["storage"]})
 		} else {
 			vmid, _ := strconv.Atoi(member["vmid"])
 			members = append(members, objects.Guest(vmid, ""))

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -108,7 +107,7 @@ func (r *Resource) warnNotUndone(ctx context.Context, state model, diags *diag.D
 	}
 	// The CLI plans a fence's destroy before that of its guest. The plan of `terraform destroy` has no refresh.
 	isDestroyed := func(vmid int) bool {
-		return r.Ready() && (r.Data.IsDestroyed("guest", strconv.Itoa(vmid)) || !handover.PlanOf(ctx).Refreshed && r.Data.VMIDRange.Contains(vmid))
+		return r.Ready() && (r.Data.Run().Guest(vmid).IsDestroyed || !handover.PlanOf(ctx).Refreshed && r.Data.VMIDRange.Contains(vmid))
 	}
 	before.Guests = slices.DeleteFunc(before.Guests, func(guest fencing.Guest) bool { return isDestroyed(guest.VMID) })
 	if before.IsEmpty() || isDestroyed(int(state.VMID.ValueInt64())) {

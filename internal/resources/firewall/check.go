@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // check holds the inputs for checking a plan.
@@ -105,7 +106,7 @@ func (c *check) guest(ctx context.Context) {
 		return
 	}
 	c.scope.Node = listed.Node
-	if planned := c.client.Facts.Guest(c.scope.VMID); c.want.options[keyEnable] != "1" || planned.Update != nil || planned.IsReplaced {
+	if planned := run.Of(c.client.Facts).Guest(c.scope.VMID); c.want.options[keyEnable] != "1" || planned.Update != nil || planned.IsReplaced {
 		return
 	}
 	var config *guestconfig.Config

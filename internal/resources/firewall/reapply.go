@@ -41,9 +41,9 @@ func (r *Resource) announceDestroyed(ctx context.Context, req resource.ModifyPla
 	if !ok {
 		return
 	}
-	r.AnnounceDestroyed("firewall", scope.String())
+	r.RecordDestroyed("firewall", scope.String())
 	if attributes := fields(req.State.Raw); !attributes["rules"].IsNull() && attributes["tag"].IsNull() {
-		r.AnnounceDestroyed("firewall rules", scope.String())
+		r.RecordDestroyed("firewall rules", scope.String())
 	}
 }
 

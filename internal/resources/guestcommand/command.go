@@ -95,13 +95,13 @@ func (a *arguments) check(ctx context.Context, data *tfbase.ProviderData, uid st
 	scope := privileges.Scope{"vmid": {strconv.Itoa(a.vmid())}}
 	switch {
 	case a.VMID.IsUnknown():
-	case len(data.Client.View.PlannedGuests(a.vmid())) > 0:
+	case len(data.Run().Guest(a.vmid()).Created) > 0:
 		use.Scope = scope
-	case !data.LosesSystem(a.vmid()):
+	case !data.Run().Guest(a.vmid()).LosesSystem():
 		switch _, err := agent.FindVM(ctx, data.Client, a.vmid(), uid); {
 		case err == nil:
 			use.Scope = scope
-		case !proxmox.HasOwnership(err, proxmox.Gone) && !data.IsChanging(a.vmid()): // The change may adopt it.
+		case !proxmox.HasOwnership(err, proxmox.Gone) && !data.Run().IsChanging(a.vmid()): // The change may adopt it.
 			explain.AddAttributeError(diags, path.Root("vmid"), a.action(), err)
 			return
 		}

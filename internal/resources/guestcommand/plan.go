@@ -49,7 +49,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if diags.HasError() {
 		return
 	}
-	r.RecordChanging(plan.vmid(), false)
+	r.Data.Run().RecordChanging(plan.vmid(), false)
 	if req.State.Raw.IsNull() {
 		r.planRefusal(ctx, &plan, resp)
 	}
@@ -58,7 +58,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 // planRefusal warns if the create will refuse to repeat a command. It then plans a known
 // installation, so that the CLI stops an apply that lacks the note: its repeated plan differs.
 func (r *Resource) planRefusal(ctx context.Context, plan *model, resp *resource.ModifyPlanResponse) {
-	if !plan.isRequestKnown() || r.Data.LosesSystem(plan.vmid()) {
+	if !plan.isRequestKnown() || r.Data.Run().Guest(plan.vmid()).LosesSystem() {
 		return
 	}
 	now, err := plan.refreshInstallation(ctx, r.Data.Client)
@@ -85,7 +85,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 	rewound := privateRewound.Get(ctx, req.Private, diags)
 	r.AddDeferredWarnings(diags)
 	if r.Ready() {
-		outdated = outdated || r.Data.LosesSystem(state.vmid())
+		outdated = outdated || r.Data.Run().Guest(state.vmid()).LosesSystem()
 	}
 	if state.isUnknown() {
 		if r.Ready() {

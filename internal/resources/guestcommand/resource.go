@@ -35,7 +35,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
-	r.AnnounceApplying()
+	r.Data.Run().RecordApplying()
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	now, err := plan.installation(ctx, client)
@@ -142,7 +142,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
-	r.AnnounceApplying()
+	r.Data.Run().RecordApplying()
 	ctx, cancel := plan.withTimeout(ctx)
 	defer cancel()
 	runs := plan.ExitCode.IsUnknown()

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // maxNamed is how many guests a warning describes.
@@ -94,16 +95,18 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 
 // isChecked reports whether HA would recover a guest, and its configuration wants the warnings about that.
 func (c *cluster) isChecked(vmid int) bool {
-	_, isPlanned := failover.PlannedGuests.Get(c.client.Facts, vmid)
+	isPlanned := run.Of(c.client.Facts).Guest(vmid).Failover != nil
 	isLeftAlone := slices.Contains([]string{proxmox.HAIgnored, proxmox.HADisabled}, c.status.Service(vmid).Requested)
 	return isPlanned || !isLeftAlone && !runfacts.UncheckedGuests.Has(c.client.Facts, strconv.Itoa(vmid))
 }
 
 // guestAfterRun returns a guest as the run has planned it, or else as it is.
 func (c *cluster) guestAfterRun(ctx context.Context, vmid int) (_ failover.Guest, isKnown bool) {
-	guest, isPlanned := failover.PlannedGuests.Get(c.client.Facts, vmid)
-	if isPlanned || !slices.Contains(c.online, c.listed[vmid].Node) {
-		return guest, isPlanned
+	if planned := run.Of(c.client.Facts).Guest(vmid).Failover; planned != nil {
+		return *planned, true
+	}
+	if !slices.Contains(c.online, c.listed[vmid].Node) {
+		return failover.Guest{}, false
 	}
 	guest, err := failover.ReadGuest(ctx, c.client, c.listed[vmid])
 	return guest, err == nil

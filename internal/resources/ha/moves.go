@@ -21,6 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // cluster is what decides where HA runs guests, and a change to one of its rules or groups.
@@ -90,7 +91,7 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 		each := service{sid: sid, node: cmp.Or(c.listed[vmid].Node, resource.Node), failback: resource.Failback == nil || bool(*resource.Failback)}
 		each.isStuck = resource.State == proxmox.HAError
 		runs, group := resource.WantsUp(), resource.Group
-		if update := c.client.Facts.Guest(vmid).Update; update != nil && c.afterUpdates {
+		if update := run.Of(c.client.Facts).Guest(vmid).Update; update != nil && c.afterUpdates {
 			each.node, runs, group = update.Node, update.Runs, cmp.Or(update.Group, group)
 			if update.Failback != nil {
 				each.failback = *update.Failback
@@ -145,7 +146,7 @@ func (e *outageError) Error() string {
 // unavailable. A group's max_unavailable is not in PVE, so the apply of a rule cannot know it. A
 // guest that this run creates does not serve yet.
 func (c *cluster) checkOutages(ctx context.Context, moves map[int][]string) error {
-	serving := slices.DeleteFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return c.client.Facts.Guest(vmid).IsNew })
+	serving := slices.DeleteFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return run.Of(c.client.Facts).Guest(vmid).IsNew })
 	outages, err := rolling.OutagesOf(ctx, c.client, serving)
 	for _, outage := range outages {
 		if len(outage.Restarted)+len(outage.Unavailable) > 1 {
@@ -236,7 +237,7 @@ func warnOfUnknownMoves(ctx context.Context, change *objects.Change, rows []sett
 	if guests, isSet := plan.Values["guests"].(types.Set); isSet && settings.IsKnown(guests) {
 		existing := slices.DeleteFunc(guests.Elements(), func(guest attr.Value) bool {
 			vmid, _ := guest.(types.Int64)
-			return guest.IsUnknown() || change.Client.Facts.Guest(int(vmid.ValueInt64())).IsNew
+			return guest.IsUnknown() || run.Of(change.Client.Facts).Guest(int(vmid.ValueInt64())).IsNew
 		})
 		if len(existing) == 0 {
 			return

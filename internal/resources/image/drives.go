@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // blockedBy returns an ISO image with the VMs that have it in a drive.
@@ -19,7 +19,7 @@ func blockedBy(volid string, vms []proxmox.VolumeUser) *objects.Blocked {
 		HowToReplace: "Set create_before_destroy in its lifecycle, and give the new one another file_name.",
 	}
 	for _, vm := range vms {
-		blocked.Users = append(blocked.Users, objects.User{Resource: tfbase.GuestID(vm.VMID), Name: vm.String()})
+		blocked.Users = append(blocked.Users, objects.User{Resource: run.GuestID(vm.VMID), Name: vm.String()})
 		if vm.UID == "" {
 			blocked.Advice = "Eject " + volid + " from the unmanaged VMs in Proxmox VE."
 		}
@@ -41,7 +41,7 @@ func (r *Resource) warnOfUsers(ctx context.Context, state *model, isReplaced boo
 		blockedBy(volid, vms).WarnOfRemoval(ctx, r.Data, diags)
 		return
 	}
-	tfbase.ReplacedISOImages.Add(r.Data.Facts, volid)
+	run.ReplacedISOImages.Add(r.Data.Facts, volid)
 	blocked := blockedBy(volid, slices.DeleteFunc(vms, func(vm proxmox.VolumeUser) bool { return vm.UID != "" }))
 	blocked.HowToReplace = blocked.Advice
 	blocked.WarnOfReplacement(r.Data, diags)

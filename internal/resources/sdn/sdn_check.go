@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 const (
@@ -156,7 +156,7 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 	var users []objects.User
 	for _, each := range subnets {
 		name := "subnet " + each["cidr"]
-		users = append(users, objects.User{Resource: tfbase.ResourceID{Type: "sdn_subnet", ID: vnet + "/" + each["cidr"]}, Name: name, Label: name})
+		users = append(users, objects.User{Resource: run.ResourceID{Type: "sdn_subnet", ID: vnet + "/" + each["cidr"]}, Name: name, Label: name})
 	}
 	slices.SortFunc(users, func(a, b objects.User) int { return strings.Compare(a.Name, b.Name) })
 	return users, err

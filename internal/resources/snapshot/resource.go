@@ -47,7 +47,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !req.State.Raw.IsNull() {
 		if req.Plan.Raw.IsNull() {
 			state := tfbase.Get[model](ctx, req.State, diags)
-			r.AnnounceDestroyed("snapshot", state.VMID.String()+"/"+state.Name.ValueString())
+			r.RecordDestroyed("snapshot", state.VMID.String()+"/"+state.Name.ValueString())
 			addDeletionError(diags, state.Name.ValueString(), r.checkDeletion(ctx, state, diags))
 		} else {
 			r.checkReplacement(ctx, req, diags)

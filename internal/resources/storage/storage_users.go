@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 const haveVolumesOn = "These guests have volumes on storage "
@@ -143,7 +143,7 @@ func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected fun
 // ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.
 func ownerOf(volume proxmox.Volume) objects.User {
 	owner := objects.Guest(int(volume.VMID), "")
-	owner.Part = tfbase.ResourceID{Type: "volume", ID: volume.VolID}
+	owner.Part = run.ResourceID{Type: "volume", ID: volume.VolID}
 	return owner
 }
 

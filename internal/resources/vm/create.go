@@ -46,7 +46,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	a := &vmApply{Apply: begun}
 	a.takeOverLeftSeeds()
-	r.AnnounceApplying()
+	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.createVM(ctx); err != nil {
 			return err

@@ -23,7 +23,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if a.Decided.RunsReinstall {
 		a.OnHalt = a.unstageEarlier
 	}
-	r.AnnounceApplying()
+	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.checkHeldFree(ctx); err != nil {
 			return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -23,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // privatePlanned passes the volume's ID from the first plan of a replacement to the second, which has no
@@ -48,7 +48,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	switch {
 	case diags.HasError():
 	case req.Plan.Raw.IsNull():
-		r.AnnounceDestroyed("volume", state.VolumeID.ValueString())
+		r.RecordDestroyed("volume", state.VolumeID.ValueString())
 		if r.Ready() && r.Data.RequireQuorum(ctx, diags) {
 			r.checkDelete(ctx, &state, state.reference(ctx, req.Private, diags), diags)
 		}
@@ -62,7 +62,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 }
 
 // claimName rejects a name that another volume in the configuration has.
-func (r *Resource) claimName(m *model, claim tfbase.VolumeClaim, diags *diag.Diagnostics) {
+func (r *Resource) claimName(m *model, claim run.VolumeClaim, diags *diag.Diagnostics) {
 	if settings.IsKnown(m.Name) && r.Data.Volumes().Claim(m.String(), claim) != "" {
 		diags.AddAttributeError(path.Root("name"), fmt.Sprintf("Two volumes have the name %q", m.Name.ValueString()),
 			"The name identifies a volume after an interrupted apply. Give each volume its own name, for example with count.index or each.key.")
@@ -103,14 +103,14 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		return plan
 	}
 	old := privatePlanned.Get(ctx, req.Private, diags)
-	r.claimName(&plan, tfbase.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
+	r.claimName(&plan, run.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
 	}
 	if !placed {
 		plan.Node = r.defaultNode(ctx, plan.Storage, diags)
 	}
-	var where tfbase.NewVolume
+	var where run.NewVolume
 	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" {
 		if !bool(storage.Shared) {
 			where.Node = plan.Node.ValueString()
@@ -121,7 +121,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 		}
 		r.warnUnguarded(ctx, &plan, diags)
 	}
-	where.Planned = proxmox.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
+	where.Planned = run.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
 	r.Data.Volumes().Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
@@ -243,11 +243,11 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if !r.Ready() {
 		return plan
 	}
-	r.claimName(&plan, tfbase.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
-	r.Data.AnnounceManaged(state.VolumeID.ValueString())
+	r.claimName(&plan, run.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
+	run.Managed.Add(r.Data.Facts, state.VolumeID.ValueString())
 	replaces := len(resp.RequiresReplace) > 0
 	if !replaces {
-		r.Data.AnnounceStaying(tfbase.ResourceID{Type: "volume", ID: state.VolumeID.ValueString()}, diags)
+		diags.Append(r.Data.Run().RecordKept(run.ResourceID{Type: "volume", ID: state.VolumeID.ValueString()})...)
 		r.keepImmovableHolder(ctx, &plan, state, diags)
 	}
 	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
@@ -423,13 +423,13 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	}
 	tfbase.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes().Delete(v.ID())
-	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Volumes().Destroys(user.Guest.VMID) })
+	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Run().Guest(user.Guest.VMID).IsRemoved })
 	inUse := &volumes.VolumeInUseError{Volume: v.ID(), Users: users}
 	switch {
 	case len(users) == 0:
 	case kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }):
 		return inUse
-	case slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return !r.Data.IsDestroyed("guest", strconv.Itoa(user.Guest.VMID)) }):
+	case slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return !r.Data.Run().Guest(user.Guest.VMID).IsDestroyed }):
 		diags.AddWarning("The apply may fail to delete a volume that is still in use",
 			"Detach it in an earlier apply, unless this plan destroys its guest: "+inUse.Error())
 	}

@@ -54,7 +54,7 @@ var arrows = map[string][]string{
 	"actions":     {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
 	"server":      {"tfbase", "codec"},
 	"engine":      {"tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},
-	"tfbase":      {"lifecycle", "fencing", "privileges", "proxmox"},
+	"tfbase":      {"lifecycle", "fencing", "failover", "privileges", "proxmox"},
 	"lifecycle":   {"privileges", "proxmox"},
 	"rolling":     {"lifecycle", "proxmox"},
 	"fencing":     {"failover", "privileges", "proxmox"},

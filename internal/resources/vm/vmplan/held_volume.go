@@ -23,13 +23,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/claim"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // planRelease records, for the plans of volumes, that the VM will be destroyed.
 func planRelease(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	if r.Ready() && req.Plan.Raw.IsNull() {
 		state := settings.Load(ctx, req.State, diags)
-		r.Data.Volumes().Destroy(state.VMID())
+		r.Data.Run().RecordRemoved(state.VMID())
 		rejectMovedHeld(state, r.Data.Defaults, diags)
 	}
 }
@@ -52,7 +53,7 @@ func checkHeldInRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		}
 	}
 	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
-		claim := tfbase.VolumeClaim{By: diskName(c, slot), Held: volid == codec.VolumeIn(c.Device(slot))}
+		claim := run.VolumeClaim{By: diskName(c, slot), Held: volid == codec.VolumeIn(c.Device(slot))}
 		if claim.Held && volid != "" {
 			checkAttachedHeld(ctx, c, f, slot, volid)
 		}
@@ -133,7 +134,7 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
 		lacksHolder := errors.Is(err, volumes.ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone)
-		if !lacksHolder || !c.Data.IsManaged(volid) { // Otherwise this run gives it a holder first.
+		if !lacksHolder || !run.Managed.Has(c.Data.Facts, volid) { // Otherwise this run gives it a holder first.
 			explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)
 		}
 		return
@@ -152,7 +153,7 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
 	switch replaced := c.Creates() && first.Name == c.Plan.Name(); {
-	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !c.Data.Volumes().Destroys(first.Guest.VMID):
+	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !c.Data.Run().Guest(first.Guest.VMID).IsRemoved:
 		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+vmmodel.FreeingAdvice(inUse)+".")
 	case !replaced:
 		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume to be attached is still in use",
@@ -193,7 +194,7 @@ func localConflict(c *guestplan.Change, node string) string {
 // none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
 func checkFutureVolume(c *guestplan.Change, f *guestplan.Findings, slot string) {
 	volumes, disks := c.Data.Volumes().Await(diskName(c, slot))
-	fits := func(v tfbase.NewVolume) bool { return v.Node == "" || localConflict(c, v.Node) == "" }
+	fits := func(v run.NewVolume) bool { return v.Node == "" || localConflict(c, v.Node) == "" }
 	switch {
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):

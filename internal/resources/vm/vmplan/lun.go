@@ -112,7 +112,7 @@ func checkLUNUsers(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	tfbase.ClaimLUN(ctx, c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
 	for _, use := range tfbase.LUNUses(ctx, c.Client, volid, "attaching it again corrupts its data", lunAt(slot), &f.Diagnostics) {
 		// The apply checks that the replaced VM is gone.
-		isReplaced := c.Creates() && (use.User.Name == c.Plan.Name() || c.Data.IsReplaced(use.User.VMID))
+		isReplaced := c.Creates() && (use.User.Name == c.Plan.Name() || c.Data.Run().Guest(use.User.VMID).IsReplaced)
 		if isThisDisk := use.User.VMID == c.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
 			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+"."+tfbase.SameLUN(volid, use.Volume))
 		}

@@ -59,16 +59,15 @@ func (*vmFacts) Needs(c *guestplan.Change) (privileges.Scope, map[string]path.Pa
 // vmPlanner is the [guestplan.Planner] of a VM.
 type vmPlanner struct {
 	*vmDraft
-	resource *guests.Resource
-	req      resource.ModifyPlanRequest
-	resp     *resource.ModifyPlanResponse
+	req  resource.ModifyPlanRequest
+	resp *resource.ModifyPlanResponse
 }
 
 // Plan plans a VM.
 func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	guestplan.Plan(ctx, r, req, resp, func(ctx context.Context, draft *guestplan.Draft) guestplan.Planner {
 		facts := &vmFacts{seed: vmmodel.PrivateSeed.Get(ctx, req.Private, draft.Diags), reinstalls: vmmodel.LoadReinstalls(ctx, req.Private, draft.Diags)}
-		return vmPlanner{&vmDraft{draft, facts}, r, req, resp}
+		return vmPlanner{&vmDraft{draft, facts}, req, resp}
 	})
 	planRelease(ctx, r, req, &resp.Diagnostics)
 }
@@ -86,7 +85,9 @@ func (p vmPlanner) Fill(ctx context.Context) {
 }
 
 func (p vmPlanner) Resolve(ctx context.Context) {
-	p.resource.RecordChanging(p.Plan.VMID(), p.RunsReinstall)
+	if p.Client != nil {
+		p.Data.Run().RecordChanging(p.Plan.VMID(), p.RunsReinstall)
+	}
 	p.planImportedPassword()
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)

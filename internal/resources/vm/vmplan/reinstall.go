@@ -179,7 +179,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 // cannot be an error: this may be a plan with -refresh=false, whose template another alias creates.
 func (d *vmDraft) warnMissingTemplate(ctx context.Context) {
 	template := d.Plan.Integer("template")
-	if handover.PlanOf(ctx).Refreshed || len(d.Client.View.PlannedGuests(template)) > 0 {
+	if handover.PlanOf(ctx).Refreshed || len(d.Data.Run().Guest(template).Created) > 0 {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At("template"), "The template of a reinstall does not exist",

@@ -1,4 +1,4 @@
-package tfbase
+package run
 
 import (
 	"strings"
@@ -10,9 +10,9 @@ import (
 
 func TestDeferredWarningDisownsTheAddress(t *testing.T) {
 	t.Parallel()
-	var run Replacements
-	run.Defer(diag.Diagnostics{diag.NewAttributeWarningDiagnostic(path.Root("vmid"), "A guest has snapshots", "VM 20000: before")})
-	shown := run.takeDeferred()[0]
+	var deferred Deferred
+	deferred.Add(diag.Diagnostics{diag.NewAttributeWarningDiagnostic(path.Root("vmid"), "A guest has snapshots", "VM 20000: before")})
+	shown := deferred.Take()[0]
 	if _, hasPath := shown.(diag.DiagnosticWithPath); hasPath || !strings.HasPrefix(shown.Detail(), "VM 20000: before\n\nThis warning belongs to a guest that -replace") {
 		t.Errorf("got %+v, want a warning without a path that disowns the address", shown)
 	}

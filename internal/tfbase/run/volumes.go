@@ -1,22 +1,14 @@
-package tfbase
+package run
 
 import (
-	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
-	"terraform-provider-proxmox/internal/privileges"
-	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// VolumeRun tracks what the plans of one run do with volumes. Terraform plans each resource
+// Volumes tracks what the plans of one run do with volumes. Terraform plans each resource
 // separately and in no fixed order, so the second of two conflicting plans reports the conflict.
-type VolumeRun struct {
+type Volumes struct {
 	mu sync.Mutex
 	// deleted is the set of volume IDs to be deleted; kept is the set that a remaining VM refers
 	// to.
@@ -24,10 +16,9 @@ type VolumeRun struct {
 	claims        map[string]VolumeClaim
 	// created contains the volumes to be created, by name; waiting is the set of disks that need
 	// one.
-	created   map[string]NewVolume
-	waiting   map[string]bool
-	destroyed map[int]bool
-	holders   map[int]*sync.Mutex
+	created map[string]NewVolume
+	waiting map[string]bool
+	holders map[int]*sync.Mutex
 }
 
 // VolumeClaim is a disk's claim on a volume, or a volume's claim on a name.
@@ -44,21 +35,20 @@ type NewVolume struct {
 	// unknown.
 	Node string
 	// Planned has the storage and format, each "" if it is unknown.
-	Planned proxmox.PlannedVolume
+	Planned PlannedVolume
 }
 
-func (r *VolumeRun) lock() (unlock func()) {
+func (r *Volumes) lock() (unlock func()) {
 	r.mu.Lock()
 	if r.deleted == nil {
 		r.deleted, r.kept, r.claims = map[string]bool{}, map[string]bool{}, map[string]VolumeClaim{}
 		r.created, r.waiting, r.holders = map[string]NewVolume{}, map[string]bool{}, map[int]*sync.Mutex{}
-		r.destroyed = map[int]bool{}
 	}
 	return r.mu.Unlock
 }
 
 // Delete records that a volume is to be deleted, and reports whether a remaining VM refers to it.
-func (r *VolumeRun) Delete(volid string) (kept bool) {
+func (r *Volumes) Delete(volid string) (kept bool) {
 	defer r.lock()()
 	r.deleted[volid] = true
 	return r.kept[volid]
@@ -66,27 +56,15 @@ func (r *VolumeRun) Delete(volid string) (kept bool) {
 
 // Keep records that a remaining VM refers to a volume, and reports whether the volume is to be
 // deleted.
-func (r *VolumeRun) Keep(volid string) (deleted bool) {
+func (r *Volumes) Keep(volid string) (deleted bool) {
 	defer r.lock()()
 	r.kept[volid] = true
 	return r.deleted[volid]
 }
 
-// Destroy records that a VM is to be destroyed.
-func (r *VolumeRun) Destroy(vmid int) {
-	defer r.lock()()
-	r.destroyed[vmid] = true
-}
-
-// Destroys reports whether the plans so far destroy a VM.
-func (r *VolumeRun) Destroys(vmid int) bool {
-	defer r.lock()()
-	return r.destroyed[vmid]
-}
-
 // Claim records a claim on a volume or a name. It returns the conflicting claimant, or "" if there
 // is none or both already have the object.
-func (r *VolumeRun) Claim(object string, claim VolumeClaim) (other string) {
+func (r *Volumes) Claim(object string, claim VolumeClaim) (other string) {
 	defer r.lock()()
 	first, taken := r.claims[object]
 	if !taken {
@@ -99,21 +77,21 @@ func (r *VolumeRun) Claim(object string, claim VolumeClaim) (other string) {
 }
 
 // Create records that a volume is to be created.
-func (r *VolumeRun) Create(name string, volume NewVolume) {
+func (r *Volumes) Create(name string, volume NewVolume) {
 	defer r.lock()()
 	r.created[name] = volume
 }
 
 // Await records that a disk uses a volume whose ID is not known yet. It returns the candidate
 // volumes (Terraform plans a volume before the disk that uses it) and all such disks.
-func (r *VolumeRun) Await(disk string) (volumes []NewVolume, disks []string) {
+func (r *Volumes) Await(disk string) (volumes []NewVolume, disks []string) {
 	defer r.lock()()
 	r.waiting[disk] = true
 	return slices.Collect(maps.Values(r.created)), slices.Sorted(maps.Keys(r.waiting))
 }
 
 // CreatedAlike returns the storage and format of the new volumes, if they all have the same.
-func (r *VolumeRun) CreatedAlike() (planned proxmox.PlannedVolume, alike bool) {
+func (r *Volumes) CreatedAlike() (planned PlannedVolume, alike bool) {
 	defer r.lock()()
 	for _, volume := range r.created {
 		if alike && volume.Planned != planned {
@@ -125,7 +103,7 @@ func (r *VolumeRun) CreatedAlike() (planned proxmox.PlannedVolume, alike bool) {
 }
 
 // LockHolder prevents other volumes of the same holder from changing it until unlock is called.
-func (r *VolumeRun) LockHolder(vmid int) (unlock func()) {
+func (r *Volumes) LockHolder(vmid int) (unlock func()) {
 	release := r.lock()
 	if r.holders[vmid] == nil {
 		r.holders[vmid] = &sync.Mutex{}
@@ -134,26 +112,4 @@ func (r *VolumeRun) LockHolder(vmid int) (unlock func()) {
 	release()
 	holder.Lock()
 	return holder.Unlock
-}
-
-// UseOfVolume returns the privileges needed to attach another guest's volume. Datastore.Allocate on
-// the volume's storage replaces all of them except those on the VM itself.
-func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use {
-	storage, _, _ := codec.SplitVolID(volid)
-	granted, err := client.View.Permissions(ctx)
-	spared := err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
-	return Use{
-		Capability: "volume.attach", Action: "attach " + volid,
-		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
-		Skip:  func(need privileges.Need) bool { return spared && need.Object() != "vmid" },
-	}
-}
-
-// WarnUnseenUsers warns if a guest that the token cannot see may use a volume. risk is what the
-// planned change would do to such a guest.
-func WarnUnseenUsers(ctx context.Context, client *proxmox.Client, volid, risk string, diags *diag.Diagnostics) {
-	if granted, err := client.View.Permissions(ctx); err != nil || !granted.Below("/vms", "VM.Audit") {
-		diags.AddWarning("The API token cannot see every guest that may use a volume",
-			"If a guest that the token cannot see has "+volid+" attached, "+risk+". Check that in Proxmox VE, or grant VM.Audit on /vms so that the provider can.")
-	}
 }

@@ -1,0 +1,41 @@
+// Package run knows what a run does with each guest, and which other resources it keeps or destroys. A run is one
+// plan or one apply of a provider block. Reading its records makes no API call.
+//
+// # A check that depends on another guest
+//
+// Package guestplan tells how to write a check, and where to list it. The check reads the other guest's [Guest]:
+//
+//	// warnOfLostTemplate warns of a new clone whose template this run destroys.
+//	func warnOfLostTemplate(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+//		if c.Client != nil && c.Creates() && c.Data.Run().Guest(c.Config.Integer("template")).IsDestroyed {
+//			f.AddAttributeWarning(settings.At("template"), "The template is destroyed in this run", "Choose another template.")
+//		}
+//	}
+//
+// A record has only what was planned so far, and the CLI decides on the order:
+//
+//   - A resource is planned after those that it refers to or has in depends_on. Their records are then complete.
+//   - In `terraform destroy`, a resource is planned after those that depend on it.
+//   - Blocks that were removed from the configuration, and resources that do not depend on each other, are planned at
+//     the same time.
+//   - An instance that a count or for_each drops is planned before its dependents, which wait for it.
+//     The provider has not been told of them yet, not even whether they are in this state.
+//   - The apply is another run, which plans again only what changes. With -target, neither run plans everything.
+//
+// So a field that is set is certain, but an empty one proves nothing. A warning about an empty field states its
+// condition, or is left to the other plan with [Run.LeaveToUser]. A refusal calls [Run.Await] first. A test plans the
+// other guest first, and the checked one in the same run of internal/acctest/protocol.
+//
+// # A new fact
+//
+// Add a field to [Guest], and write it in record.go, which has the only code that can change a record. What only one
+// check writes and reads, such as the addresses in use, stays a run fact in that check's file: see package runfacts.
+//
+// # Rejected designs
+//
+// A plan does not write its record once, at its end. Other plans wait only briefly for a record, while a plan's checks can
+// take seconds, and the check of a new guest's privileges reads that guest's own record.
+//
+// The records are not in the client, whose view has the planned objects. The client needs none of them, and
+// could not import the types that they contain.
+package run

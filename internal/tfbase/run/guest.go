@@ -1,0 +1,104 @@
+package run
+
+import (
+	"maps"
+
+	"terraform-provider-proxmox/internal/failover"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Guest is what a run does with the guest that has one VMID. The new guests whose VMID is unknown share the
+// record of VMID 0. What its fields point to must not be modified.
+type Guest struct {
+	Fate
+	// IsNew is set if the run creates a guest with the VMID.
+	IsNew bool
+	// IsReplaced is set once a plan has found that a new guest replaces it, and in an apply once its destroy has begun.
+	IsReplaced bool
+	// IsRemoved is set for a VM that is destroyed without a replacement.
+	IsRemoved bool
+	// IsChanged is set if the run creates or changes a VM or runs a command in it, and MayBeReinstalled if it may reinstall it.
+	IsChanged, MayBeReinstalled bool
+	// Update is nil unless the run updates the guest in place.
+	Update *Update
+	// Created has a new guest on each node on which it may be created.
+	Created []Layout
+	// ChangedVolumes is nil unless an update changes the slots, storages or formats of the guest's volumes.
+	ChangedVolumes *Layout
+	// Failover is nil unless the run creates or changes an HA guest that wants the warnings about its failover.
+	Failover *failover.Guest
+	Template Template
+	// MayBeTainted is set from the guest's refresh until a plan gets its state, which that of a tainted guest never does.
+	MayBeTainted bool
+
+	// managed is kept until a plan checks the guest's destroy, because the CLI does not send the old guest when it plans
+	// the new one. forTemplates is set if it belongs to the template range.
+	managed      *ManagedGuest
+	forTemplates bool
+}
+
+// LosesSystem reports whether the run may replace or reinstall a VM.
+func (g Guest) LosesSystem() bool { return g.MayBeReinstalled || g.IsReplaced }
+
+// Template is what a run does with a template.
+type Template struct {
+	// IsExpected is set if the run creates it as a container template.
+	IsExpected bool
+	// AwaitsChange is set until its planned creation or change is applied. Node is then its planned node, or "" if
+	// that is unknown.
+	AwaitsChange bool
+	Node         string
+	// IsDestroyed is set if the run destroys or replaces it, and HasSuccessor if by one with another VMID.
+	IsDestroyed, HasSuccessor bool
+}
+
+// Update is what an existing guest will be after its update, as far as HA rules depend on it.
+type Update struct {
+	// Node is "" if the apply chooses it.
+	Node string
+	Runs bool
+	// Failback is nil unless ha.failback is configured, and Group is "" unless ha.group is.
+	Failback *bool
+	Group    string
+}
+
+// Layout is where a guest and its volumes will be, as far as its plan knows it.
+type Layout struct {
+	Kind     guestconfig.Kind
+	Template bool
+	Node     string
+	// Pool is "" if the guest is in no pool, or if PoolUnknown is set.
+	Pool        string
+	PoolUnknown bool
+	// Volumes are those whose storage is known, by slot.
+	Volumes map[string]PlannedVolume
+}
+
+func (l Layout) equal(other Layout) bool {
+	return l.Kind == other.Kind && l.Template == other.Template && l.Node == other.Node && l.Pool == other.Pool && l.PoolUnknown == other.PoolUnknown && maps.Equal(l.Volumes, other.Volumes)
+}
+
+// PlannedVolume is a volume of a [Layout]. Format is "" if it is not known.
+type PlannedVolume struct{ Storage, Format string }
+
+// ManagedGuest is a guest in the state of this run, with what decides whether it can be destroyed.
+type ManagedGuest struct {
+	proxmox.Guest
+
+	Name string
+	// Purge is on_destroy.purge, and RestoresMarker is restore_marker.
+	Purge, RestoresMarker bool
+	// Known lists the slots of the volumes that are destroyed with the guest. AnyDisks is set if
+	// all others may be too.
+	Known    []string
+	AnyDisks bool
+	// HA and Replicas are the HA resource and the replication targets that its resource manages.
+	HA       bool
+	Replicas []string
+	// Adopting is set from its move or import until its marker is written, and Unfinished until Known
+	// has the volumes from its creation.
+	Adopting, Unfinished bool
+	// CreationSlots lists the slots in which an unfinished guest gets volumes. It is nil if they are not recorded.
+	CreationSlots []string
+}

@@ -1,0 +1,111 @@
+package run
+
+import (
+	"context"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"terraform-provider-proxmox/internal/runfacts"
+	"time"
+)
+
+// Run has the records of a run. It is safe for concurrent use.
+type Run struct {
+	mu     sync.Mutex
+	guests map[int]*Guest
+	others map[ResourceID]*Fate
+	// isApplying is set once this process is known to apply. Nothing else tells it from a plan.
+	isApplying atomic.Bool
+	// hasTimedOut ends [Run.Await] for the rest of the run, so that a large plan is delayed only once.
+	hasTimedOut atomic.Bool
+}
+
+// current is shared by the branches of a store, so that guests and templates see each other.
+var current runfacts.Map[struct{}, *Run]
+
+// Of returns the run that a store belongs to.
+func Of(facts *runfacts.Store) *Run {
+	r, exists := current.Get(facts, struct{}{})
+	if !exists {
+		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, others: map[ResourceID]*Fate{}})
+	}
+	return r
+}
+
+// Guest returns a copy of a VMID's record, which is the zero value if no plan has mentioned it.
+func (r *Run) Guest(vmid int) (guest Guest) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if found := r.guests[vmid]; found != nil {
+		guest = *found
+	}
+	return guest
+}
+
+// IsChanging is [Guest.IsChanged] in a plan, and false during the apply.
+func (r *Run) IsChanging(vmid int) bool { return r.Guest(vmid).IsChanged && !r.isApplying.Load() }
+
+// MayBeTainted returns the guests or templates with [Guest.MayBeTainted], sorted by VMID.
+func (r *Run) MayBeTainted(forTemplates bool) (guests []ManagedGuest) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, guest := range r.guests {
+		if guest.MayBeTainted && guest.forTemplates == forTemplates {
+			guests = append(guests, *guest.managed)
+		}
+	}
+	slices.SortFunc(guests, func(a, b ManagedGuest) int { return a.VMID - b.VMID })
+	return guests
+}
+
+// ResourceID identifies a resource by its type, without the provider's prefix, and its import ID.
+type ResourceID struct{ Type, ID string }
+
+// GuestID identifies the resource of a VM, template or container.
+func GuestID(vmid int) ResourceID { return ResourceID{"guest", strconv.Itoa(vmid)} }
+
+// Fate is what the plans so far do with a resource.
+type Fate struct {
+	// IsKept is set if it stays, with or without an update. IsDestroyed is set if it is removed, and for a guest also if
+	// its changed configuration forces replacement.
+	IsKept, IsDestroyed bool
+	// waiting has the warnings of [Run.LeaveToUser].
+	waiting diag.Diagnostics
+}
+
+// IsDestroyed returns [Fate.IsDestroyed] of any resource.
+func (r *Run) IsDestroyed(id ResourceID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fate(id).IsDestroyed
+}
+
+// ReplacedISOImages has the volume IDs of the ISO images that the run replaces.
+var ReplacedISOImages runfacts.Set[string]
+
+// Managed has the objects and volumes that a resource has read or planned in this run. Unlike InState of a plan's
+// handover, it lacks what is merely in the state, as in `terraform destroy`.
+var Managed runfacts.Set[string]
+
+// A plan waits for those that the CLI makes beside it in steps that add up to a second.
+const (
+	waitSteps = 50
+	waitStep  = 20 * time.Millisecond
+)
+
+// Await gives the plans that the CLI makes beside this one the time to lift a refusal, and reports whether
+// they have. They may come too late, so use it only where the change is otherwise prevented.
+func (r *Run) Await(ctx context.Context, isAllowed func() bool) bool {
+	for step := 0; !isAllowed(); step++ {
+		if step == waitSteps {
+			r.hasTimedOut.Store(true)
+		}
+		if r.hasTimedOut.Load() || ctx.Err() != nil {
+			return false
+		}
+		time.Sleep(waitStep)
+	}
+	return true
+}
