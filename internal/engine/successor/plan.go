@@ -12,42 +12,33 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// guestName is how a kept guest finds its successor, also if the successor has been replaced.
-type guestName struct {
-	kind *guests.Kind
-	name string
+// givenUp maps a deleted successor to its kept guest, if no plan had created it again when that guest's destroy was planned.
+var givenUp runfacts.Map[run.Name, string]
+
+func nameOf(k *guests.Kind, name string) run.Name {
+	return run.Name{Kind: k.Kind, OnlyTemplates: k.OnlyTemplates, Name: name}
 }
-
-var (
-	// plannedGuests has the guests that the run has planned, with the identity of their state.
-	plannedGuests runfacts.Map[guestName, Guest]
-	// plannedCreates has the guests that the run creates.
-	plannedCreates runfacts.Set[guestName]
-	// givenUp maps a deleted successor to its kept guest, if no plan had created it again when that guest's destroy was planned.
-	givenUp runfacts.Map[guestName, string]
-)
 
 // RecordPlan tells [PlanRemoval] what the run does with a guest, and rejects a plan in which that comes too late.
 func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.Document, isReplaced bool, diags *diag.Diagnostics) {
-	guest := guestName{kind, plan.Text(kind.NameAttribute)}
-	if !state.Exists() || isReplaced {
-		plannedCreates.Add(facts, guest)
-	}
+	guest := nameOf(kind, plan.Text(kind.NameAttribute))
+	// This comes before the look at givenUp, so that one of two simultaneous plans notices the other.
+	run.Of(facts).RecordNamed(guest, run.Named{VMID: state.VMID(), UID: state.UID(), WaitFor: plan.WaitFor(), IsCreated: !state.Exists() || isReplaced})
 	if kept, isLate := givenUp.Get(facts, guest); isLate && !state.Exists() {
 		diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
 			fmt.Sprintf("The old guest is kept until the new %s %q is ready. The new guest was deleted, and Terraform planned the old guest's destroy before it planned to create the new guest again, so the destroy would not wait for it. "+
-				"Create the new guest with `terraform apply -target=<address of the new guest>`, and then apply again.", kind, guest.name))
+				"Create the new guest with `terraform apply -target=<address of the new guest>`, and then apply again.", kind, guest.Name))
 	}
-	plannedGuests.Put(facts, guest, Guest{VMID: state.VMID(), UID: state.UID(), WaitFor: plan.WaitFor()})
 }
 
 // asPlanned returns a recorded successor with what the plan of a guest with its name shows, and whether there is such a plan.
 func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
-	var planned Guest
+	var planned run.Named
 	r.Data.Run().Await(ctx, func() bool {
-		planned, isPlanned = plannedGuests.Get(r.Data.Facts, guestName{r.Kind, recorded.Name})
+		planned, isPlanned = r.Data.Run().Named(nameOf(r.Kind, recorded.Name))
 		return isPlanned
 	})
 	recorded.WaitFor = cmp.Or(planned.WaitFor, recorded.WaitFor)
@@ -80,16 +71,16 @@ func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 		if !isPlanned && r.Data.Run().Guest(successor.VMID).IsDestroyed {
 			continue
 		}
-		name, isGone := guestName{r.Kind, successor.Name}, isDeleted(ctx, r, successor)
+		name, isGone := nameOf(r.Kind, successor.Name), isDeleted(ctx, r, successor)
 		if isGone && !isPlanned {
 			givenUp.Put(r.Data.Facts, name, r.Kind.Describe(state))
 		}
-		isCreated := plannedCreates.Has(r.Data.Facts, name)
-		if isCreated {
+		planned, _ := r.Data.Run().Named(name)
+		if planned.IsCreated {
 			created = append(created, successor.Name)
 		}
 		successors = append(successors, successor)
-		if isCreated || !isGone {
+		if planned.IsCreated || !isGone {
 			diags.AddWarning("An old guest is kept until its successor is ready",
 				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which no apply has seen yet.", r.Kind.Describe(state), successor.describe(r.Kind)))
 		}

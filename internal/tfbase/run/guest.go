@@ -38,6 +38,23 @@ type Guest struct {
 	forTemplates bool
 }
 
+// Name identifies a guest for the old guest that is kept until it is ready. A VMID would not do, because a new guest may
+// have none, and a replaced one gets another.
+type Name struct {
+	Kind          guestconfig.Kind
+	OnlyTemplates bool
+	Name          string
+}
+
+// Named is what the latest plan of a guest with a [Name] has shown.
+type Named struct {
+	// VMID and UID are those of its state, and empty for a new guest. WaitFor is the planned wait_for.
+	VMID         int
+	UID, WaitFor string
+	// IsCreated is set if any plan creates or replaces a guest with the name.
+	IsCreated bool
+}
+
 // LosesSystem reports whether the run may replace or reinstall a VM.
 func (g Guest) LosesSystem() bool { return g.MayBeReinstalled || g.IsReplaced }
 

@@ -94,6 +94,14 @@ func (r *Run) RecordTemplateDestroyed(vmid int) bool {
 	return !r.change(vmid, func(g *Guest) { g.Template.IsDestroyed = true }).Template.IsDestroyed
 }
 
+// RecordNamed records a planned guest under its name.
+func (r *Run) RecordNamed(name Name, named Named) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	named.IsCreated = named.IsCreated || r.named[name].IsCreated
+	r.named[name] = named
+}
+
 // RecordDestroyed sets [Fate.IsDestroyed].
 func (r *Run) RecordDestroyed(id ResourceID) {
 	r.mu.Lock()

@@ -15,6 +15,7 @@ import (
 type Run struct {
 	mu     sync.Mutex
 	guests map[int]*Guest
+	named  map[Name]Named
 	others map[ResourceID]*Fate
 	// isApplying is set once this process is known to apply. Nothing else tells it from a plan.
 	isApplying atomic.Bool
@@ -29,7 +30,7 @@ var current runfacts.Map[struct{}, *Run]
 func Of(facts *runfacts.Store) *Run {
 	r, exists := current.Get(facts, struct{}{})
 	if !exists {
-		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, others: map[ResourceID]*Fate{}})
+		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, named: map[Name]Named{}, others: map[ResourceID]*Fate{}})
 	}
 	return r
 }
@@ -42,6 +43,14 @@ func (r *Run) Guest(vmid int) (guest Guest) {
 		guest = *found
 	}
 	return guest
+}
+
+// Named returns the record of a name, and whether a guest with that name was planned.
+func (r *Run) Named(name Name) (_ Named, isPlanned bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	named, isPlanned := r.named[name]
+	return named, isPlanned
 }
 
 // IsChanging is [Guest.IsChanged] in a plan, and false during the apply.
