@@ -22,7 +22,8 @@
 // `terraform show` then fails on an old state until its next apply, which belongs in UPGRADING.md.
 //
 // UpgradeState cannot rewrite private state, so keep accepting the old form there. The comment of each
-// [PrivateKey] describes what it contains, and who writes and reads it. To list the keys, run:
+// [PrivateKey] describes what it contains, and who writes and reads it. What serves only one plan is a
+// [PlanField], which no state has. To list the keys, run:
 //
 //	git grep 'PrivateKey\[.* = "'
 package tfbase

@@ -15,11 +15,13 @@ type PrivateReader interface {
 
 // PrivateWriter is the private state of a response.
 type PrivateWriter interface {
+	PrivateReader
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
 // PrivateKey is a key of private state whose value is a T in JSON. Each key is declared once, as a
 // constant. Released states contain its string and the JSON form of its value, so neither may change.
+// What serves only one plan is a [PlanField].
 type PrivateKey[T any] string
 
 // PrivateMoved is set by package moves if a move has copied values from another provider's state.

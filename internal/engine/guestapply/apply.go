@@ -193,7 +193,7 @@ func (a *Apply) onlyAllowsNodes(ctx context.Context) bool {
 
 func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly tfbase.WriteOnly, private tfbase.PrivateWriter, diags *diag.Diagnostics) *Apply {
 	a := &Apply{Kind: r.Kind, Client: r.Client(diags), Defaults: r.Defaults(), Diags: diags, Private: private}
-	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.TakeDecision[guests.Decision](ctx, private, diags)
+	a.Plan, a.Decided = settings.Load(ctx, plan, diags), tfbase.DecisionOf[guests.Decision](ctx, diags)
 	if diags.HasError() {
 		return nil
 	}

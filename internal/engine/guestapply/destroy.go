@@ -49,7 +49,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 		return ctx, nil, func() {}
 	}
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
-	d.defaults, d.hidden = r.Data.Defaults, losses.TakeHidden(ctx, req.Private, resp.Private, diags)
+	d.defaults, d.hidden = r.Data.Defaults, losses.Hidden(ctx, req.Private, diags)
 	r.Data.Run().RecordReplaced(d.State.VMID())
 	if vmid, replaced := guests.PrivateSuccessor.Lookup(ctx, req.Private, diags); replaced {
 		d.Client.IDs.Keep(vmid)
@@ -179,7 +179,7 @@ func (d *Deletion) checkGone(ctx context.Context) error {
 func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid := d.State.VMID()
 	r.Data.Run().RecordDestroyed(run.GuestID(vmid))
-	checked := guests.PrivateUsesChecked.Get(ctx, d.private, d.Diags)
+	checked := guests.PlannedUsesChecked.Get(ctx, d.private, d.Diags)
 	if time.Since(time.Unix(checked, 0)).Abs() < guests.UsesCheckedFor {
 		return
 	}

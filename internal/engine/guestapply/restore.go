@@ -79,11 +79,10 @@ func isCopy(state settings.Document) bool {
 // is unknown, can no longer be read, or not without the guest. With create_before_destroy the restore is done by now, and
 // the CLI does not pass the backup to the destroy.
 func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) error {
-	place, restores := guests.PrivateBackup.Lookup(ctx, private, diags)
+	place, restores := guests.PlannedBackup.Lookup(ctx, private, diags)
 	if !restores {
 		return nil
 	}
-	guests.PrivateBackup.Drop(ctx, private, diags) // After an error, the CLI saves the private state.
 	switch {
 	case place.VolID == "" && isCopy(state):
 		return nil
@@ -109,7 +108,6 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state set
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
-	guests.PrivateBackup.Drop(ctx, a.Private, a.Diags) // It is not meant for this guest's own destroy.
 	backup, err := guests.ReadBackup(ctx, a.Client, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)

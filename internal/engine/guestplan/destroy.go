@@ -139,5 +139,5 @@ func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Conf
 
 // saveUsesChecked records that the plan of a destroy has called [guests.Resource.ForeignUses].
 func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
-	guests.PrivateUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
+	guests.PlannedUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
 }

@@ -80,7 +80,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.recordListedVolumes()
 	d.forgetVanishedVolumes()
 	if d.Creates() {
-		d.Predecessor = guests.PrivatePlanned.Get(ctx, req.Private, d.Diags)
+		d.Predecessor = guests.PlannedPredecessor.Get(ctx, req.Private, d.Diags)
 	}
 	trackReplacement(ctx, r, d, req, resp)
 	d.sameTags = guests.SameTags(ctx, d.Client, d.Config.Values[guests.TagsName], d.State.Values[guests.TagsName])

@@ -25,7 +25,7 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	if !d.Creates() {
 		guests.PrivateRemoved.Drop(ctx, resp.Private, d.Diags) // A refused destroy has left it.
 		r.Data.Run().RecordPlanned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
-		guests.PrivatePlanned.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
+		guests.PlannedPredecessor.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
 		return
 	}
@@ -37,7 +37,7 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	if !d.Config.Values["vmid"].IsUnknown() {
 		r.Data.PlanVMID(ctx, vmid, &found)
 	}
-	if old, second := guests.PrivatePlanned.Lookup(ctx, req.Private, d.Diags); second {
+	if old, second := guests.PlannedPredecessor.Lookup(ctx, req.Private, d.Diags); second {
 		r.Data.Run().RecordReplaced(old)
 		if guest := r.Data.Run().TakeManaged(old); guest != nil {
 			var wasRead bool

@@ -41,9 +41,9 @@ func (d *Draft) PlanRestore(known bool) {
 	}
 }
 
-// recordBackup records the backup that the plan has checked, see [guests.PrivateBackup].
+// recordBackup records the backup that the plan has checked, see [guests.PlannedBackup].
 func (d *Draft) recordBackup(ctx context.Context, to tfbase.PrivateWriter) {
 	if d.Creates() && guests.IsRestored(d.Config) {
-		guests.PrivateBackup.Set(ctx, to, d.backup, d.Diags)
+		guests.PlannedBackup.Set(ctx, to, d.backup, d.Diags)
 	}
 }

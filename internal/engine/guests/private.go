@@ -11,11 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PrivateState is the private state of a read response.
-type PrivateState interface {
-	tfbase.PrivateReader
-	tfbase.PrivateWriter
-}
+// PrivateState is the private state of a response.
+type PrivateState = tfbase.PrivateWriter
 
 // Keys of private state.
 const (

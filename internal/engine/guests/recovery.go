@@ -19,9 +19,9 @@ import (
 // in a pool with it, and so perhaps the privilege to read the backup. A restore to the same VMID needs no
 // such privilege. So the destroy reads the backup first, and the restore uses what it has read.
 
-// PrivateBackup passes a [BackupPlace] from the plan of a restored guest to the destroy of the guest that
+// PlannedBackup passes a [BackupPlace] from the plan of a restored guest to the destroy of the guest that
 // it replaces.
-const PrivateBackup tfbase.PrivateKey[BackupPlace] = "backup"
+const PlannedBackup tfbase.PlanField[BackupPlace] = "backup"
 
 // BackupPlace is empty if the plan could not check the restore, because the backup or the node was unknown.
 type BackupPlace struct {

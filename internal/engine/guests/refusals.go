@@ -83,8 +83,8 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 // for each guest of the cluster, once for each run.
 
 const (
-	// PrivateUsesChecked passes the time of a destroy's plan to its apply, in Unix seconds.
-	PrivateUsesChecked tfbase.PrivateKey[int64] = "uses_checked"
+	// PlannedUsesChecked passes the time of a destroy's plan to its apply, in Unix seconds.
+	PlannedUsesChecked tfbase.PlanField[int64] = "uses_checked"
 	// UsesCheckedFor is how long the apply relies on the plan's check.
 	UsesCheckedFor = 2 * time.Minute
 )

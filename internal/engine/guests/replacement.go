@@ -13,9 +13,9 @@ import (
 
 // Keys of private state that pass from one step of a replacement to the next.
 const (
-	// PrivatePlanned passes the guest's VMID from the first plan of a replacement, which has the
+	// PlannedPredecessor passes the guest's VMID from the first plan of a replacement, which has the
 	// state, to the second, which has only the first one's private state.
-	PrivatePlanned tfbase.PrivateKey[int] = "planned"
+	PlannedPredecessor tfbase.PlanField[int] = "predecessor"
 	// PrivateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PrivateSuccessor tfbase.PrivateKey[int] = "successor"

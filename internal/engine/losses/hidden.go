@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateHidden passes the warning about what the new guest lacks from the second plan of a replacement to the destroy
+// plannedHidden passes the warning about what the new guest lacks from the second plan of a replacement to the destroy
 // of the old guest. The CLI hides that plan's warnings, and under -target no later resource shows them.
-const privateHidden tfbase.PrivateKey[warning] = "hidden_loss"
+const plannedHidden tfbase.PlanField[warning] = "hidden_loss"
 
 type warning struct {
 	Summary string `json:"summary"`
@@ -22,16 +22,15 @@ type warning struct {
 func SaveHidden(ctx context.Context, private tfbase.PrivateWriter, warnings diag.Diagnostics, diags *diag.Diagnostics) {
 	for _, each := range warnings {
 		if strings.HasPrefix(each.Summary(), mayLose) {
-			privateHidden.Set(ctx, private, warning{each.Summary(), each.Detail()}, diags)
+			plannedHidden.Set(ctx, private, warning{each.Summary(), each.Detail()}, diags)
 		}
 	}
 }
 
-// TakeHidden returns what [SaveHidden] has saved, and removes it, so that a failed destroy does not leave it in the state.
-func TakeHidden(ctx context.Context, from tfbase.PrivateReader, to tfbase.PrivateWriter, diags *diag.Diagnostics) (warnings diag.Diagnostics) {
-	if hidden, isSaved := privateHidden.Lookup(ctx, from, diags); isSaved {
+// Hidden returns what [SaveHidden] has saved.
+func Hidden(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) (warnings diag.Diagnostics) {
+	if hidden, isSaved := plannedHidden.Lookup(ctx, from, diags); isSaved {
 		warnings.AddWarning(hidden.Summary, hidden.Detail)
-		privateHidden.Drop(ctx, to, diags)
 	}
 	return warnings
 }

@@ -37,10 +37,10 @@ type Deletion struct {
 	Remedy string
 }
 
-// privateAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
+// plannedAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
 // receives the old state, in which the attribute may still be false. It is also set for
 // [Deletion.AllowedInDestroy].
-const privateAllowed tfbase.PrivateKey[bool] = "deletion_allowed"
+const plannedAllowed tfbase.PlanField[bool] = "deletion_allowed"
 
 // IsInDestroy reports whether the plan is that of `terraform destroy`. It needs [Deletion.AllowedInDestroy].
 func (c *Change) IsInDestroy() bool { return c.waived }
@@ -52,7 +52,7 @@ func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase
 		return
 	}
 	c.waived = !run.Managed.Has(r.Data.Facts, r.Kind.describe(c.State))
-	privateAllowed.SetOrDrop(ctx, private, c.waived, c.Diags)
+	plannedAllowed.Set(ctx, private, c.waived, c.Diags)
 }
 
 // hasChecks reports whether there is anything to check.
@@ -95,7 +95,7 @@ const createFirst = "Add this to the resource if it is missing, so that dependen
 // not.
 func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateReader) bool {
 	k.recheckUsers(ctx, c, private)
-	allowed := privateAllowed.Get(ctx, private, c.Diags)
+	allowed := plannedAllowed.Get(ctx, private, c.Diags)
 	if k.Deletion.Refuse != nil && !allowed && !k.Deletion.allows(c.State) {
 		k.Deletion.Refuse(ctx, c)
 	}

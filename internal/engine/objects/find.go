@@ -65,19 +65,17 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	return found, there, nil
 }
 
-// warnOfNamesake warns if another object has the name of one that is gone, and reports whether it has.
-func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state settings.Document, diags *diag.Diagnostics) bool {
+// warnOfNamesake warns if another object has the name of one that is gone.
+func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state settings.Document, diags *diag.Diagnostics) {
 	if k.IsSame == nil {
-		return false
+		return
 	}
 	all, _ := k.Calls.Read(ctx, client, k.names(state), true) // The plan of the creation reports an error.
-	_, taken := k.findIn(all, k.names(state))
-	if taken {
+	if _, taken := k.findIn(all, k.names(state)); taken {
 		diags.AddWarning("The "+k.shortNoun()+" of a resource is gone, and another has its name",
 			"The "+k.describe(state)+" is not the one in the state, and is left alone. To manage it, remove the old one from the state with "+
 				"`terraform apply -refresh-only`, and then import it.")
 	}
-	return taken
 }
 
 // findIn returns the object with the given identifying keys.

@@ -25,13 +25,8 @@ type Gradual struct {
 // the number has arrived. The next refresh reads it.
 const privateProgress tfbase.PrivateKey[int] = "progress"
 
-type privateState interface {
-	tfbase.PrivateReader
-	tfbase.PrivateWriter
-}
-
 // saveProgress records after an update where the gradual number is, unless it has arrived.
-func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private privateState, state, applied settings.Document, diags *diag.Diagnostics) {
+func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private tfbase.PrivateWriter, state, applied settings.Document, diags *diag.Diagnostics) {
 	if k.Gradual == nil || !k.Gradual.IsSent(state, applied) {
 		return
 	}
@@ -49,7 +44,7 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 
 // withoutProgress returns the object with the state's gradual number, if the actual one is between that
 // and the last step that was seen. It records the new step.
-func (k *Kind) withoutProgress(ctx context.Context, private privateState, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) proxmox.Object {
+func (k *Kind) withoutProgress(ctx context.Context, private tfbase.PrivateWriter, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) proxmox.Object {
 	if k.Gradual == nil {
 		return found
 	}

@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateUsers passes the users and losses that the plan of a destroy or replacement found to its Delete.
-const privateUsers tfbase.PrivateKey[shownUsers] = "users"
+// plannedUsers passes the users and losses that the plan of a destroy or replacement found to its Delete.
+const plannedUsers tfbase.PlanField[shownUsers] = "users"
 
 // shownUsers is what [Deletion.Users] has found.
 type shownUsers struct {
@@ -42,7 +42,7 @@ func (k *Kind) warnOfLosses(ctx context.Context, c *Change) {
 
 // repeatLosses adds those warnings to the apply. With -replace, the CLI has discarded the plan's.
 func (k *Kind) repeatLosses(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown := privateUsers.Get(ctx, private, c.Diags)
+	shown := plannedUsers.Get(ctx, private, c.Diags)
 	if shown.Of == k.id(c.State) && !c.Diags.HasError() {
 		for _, each := range shown.Warnings {
 			c.Diags.AddWarning(each.Summary, each.Detail)
@@ -56,18 +56,15 @@ func (c *Change) IsRecreated() bool { return c.users.Recreated }
 // recordUsers passes the users to the apply. The second plan of a replacement, which has no state,
 // keeps those of the first.
 func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) {
-	switch {
-	case c.users != nil:
-		privateUsers.Set(ctx, private, *c.users, c.Diags)
-	case c.State.Exists():
-		privateUsers.Drop(ctx, private, c.Diags)
+	if c.users != nil {
+		plannedUsers.Set(ctx, private, *c.users, c.Diags)
 	}
 }
 
 // recheckUsers adds an error if a deletion would strand a user, or affect one that its plan did not find. The deletion of a
 // tainted object gets nothing from its plan, and is part of a replacement.
 func (k *Kind) recheckUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown, checked := privateUsers.Lookup(ctx, private, c.Diags)
+	shown, checked := plannedUsers.Lookup(ctx, private, c.Diags)
 	if !checked || shown.Of != k.id(c.State) {
 		return
 	}

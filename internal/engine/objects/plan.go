@@ -16,9 +16,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// privateObjectID passes the id of the resource's object from the first plan of a forced replacement to
+// plannedObjectID passes the id of the resource's object from the first plan of a forced replacement to
 // the second, which recognizes the object by it.
-const privateObjectID tfbase.PrivateKey[string] = "held"
+const plannedObjectID tfbase.PlanField[string] = "held"
 
 // decision is what a plan passes to its apply.
 type decision struct {
@@ -68,13 +68,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		}
 	}
 	tfbase.RecordDecision(ctx, resp.Private, decision{Configured: settings.ShapeOf(config), Kept: r.Kind.Settings.KeptPaths(config)}, change.Diags)
-	prior := privateObjectID.Get(ctx, req.Private, &resp.Diagnostics)
+	prior := plannedObjectID.Get(ctx, req.Private, &resp.Diagnostics)
 	if change.State.Exists() {
 		prior = r.Kind.id(change.State)
-		privateObjectID.Set(ctx, resp.Private, prior, &resp.Diagnostics)
+		plannedObjectID.Set(ctx, resp.Private, prior, &resp.Diagnostics)
 	}
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
-		privateAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
+		plannedAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
 	r.warnOfSecondResource(&change)
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {

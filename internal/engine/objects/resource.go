@@ -61,7 +61,7 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
-	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
+	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -93,7 +93,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
-	loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics).save(ctx, resp.Private, &resp.Diagnostics)
+	privateForeign.SetOrDrop(ctx, resp.Private, loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics), &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
 	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
@@ -146,9 +146,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
 			"Grant the token the privileges to manage "+r.Kind.describe(state)+" again, without which Proxmox VE does not list it. The last known state is kept.")
 	case !there:
-		if r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics) {
-			privateObjectID.Drop(ctx, resp.Private, &resp.Diagnostics) // The next plan is no replacement of it.
-		}
+		r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics)
 		resp.State.RemoveResource(ctx)
 	default:
 		r.recordShownSecrets(state, found)
@@ -180,7 +178,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
 	state := settings.Load(ctx, req.State, &resp.Diagnostics)
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
-	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
+	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	client := r.Client(&resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return

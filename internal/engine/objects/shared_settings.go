@@ -39,14 +39,6 @@ type foreignValues map[string]foreignValue
 // changed. Later plans and refreshes read it, for warnings only.
 const privateForeign tfbase.PrivateKey[foreignValues] = "foreign_values"
 
-func (f foreignValues) save(ctx context.Context, private privateState, diags *diag.Diagnostics) {
-	if len(f) == 0 {
-		privateForeign.Drop(ctx, private, diags)
-		return
-	}
-	privateForeign.Set(ctx, private, f, diags)
-}
-
 func loadForeignValues(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) foreignValues {
 	all := foreignValues{}
 	maps.Copy(all, privateForeign.Get(ctx, private, diags))
@@ -79,7 +71,7 @@ func (k *Kind) settingName(d settings.Document, at path.Path) string {
 
 // noteForeignChanges records what a refresh has found changed. It warns of a value that has come back
 // after an apply, because a single change is ordinary drift.
-func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private privateState, diags *diag.Diagnostics) {
+func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if k.Sections == nil {
 		return
 	}
@@ -97,7 +89,7 @@ func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, be
 		}
 		foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: last.IsShared || hasReturned}
 	})
-	foreign.save(ctx, private, diags)
+	privateForeign.SetOrDrop(ctx, private, foreign, diags)
 	if len(contested) > 0 {
 		diags.AddWarning("Somebody else keeps changing a setting of this resource",
 			fmt.Sprintf("In the %s, the value of %s that an apply had replaced is back. If another Terraform state sets it too, each apply undoes the other. Set it in one place only.",
@@ -132,7 +124,7 @@ func (r *Resource) warnOfSecondResource(c *Change) {
 }
 
 // warnOfSharedSettings warns of what a change does to settings that somebody else has set.
-func (k *Kind) warnOfSharedSettings(ctx context.Context, c *Change, private privateState, isReplacement bool) {
+func (k *Kind) warnOfSharedSettings(ctx context.Context, c *Change, private tfbase.PrivateWriter, isReplacement bool) {
 	if k.Sections == nil || c.Client == nil || c.Diags.HasError() {
 		return
 	}
@@ -141,7 +133,7 @@ func (k *Kind) warnOfSharedSettings(ctx context.Context, c *Change, private priv
 	if c.Plan.Exists() && k.id(c.Plan) != "" {
 		k.warnOfTakeovers(ctx, c, foreign, isReplacement)
 	}
-	foreign.save(ctx, private, c.Diags)
+	privateForeign.SetOrDrop(ctx, private, foreign, c.Diags)
 }
 
 // warnOfResets names the settings of others that a destroy, or their removal from the configuration, resets.

@@ -16,9 +16,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// privateNoHolder is set by the plan of a destroy that has found no holder. The state cannot tell: without
+// plannedNoHolder is set by the plan of a destroy that has found no holder. The state cannot tell: without
 // a refresh, it knows nothing of a killed reinstall.
-const privateNoHolder tfbase.PrivateKey[bool] = "no_holder"
+const plannedNoHolder tfbase.PlanField[bool] = "no_holder"
 
 // planDelete looks for a holder in the lists that the plan shares, which each destroy would read again. It
 // names the volumes that are deleted with one.
@@ -29,7 +29,7 @@ func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanReques
 	state := settings.Load(ctx, req.State, diags)
 	guest := ctmodel.Kind.GuestOf(ctx, state, req.Private, diags)
 	if named, err := ctreinstall.MayHaveHolder(ctx, r.Data.Client, guest); err == nil && !named {
-		privateNoHolder.Set(ctx, resp.Private, true, diags)
+		plannedNoHolder.Set(ctx, resp.Private, true, diags)
 		if state.Provisioned() {
 			return
 		}
@@ -52,9 +52,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	mayHaveHolder := !d.State.Provisioned()
-	if privateNoHolder.Get(ctx, req.Private, d.Diags) {
-		privateNoHolder.Drop(ctx, resp.Private, d.Diags)
-	} else if !mayHaveHolder {
+	if !mayHaveHolder && !plannedNoHolder.Get(ctx, req.Private, d.Diags) {
 		named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest)
 		mayHaveHolder = named || err != nil
 	}

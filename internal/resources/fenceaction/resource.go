@@ -27,9 +27,9 @@ var (
 	_ resource.ResourceWithValidateConfig = (*Resource)(nil)
 )
 
-// privateResumed passes the target whose fence a replacement resumes from its plan to the deletion of the
+// plannedResumed passes the target whose fence a replacement resumes from its plan to the deletion of the
 // replaced fence. A fence of another target is deleted as usual.
-const privateResumed tfbase.PrivateKey[string] = "resumed"
+const plannedResumed tfbase.PlanField[string] = "resumed"
 
 // Resource is proxmox_fence_action.
 type Resource struct{ tfbase.ResourceBase }
@@ -135,7 +135,7 @@ func formatBefore(before fencing.Before) string {
 // state to the replacement.
 func (r *Resource) planResumption(ctx context.Context, plan model, resp *resource.ModifyPlanResponse) {
 	if target := plan.target(); r.Data != nil && !r.Data.Fences().Recorded(target).IsEmpty() {
-		privateResumed.Set(ctx, resp.Private, target, &resp.Diagnostics)
+		plannedResumed.Set(ctx, resp.Private, target, &resp.Diagnostics)
 	}
 }
 
@@ -266,7 +266,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	before := readBefore(ctx, state.Before, &resp.Diagnostics)
-	if privateResumed.Get(ctx, req.Private, &resp.Diagnostics) == state.target() {
+	if plannedResumed.Get(ctx, req.Private, &resp.Diagnostics) == state.target() {
 		r.Data.Fences().Record(state.target(), before)
 		resp.Diagnostics.AddWarning("The new fence takes over from the one that it replaces",
 			"The old fence is not undone. Undoing the new fence will also restore what the old fence stopped ("+formatBefore(before)+

@@ -85,7 +85,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
-	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
+	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return

@@ -18,11 +18,11 @@ const (
 	// privateRewound is set for the plan and the update by a refresh that finds an earlier system, as after a
 	// restore. The next reinstall then gives another system the count of the one in which the command ran.
 	privateRewound tfbase.PrivateKey[bool] = "rewound"
-	// privateUntainted is set by a plan that has the prior state. The delete of a -replace gets it,
+	// plannedUntainted is set by a plan that has the prior state. The delete of a -replace gets it,
 	// and that of a tainted resource does not.
-	privateUntainted tfbase.PrivateKey[bool] = "untainted"
-	// privateDestroyed is set by the plan of a delete that no create follows.
-	privateDestroyed tfbase.PrivateKey[bool] = "destroyed"
+	plannedUntainted tfbase.PlanField[bool] = "untainted"
+	// plannedDestroyed is set by the plan of a delete that no create follows.
+	plannedDestroyed tfbase.PlanField[bool] = "destroyed"
 )
 
 // ModifyPlan decides whether the command may run, and then checks the guest and the privileges. A
@@ -31,7 +31,7 @@ const (
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if req.Plan.Raw.IsNull() {
-		privateDestroyed.Set(ctx, resp.Private, true, diags)
+		plannedDestroyed.Set(ctx, resp.Private, true, diags)
 		return
 	}
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -91,7 +91,7 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 		if r.Ready() {
 			r.forgetUnknown(state.lastRun())
 		}
-		privateUntainted.Set(ctx, resp.Private, true, diags)
+		plannedUntainted.Set(ctx, resp.Private, true, diags)
 	}
 	if outdated || rewound || state.failed() || !plan.asksTheSame(state) {
 		return

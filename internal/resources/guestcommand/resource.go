@@ -162,15 +162,14 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx = context.WithoutCancel(ctx)
 	privateOutdated.Drop(ctx, resp.Private, diags)
 	privateRewound.Drop(ctx, resp.Private, diags)
-	privateUntainted.Drop(ctx, resp.Private, diags)
 	diags.Append(resp.State.Set(ctx, &plan)...)
 }
 
 // Delete runs nothing. It keeps a tainted command with an unknown result from being repeated.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
-	untainted := privateUntainted.Get(ctx, req.Private, &resp.Diagnostics)
-	destroyed := privateDestroyed.Get(ctx, req.Private, &resp.Diagnostics)
+	untainted := plannedUntainted.Get(ctx, req.Private, &resp.Diagnostics)
+	destroyed := plannedDestroyed.Get(ctx, req.Private, &resp.Diagnostics)
 	if !r.Ready() || !state.isUnknown() {
 		return
 	}

@@ -53,9 +53,9 @@ const defaultMaxSizeGiB = 64
 
 // Keys of private state.
 const (
-	// privateCurrentVolume passes the resource's current volume from the first plan of a replacement to the
+	// plannedCurrentVolume passes the resource's current volume from the first plan of a replacement to the
 	// second. That one plans a new resource, which may have the same file name.
-	privateCurrentVolume tfbase.PrivateKey[string] = "held"
+	plannedCurrentVolume tfbase.PlanField[string] = "held"
 	// privateLocal describes, for the plan, the local file that the volume was uploaded from or compared with.
 	// The apply writes it, and so does the refresh after a move.
 	privateLocal tfbase.PrivateKey[localFile] = "local"

@@ -32,7 +32,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
 	d.config, d.plan = tfbase.Get[model](ctx, req.Config, d.diags), tfbase.Get[model](ctx, req.Plan, d.diags)
 	if d.creates {
-		d.replacedVolume = privateCurrentVolume.Get(ctx, req.Private, &resp.Diagnostics)
+		d.replacedVolume = plannedCurrentVolume.Get(ctx, req.Private, &resp.Diagnostics)
 	} else {
 		d.state = tfbase.Get[model](ctx, req.State, d.diags)
 		d.local = privateLocal.Get(ctx, req.Private, &resp.Diagnostics)
@@ -41,7 +41,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		if tfbase.PrivateMoved.Get(ctx, req.Private, &resp.Diagnostics) {
 			d.forgetSource()
 		}
-		privateCurrentVolume.Set(ctx, resp.Private, d.state.VolumeID.ValueString(), &resp.Diagnostics)
+		plannedCurrentVolume.Set(ctx, resp.Private, d.state.VolumeID.ValueString(), &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {
 		return

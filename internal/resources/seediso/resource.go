@@ -28,7 +28,7 @@ func New() *Resource {
 // Create uploads the image.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
-	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
+	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client == nil {
 		return
@@ -116,7 +116,7 @@ func (r *Resource) drifted(ctx context.Context, state model, size int64, resp *r
 // deletes images left by earlier updates.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
-	decided := tfbase.TakeDecision[decision](ctx, resp.Private, &resp.Diagnostics)
+	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	plan := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
 	outdated := privateOutdated.Get(ctx, req.Private, &resp.Diagnostics)
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)

@@ -16,9 +16,8 @@ import (
 // checkHeldSurvive reports whether the VM can be destroyed without losing the data of a
 // proxmox_volume, and whether its replacement, if any, can attach its volumes.
 func checkHeldSurvive(ctx context.Context, d *guestapply.Deletion, private guests.PrivateState) bool {
-	attaches := vmmodel.PrivateAttaches.Get(ctx, private, d.Diags)
-	vmmodel.PrivateAttaches.Drop(ctx, private, d.Diags) // After an error, the CLI saves the private state.
-	held := vmmodel.HeldSlots(d.State, false)           // The plan has checked what the state shows as moved.
+	attaches := vmmodel.PlannedAttaches.Get(ctx, private, d.Diags)
+	held := vmmodel.HeldSlots(d.State, false) // The plan has checked what the state shows as moved.
 	if len(held)+len(attaches) == 0 {
 		return true
 	}

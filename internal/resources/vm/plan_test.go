@@ -339,7 +339,7 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 			if announced != test.want {
 				t.Errorf("the plan announces a restart: %t, want %t", announced, test.want)
 			}
-			if tfbase.PrivateKey[guests.Decision]("decision").Get(t.Context(), d.req.Private, &diag.Diagnostics{}).Restarts != test.want {
+			if tfbase.PlanField[guests.Decision]("decision").Get(t.Context(), d.req.Private, &diag.Diagnostics{}).Restarts != test.want {
 				t.Errorf("the update would restart the VM: %t, want %t", !test.want, test.want)
 			}
 		})

@@ -25,12 +25,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// privatePlanned passes the volume's ID from the first plan of a replacement to the second, which has no
+// plannedPredecessor passes the volume's ID from the first plan of a replacement to the second, which has no
 // state but the first plan's private state.
-const privatePlanned tfbase.PrivateKey[string] = "planned"
+const plannedPredecessor tfbase.PlanField[string] = "predecessor"
 
-// privateMissing is set by the plan that replaces a missing volume, for the delete.
-const privateMissing tfbase.PrivateKey[bool] = "missing"
+// plannedMissing is set by the plan that replaces a missing volume, for the delete.
+const plannedMissing tfbase.PlanField[bool] = "missing"
 
 // ModifyPlan plans the computed attributes, and rejects changes that would fail or endanger data. A
 // plan without changes makes no API call.
@@ -102,7 +102,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	if !r.Ready() || !r.Data.RequireSetup(ctx, diags) || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
-	old := privatePlanned.Get(ctx, req.Private, diags)
+	old := plannedPredecessor.Get(ctx, req.Private, diags)
 	r.claimName(&plan, run.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
@@ -239,7 +239,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if len(resp.RequiresReplace) == 0 {
 		keepOutgrown(ctx, req.Private, &plan, state, diags)
 	}
-	privatePlanned.Set(ctx, resp.Private, state.VolumeID.ValueString(), diags)
+	plannedPredecessor.Set(ctx, resp.Private, state.VolumeID.ValueString(), diags)
 	if !r.Ready() {
 		return plan
 	}
@@ -323,7 +323,7 @@ func (r *Resource) planInPlace(ctx context.Context, plan, state *model, ref refe
 	case actual.Missing:
 		plan.VolumeID = types.StringUnknown()
 		resp.RequiresReplace.Append(path.Root("volume_id"))
-		privateMissing.Set(ctx, resp.Private, true, diags)
+		plannedMissing.Set(ctx, resp.Private, true, diags)
 	case err != nil && !plan.SizeGiB.Equal(state.SizeGiB):
 		explain.AddAttributeError(diags, path.Root("size_gib"), "read the size of "+state.String(), err)
 	default:

@@ -246,8 +246,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
-	wasMissing := privateMissing.Get(ctx, req.Private, diags)
-	privateMissing.Drop(ctx, resp.Private, diags) // After an error, the CLI saves the private state.
+	wasMissing := plannedMissing.Get(ctx, req.Private, diags)
 	v, err := locate(ctx, client, &state, ref)
 	if errors.Is(err, errNoHolder) && !isUnusedLeftover(ctx, client, &state, ref.holder) {
 		v, err = r.locateWithHolder(ctx, &state, ref, ref.holder.Node)

@@ -46,7 +46,7 @@ type recreationNotes struct {
 	cluster  string
 	endpoint rawvalue.Value
 	// saved has the destroys of the saved plan that the command applies.
-	saved privateKeys
+	saved handover.PrivateKeys
 }
 
 type notesKey struct{}
@@ -77,7 +77,7 @@ func (n *recreationNotes) put(thing claim.Thing, content []byte, resp *tfprotov6
 	case n.appliesOwnPlan():
 		_ = n.store.Put(notes.Recreated, n.noteOf(thing), content) // Without it, the create only waits.
 	case n.command.OnlyPlans:
-		resp.PlannedPrivate = edited(resp.PlannedPrivate, func(keys privateKeys) { keys[savedKey(n.fact(thing))] = content })
+		resp.PlannedPrivate = handover.EditPrivate(resp.PlannedPrivate, func(keys handover.PrivateKeys) { keys[savedKey(n.fact(thing))] = content })
 	}
 }
 

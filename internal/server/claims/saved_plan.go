@@ -10,6 +10,8 @@ import (
 	"maps"
 	"regexp"
 	"strings"
+
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // The CLI saves each change's private state in the plan file, but gives an apply only that of the change that it is
@@ -27,44 +29,25 @@ func savedKey(fact string) string {
 	return fmt.Sprintf("%s%x", savedPrefix, sha256.Sum256([]byte(fact)))
 }
 
-// privateKeys is private state as the Plugin Framework encodes it.
-type privateKeys map[string][]byte
-
-// edited returns a private state after an edit. One that cannot be decoded stays as it is.
-func edited(private []byte, edit func(privateKeys)) []byte {
-	var keys privateKeys
-	if len(private) > 0 && json.Unmarshal(private, &keys) != nil {
-		return private
-	}
-	if keys == nil {
-		keys = privateKeys{}
-	}
-	if edit(keys); len(keys) == 0 {
-		return nil
-	}
-	encoded, _ := json.Marshal(keys) // Strings and bytes cannot fail.
-	return encoded
-}
-
 // withoutSaved returns a private state without a destroy. In the state, that would get into plans that lack it.
 func withoutSaved(private []byte) []byte {
 	if !bytes.Contains(private, []byte(savedPrefix)) {
 		return private
 	}
-	return edited(private, func(keys privateKeys) {
+	return handover.EditPrivate(private, func(keys handover.PrivateKeys) {
 		maps.DeleteFunc(keys, func(key string, _ []byte) bool { return strings.HasPrefix(key, savedPrefix) })
 	})
 }
 
 // readSaved returns the destroys in a plan file, by [savedKey].
-func readSaved(file string) privateKeys {
+func readSaved(file string) handover.PrivateKeys {
 	archive, err := zip.OpenReader(file)
 	if err != nil {
 		return nil
 	}
 	defer archive.Close()
 	changes, _ := fs.ReadFile(archive, "tfplan") // Without it, a create only waits.
-	var saved privateKeys
+	var saved handover.PrivateKeys
 	if json.Unmarshal(fmt.Appendf(nil, "{%s}", bytes.Join(savedEntry.FindAll(changes, -1), []byte(","))), &saved) != nil {
 		return nil
 	}

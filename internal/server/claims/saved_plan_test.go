@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // keepsPrivate is a server whose apply fails, so that the CLI stores the planned private state.
@@ -21,7 +22,7 @@ func (keepsPrivate) ApplyResourceChange(_ context.Context, req *tfprotov6.ApplyR
 func TestSavedDestroyDoesNotGetIntoTheState(t *testing.T) {
 	t.Parallel()
 	for _, own := range []string{"", `{"own":"e30="}`} {
-		planned := edited([]byte(own), func(keys privateKeys) { keys[savedKey("token")] = []byte("{}") })
+		planned := handover.EditPrivate([]byte(own), func(keys handover.PrivateKeys) { keys[savedKey("token")] = []byte("{}") })
 		if !savedEntry.Match(planned) {
 			t.Fatalf("%s has no destroy", planned)
 		}

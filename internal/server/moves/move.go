@@ -40,18 +40,6 @@ func (m move) private() ([]byte, error) {
 	return json.Marshal(map[string][]byte{string(privateMove): encoded})
 }
 
-// markMoved adds tfbase.PrivateMoved to a private state.
-func markMoved(private []byte) ([]byte, error) {
-	keys := map[string][]byte{}
-	if len(private) > 0 {
-		if err := json.Unmarshal(private, &keys); err != nil {
-			return nil, err
-		}
-	}
-	keys[string(tfbase.PrivateMoved)] = []byte("true")
-	return json.Marshal(keys)
-}
-
 func pendingMove(private []byte) (move, bool) {
 	if !bytes.Contains(private, []byte(privateMove)) {
 		return move{}, false

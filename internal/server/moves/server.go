@@ -22,6 +22,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 type server struct {
@@ -192,8 +194,8 @@ func (s *server) finish(m move, stub *tfprotov6.DynamicValue, read *tfprotov6.Re
 		return err
 	}
 	read.NewState = &completed
-	read.Private, err = markMoved(read.Private)
-	return err
+	read.Private = handover.EditPrivate(read.Private, func(keys handover.PrivateKeys) { keys[string(tfbase.PrivateMoved)] = []byte("true") })
+	return nil
 }
 
 // PlanResourceChange fails for a resource that was moved but not yet refreshed.

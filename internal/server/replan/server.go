@@ -11,12 +11,15 @@ package replan
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -56,10 +59,14 @@ func IsSecond(req *tfprotov6.PlanResourceChangeRequest) bool {
 	return rawvalue.Of(req.PriorState).IsNull() && (len(req.PriorPrivate) > 0 || req.PriorIdentity != nil)
 }
 
-// ReadResource counts a refresh.
+// ReadResource counts a refresh, and removes what the plans of an earlier release have left in the state.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	s.refreshes.Add(1)
-	return s.Server.ReadResource(ctx, req)
+	resp, err := s.Server.ReadResource(ctx, req)
+	if err == nil {
+		resp.Private = withoutPlan(resp.Private)
+	}
+	return resp, err
 }
 
 // ImportResourceState discounts the read that follows an import even with -refresh=false.
@@ -92,7 +99,23 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	return resp, nil
 }
 
-// ApplyResourceChange passes the plan's private state to the resource.
+// ApplyResourceChange passes the plan's private state to the resource, and keeps [tfbase.PrivatePlan] out of the state.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
-	return s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
+	resp, err := s.Server.ApplyResourceChange(handover.WithPlannedPrivate(ctx, req.PlannedPrivate), req)
+	if err == nil {
+		resp.Private = withoutPlan(resp.Private)
+	}
+	return resp, err
+}
+
+// planKeys are [tfbase.PrivatePlan], and the keys that its fields have in released states. No other key may have such a name.
+var planKeys = []string{
+	string(tfbase.PrivatePlan), "attaches", "backup", "decision", "deletion_allowed", "destroyed", "has_system", "held", "hidden_loss",
+	"missing", "no_holder", "planned", "resumed", "untainted", "users", "uses_checked",
+}
+
+func withoutPlan(private []byte) []byte {
+	return handover.EditPrivate(private, func(keys handover.PrivateKeys) {
+		maps.DeleteFunc(keys, func(key string, _ []byte) bool { return slices.Contains(planKeys, key) })
+	})
 }

@@ -61,7 +61,7 @@ func TestVolumeThatAnotherGuestUsesIsKept(t *testing.T) {
 					c.Restart(t)
 					r.Save(t, steps[i]).Planning.Errors().WantContains(t, volid+" is in use by VM 700")
 					c.Restart(t)
-					saved.SetPrivate(t, "uses_checked", time.Now().Add(-time.Hour).Unix())
+					saved.SetPlanField(t, "uses_checked", time.Now().Add(-time.Hour).Unix())
 					saved.Apply(t).Errors().WantContains(t, volid+" is in use by VM 700")
 				}
 				giveBack()

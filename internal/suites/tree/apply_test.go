@@ -40,7 +40,7 @@ func TestApplyReadsOnlyWriteOnlyValues(t *testing.T) {
 					return types.ExprString(node.Fun) != "tfbase.WriteOnlyOf" && types.ExprString(node.Fun) != "r.Kind.WrittenPaths"
 				case *ast.SelectorExpr:
 					if types.ExprString(node) == applyRequest(function)+".Config" {
-						t.Errorf("%s reads the configuration: use the plan, tfbase.TakeDecision and tfbase.WriteOnlyOf", positions.Position(node.Pos()))
+						t.Errorf("%s reads the configuration: use the plan, tfbase.DecisionOf and tfbase.WriteOnlyOf", positions.Position(node.Pos()))
 					}
 				}
 				return true

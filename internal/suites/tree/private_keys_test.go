@@ -5,20 +5,26 @@ import (
 	"go/token"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/checkout"
 )
 
 // TestPrivateKeysAreDistinct checks that no two keys in one resource's private state have the same string.
 func TestPrivateKeysAreDistinct(t *testing.T) {
 	t.Parallel()
 
-	declaredIn := map[string][]string{}
+	declaredIn, replan := map[string][]string{}, string(checkout.Read(t, "internal/server/replan/server.go"))
 	for _, file := range pluginFiles(t) {
 		for _, spec := range privateKeysOf(parseGo(t, file)) {
 			key, isLiteral := stringLiteral(spec.Values[0])
 			if !isLiteral || len(spec.Names) > 1 {
 				t.Errorf("%s: declare %s on its own, with a string literal", file, spec.Names[0])
+			}
+			if nameOf(spec.Type.(*ast.IndexExpr).X) == "PrivateKey" && strings.Contains(replan, strconv.Quote(key)) {
+				t.Errorf("%s: package replan removes the key %q from every state: choose another name", file, key)
 			}
 			for _, other := range declaredIn[key] {
 				if sharePrivateState(file, other) {
@@ -37,7 +43,7 @@ func TestPrivateStateIsAccessedByDeclaredKeys(t *testing.T) {
 	t.Parallel()
 
 	// The first file implements the keys, and the second gives the decision each resource's own type.
-	exempt := []string{"internal/tfbase/private.go", "internal/tfbase/decision.go"}
+	exempt := []string{"internal/tfbase/private.go", "internal/tfbase/plan_value.go"}
 	for _, file := range pluginFiles(t) {
 		if slices.Contains(exempt, file) {
 			continue
@@ -62,7 +68,7 @@ func TestPrivateStateIsAccessedByDeclaredKeys(t *testing.T) {
 	}
 }
 
-// privateKeysOf returns a file's constants of type tfbase.PrivateKey.
+// privateKeysOf returns a file's constants of type tfbase.PrivateKey or tfbase.PlanField.
 func privateKeysOf(file *ast.File) (keys []*ast.ValueSpec) {
 	for _, each := range file.Decls {
 		declaration, ok := each.(*ast.GenDecl)
@@ -80,7 +86,7 @@ func privateKeysOf(file *ast.File) (keys []*ast.ValueSpec) {
 
 func isPrivateKeyType(expr ast.Expr) bool {
 	generic, ok := expr.(*ast.IndexExpr)
-	return ok && nameOf(generic.X) == "PrivateKey"
+	return ok && slices.Contains([]string{"PrivateKey", "PlanField"}, nameOf(generic.X))
 }
 
 // sharePrivateState reports whether the keys of two files can be in the same resource's private state.

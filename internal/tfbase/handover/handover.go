@@ -34,11 +34,30 @@ func PlannedPrivate(ctx context.Context) Private {
 
 // GetKey returns the value of a key, or nil.
 func (p Private) GetKey(_ context.Context, key string) ([]byte, diag.Diagnostics) {
-	var keys map[string][]byte
+	var keys PrivateKeys
 	if err := json.Unmarshal(p, &keys); len(p) > 0 && err != nil {
 		return nil, diag.Diagnostics{diag.NewErrorDiagnostic("Unreadable private state", err.Error())}
 	}
 	return keys[key], nil
+}
+
+// PrivateKeys is private state as the Plugin Framework encodes it.
+type PrivateKeys map[string][]byte
+
+// EditPrivate returns a private state after an edit. One that cannot be decoded stays as it is.
+func EditPrivate(private []byte, edit func(PrivateKeys)) []byte {
+	var keys PrivateKeys
+	if len(private) > 0 && json.Unmarshal(private, &keys) != nil {
+		return private
+	}
+	if keys == nil {
+		keys = PrivateKeys{}
+	}
+	if edit(keys); len(keys) == 0 {
+		return nil
+	}
+	encoded, _ := json.Marshal(keys) // Strings and bytes cannot fail.
+	return encoded
 }
 
 // Plan is what the server and a resource tell each other during one plan. Attributes are named at

@@ -44,9 +44,9 @@ func FreeingAdvice(inUse *volumes.VolumeInUseError) string {
 	return "A rollback to such a snapshot would erase what this VM writes: delete the snapshot in a separate apply first"
 }
 
-// PrivateAttaches passes the volumes that a new VM attaches from its plan to the deletion of the VM that
+// PlannedAttaches passes the volumes that a new VM attaches from its plan to the deletion of the VM that
 // it replaces.
-const PrivateAttaches tfbase.PrivateKey[[]string] = "attaches"
+const PlannedAttaches tfbase.PlanField[[]string] = "attaches"
 
 // HeldSlots returns the sorted slots that a state has a proxmox_volume in, or had before it was moved.
 // With report_inherited_values every disk reports its volume, so unless the volume is another

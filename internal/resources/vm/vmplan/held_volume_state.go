@@ -94,10 +94,10 @@ func rejectMovedHeld(state settings.Document, defaults tfbase.Defaults, diags *d
 	explain.AddError(diags, "destroy "+vmmodel.Kind.Describe(state), vmmodel.CheckMovedHeld(state, held, func(slot string) string { return settings.TextOf(devices[slot]) }))
 }
 
-// recordAttaches records the volumes of a planned new VM, see [vmmodel.PrivateAttaches].
+// recordAttaches records the volumes of a planned new VM, see [vmmodel.PlannedAttaches].
 func (d *vmDraft) recordAttaches(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	volumes := slices.DeleteFunc(slices.Sorted(maps.Values(vmmodel.HeldVolumes(d.Config))), func(volid string) bool { return volid == "" })
 	if d.Creates() && len(volumes) > 0 {
-		vmmodel.PrivateAttaches.Set(ctx, resp.Private, volumes, d.Diags)
+		vmmodel.PlannedAttaches.Set(ctx, resp.Private, volumes, d.Diags)
 	}
 }

@@ -57,17 +57,17 @@ func (v *vmFacts) checkNew(ctx context.Context, c *guestplan.Change, f *guestpla
 	v.checkSystem(c, f)
 }
 
-// privateHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
+// plannedHasSystem signals to the second plan of a replacement that the VM was cloned, restored or
 // imported.
-const privateHasSystem tfbase.PrivateKey[bool] = "has_system"
+const plannedHasSystem tfbase.PlanField[bool] = "has_system"
 
 // trackSystem determines whether a new VM replaces one whose operating system came from a template
 // or a backup.
 func (d *vmDraft) trackSystem(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.Creates() {
-		d.replacesSystem = privateHasSystem.Get(ctx, req.Private, d.Diags)
+		d.replacesSystem = plannedHasSystem.Get(ctx, req.Private, d.Diags)
 	} else if inherits(d.State) && !inherits(d.Config) {
-		privateHasSystem.Set(ctx, resp.Private, true, d.Diags)
+		plannedHasSystem.Set(ctx, resp.Private, true, d.Diags)
 	}
 }
 
