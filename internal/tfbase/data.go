@@ -49,7 +49,7 @@ type ProviderData struct {
 }
 
 // Fences tracks the fences that this run has read or performed.
-func (d *ProviderData) Fences() *FenceRun { return runfacts.Of[FenceRun](d.Facts) }
+func (d *ProviderData) Fences() *run.Fences { return runfacts.Of[run.Fences](d.Facts) }
 
 // Run has what this run does with guests and other resources.
 func (d *ProviderData) Run() *run.Run { return run.Of(d.Facts) }

@@ -1,18 +1,5 @@
 // Package tfbase provides the building blocks of all resources, data sources and actions: base
-// types, provider data, timeouts, identities, private state, and the state that the resources of
-// one run share.
-//
-// # What plans tell each other
-//
-// These files keep run facts, which package runfacts explains:
-//
-//   - replacement.go has the replaced guests, so that other resources restore what PVE deletes with
-//     them.
-//   - destroyed.go has what the run destroys, and staying.go what it keeps. Where the CLI plans
-//     something later or never sends it, such as create_before_destroy, a warning states it as its
-//     condition.
-//   - changing.go has the VMs that change, for the commands that run in them.
-//   - volume_run.go, luns.go and vmids.go have what plans will use, to find conflicts.
+// types, provider data, timeouts, identities and private state. What the plans of a run tell each other is in package run.
 //
 // # Changing how a state is stored
 //

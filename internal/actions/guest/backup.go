@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -83,7 +84,7 @@ var backup = &operation{
 			return
 		}
 		if name := stringAttr(ctx, config, "storage"); name != "" {
-			if found, _ := tfbase.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags); found.Type != "" && !found.Awaits("backup") {
+			if found, _ := clustercheck.FindStorage(ctx, client, storages, guest.Node, name, "backup", path.Root("storage"), diags); found.Type != "" && !found.Awaits("backup") {
 				checkBackup(ctx, client, config, guest, diags)
 			}
 		}

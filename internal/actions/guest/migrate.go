@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -51,7 +52,7 @@ var migrate = &operation{
 	},
 	check: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 		target := stringAttr(ctx, config, "node")
-		if target == "" || target == guest.Node || !tfbase.CheckNode(ctx, client, target, path.Root("node"), diags) {
+		if target == "" || target == guest.Node || !clustercheck.CheckNode(ctx, client, target, path.Root("node"), diags) {
 			return
 		}
 		if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -116,7 +117,7 @@ func checkRollback(ctx context.Context, client *proxmox.Client, guest proxmox.Gu
 	}
 	explain.AddError(diags, fmt.Sprintf("roll back %s to %q", guest, name), err)
 	for _, volid := range foreign {
-		tfbase.WarnUnseenUsers(ctx, client, volid, "the rollback erases what that guest wrote", diags)
+		clustercheck.WarnUnseenUsers(ctx, client, volid, "the rollback erases what that guest wrote", diags)
 	}
 	if block.Volume != "" {
 		diags.AddAttributeError(path.Root("snapshot"), fmt.Sprintf("Cannot roll back %s: %q is not its most recent snapshot", guest, name),

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -66,7 +67,7 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	case err != nil:
 		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up the pool %q", pool), err)
 	case !exists:
-		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool."))
+		f.Append(clustercheck.Missing(c.Client, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool."))
 	}
 }
 

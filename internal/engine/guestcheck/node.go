@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -29,7 +30,7 @@ func NodeOfNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	switch {
 	case c.NeedsNode():
 		f.AddAttributeError(settings.At("node"), "No node is configured", fmt.Sprintf("A %s needs a node to be created on: set node, or the provider's defaults.node.", c.Kind))
-	case c.Node != "" && !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
+	case c.Node != "" && !clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
 		f.Halt()
 		return false
 	}
@@ -42,7 +43,7 @@ func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	target := c.Plan.Node()
 	use := tfbase.Use{Capability: c.Kind.Capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", c.Kind, target)}
 	var obstacles diag.Diagnostics
-	can := tfbase.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && scoped(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
+	can := clustercheck.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && scoped(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
 	for _, obstacle := range obstacles {
 		f.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+withoutMigration(c))
 	}
@@ -113,7 +114,7 @@ func isOnOfflineNode(ctx context.Context, c *guestplan.Change) bool {
 // ExplainNode reports a failed query of the node, with the node's own problem as the cause if it
 // has one.
 func ExplainNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, err error) {
-	if tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
+	if clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
 		explain.AddAttributeError(&f.Diagnostics, settings.At("node"), "query node "+c.Node, err)
 	}
 }
@@ -137,7 +138,7 @@ func Storages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, wanted[name], &f.Diagnostics)
+		clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, wanted[name], &f.Diagnostics)
 	}
 }
 
@@ -224,7 +225,7 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		if listed {
 			rejectInactiveBridge(c, f, name, wanted[name])
 		} else if canUseBridge(ctx, c, f, name) {
-			f.Append(tfbase.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
+			f.Append(clustercheck.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+"."))
 		}
 	}
@@ -235,7 +236,7 @@ func rejectInactiveBridge(c *guestplan.Change, f *guestplan.Findings, name strin
 	if c.After().Up != predict.Yes {
 		return
 	}
-	f.Append(tfbase.Missing(c.Client, at, fmt.Sprintf("Bridge %q is not active on node %s", name, c.Node),
+	f.Append(clustercheck.Missing(c.Client, at, fmt.Sprintf("Bridge %q is not active on node %s", name, c.Node),
 		fmt.Sprintf("The %s cannot run with it. Under System > Network of the node, give the bridge Autostart and use Apply Configuration, or choose another bridge.", c.Kind)))
 }
 

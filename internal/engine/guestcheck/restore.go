@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -167,7 +168,7 @@ func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 	}
 	delete(names, "")
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		_, found := tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, settings.At(guestschema.RestoreFromName), &f.Diagnostics)
+		_, found := clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, settings.At(guestschema.RestoreFromName), &f.Diagnostics)
 		if found && !storageIsUnknown(c) {
 			require(ctx, c, f, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -139,7 +140,7 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 		return
 	}
 	if !exists {
-		f.Append(tfbase.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
+		f.Append(clustercheck.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
 		return
 	}
 	if nodes := group.Preferred(); c.Node != "" && len(nodes) > 0 && !slices.Contains(nodes, c.Node) {
@@ -173,7 +174,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)
-		if prior[target] != nil || kept[target].ID != "" || isDisabledForOfflineNode(ctx, c, target) || !tfbase.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
+		if prior[target] != nil || kept[target].ID != "" || isDisabledForOfflineNode(ctx, c, target) || !clustercheck.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
 			continue
 		}
 		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {

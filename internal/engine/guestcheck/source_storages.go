@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/predict"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // SourceStorages rejects a move of volumes or a migration if the guest's node has lost a storage that it needs for that.
@@ -35,7 +35,7 @@ func SourceStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	for _, v := range needed {
 		var cause, remedy string
 		switch storage, isListed := storages.Lookup(v.Storage()); {
-		case !isListed && !tfbase.MayBeHidden(ctx, c.Client, v.Storage()):
+		case !isListed && !clustercheck.MayBeHidden(ctx, c.Client, v.Storage()):
 			cause, remedy = "does not exist", "Add the storage again, with the same name and settings."
 		case isListed && !bool(storage.Enabled):
 			cause, remedy = "is not enabled on "+node, "Keep the storage enabled on "+node+"."

@@ -7,13 +7,13 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Check judges one plan. It reads the guest before and after the apply from c, and the cluster through c.Client.View,
@@ -125,7 +125,7 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 	}
 
 	if !c.Creates() || c.Predecessor != 0 || c.Tainted != 0 {
-		tfbase.RejectMissing(f.Diagnostics)
+		clustercheck.RejectMissing(f.Diagnostics)
 	}
 	if c.Targets != nil {
 		c.Targets = d.Decided.Nodes

@@ -6,10 +6,10 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // OfNodes lists the objects of the node in names or, if names is nil, of all online nodes.
@@ -53,5 +53,5 @@ func (k *Kind) checkMember(ctx context.Context, c *Change) bool {
 		return true
 	}
 	node := c.Plan.Text("node")
-	return !c.Client.View.IsRemoved(ctx, node) || tfbase.CheckNode(ctx, c.Client, node, path.Root("node"), c.Diags)
+	return !c.Client.View.IsRemoved(ctx, node) || clustercheck.CheckNode(ctx, c.Client, node, path.Root("node"), c.Diags)
 }

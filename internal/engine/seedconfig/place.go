@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -37,7 +38,7 @@ func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage str
 		explain.AddAttributeError(diags, at, "list the storages of node "+node, err)
 		return
 	}
-	if _, ok := tfbase.FindStorage(ctx, client, storages, node, storage, "iso", at, diags); !ok {
+	if _, ok := clustercheck.FindStorage(ctx, client, storages, node, storage, "iso", at, diags); !ok {
 		return
 	}
 	use := tfbase.Use{

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -69,7 +69,7 @@ func (a *assessment) checkStorage(ctx context.Context, v *verdict, node string, 
 	}
 	switch {
 	case !bool(s.Enabled):
-		v.unmet(node, fmt.Sprintf("storage %q is %s", class.Storage, tfbase.WhyNotEnabled(ctx, a.client, class.Storage)))
+		v.unmet(node, fmt.Sprintf("storage %q is %s", class.Storage, clustercheck.WhyNotEnabled(ctx, a.client, class.Storage)))
 	case !bool(s.Active):
 		v.unmet(node, fmt.Sprintf("storage %q is not active", class.Storage))
 	default:

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
@@ -271,7 +272,7 @@ func verifies(state, plan model) bool {
 // check checks that the file can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client, node, storage, content := r.Data.Client.Planned(), d.through, d.plan.Storage.ValueString(), d.plan.Content.ValueString()
-	if node == "" || !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
+	if node == "" || !clustercheck.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
 		return
 	}
 	storages, err := client.View.Storages(ctx, node)
@@ -279,7 +280,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the storages of node "+node, err)
 		return
 	}
-	if _, ok := tfbase.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
+	if _, ok := clustercheck.FindStorage(ctx, client, storages, node, storage, content, path.Root("storage"), d.diags); !ok {
 		return
 	}
 	use := tfbase.Use{Capability: d.config.capability(), Action: "store files on " + storage, Scope: privileges.Scope{"storage": {storage}, "node": {node}}}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -154,7 +155,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if client == nil || node == "" {
 		return
 	}
-	if !tfbase.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage.IsUnknown() {
+	if !clustercheck.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage.IsUnknown() {
 		return
 	}
 	seedconfig.CheckStorage(ctx, client.Planned(), node, storage.ValueString(), path.Root("storage"), d.diags)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -62,7 +63,7 @@ func (r *Resource) guestWith(ctx context.Context, state model) (*guestconfig.Con
 func checkDeletable(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string, diags *diag.Diagnostics) error {
 	foreign, err := volumes.CheckSnapshotVolumes(ctx, client, config, name, volumes.SnapshotDeletion)
 	for _, volid := range foreign {
-		tfbase.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
+		clustercheck.WarnUnseenUsers(ctx, client, volid, "deleting the snapshot can corrupt its data", diags)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
@@ -61,7 +62,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	vmid := int(plan.VMID.ValueInt64())
-	tfbase.CheckPlannedSnapshot(ctx, r.Data.Client.Planned(), vmid, diags)
+	clustercheck.CheckPlannedSnapshot(ctx, r.Data.Client.Planned(), vmid, diags)
 	if plan.VMID.IsUnknown() || r.IsReplaced(vmid) {
 		return // The current guest is irrelevant to its replacement.
 	}
@@ -89,7 +90,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 // checkStorages rejects a guest whose volumes cannot have snapshots, once the run has updated it.
 func checkStorages(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, diags *diag.Diagnostics) {
 	summary := fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest)
-	switch volume, isChanged := tfbase.LacksSnapshotsAfterUpdate(ctx, client, guest.VMID); {
+	switch volume, isChanged := clustercheck.LacksSnapshotsAfterUpdate(ctx, client, guest.VMID); {
 	case volume != "":
 		diags.AddAttributeError(path.Root("vmid"), summary, "After this apply it has "+volume+". "+explain.NoSnapshotsRemedy)
 	case !isChanged:

@@ -5,11 +5,11 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // checkBaseIsFree rejects a new LVM storage on a LUN that a VM has as a disk.
@@ -18,10 +18,10 @@ func checkBaseIsFree(ctx context.Context, c *objects.Change) {
 	if base == "" || c.State.Exists() {
 		return
 	}
-	tfbase.ClaimLUN(ctx, c.Client, base, "the base of an LVM storage", at, c.Diags)
-	if uses := tfbase.LUNUses(ctx, c.Client, base, "the new volume group overwrites its data", at, c.Diags); len(uses) > 0 {
+	clustercheck.ClaimLUN(ctx, c.Client, base, "the base of an LVM storage", at, c.Diags)
+	if uses := clustercheck.LUNUses(ctx, c.Client, base, "the new volume group overwrites its data", at, c.Diags); len(uses) > 0 {
 		c.Diags.AddAttributeError(at, "Cannot build a storage on a LUN that is in use",
-			uses[0].String()+". Proxmox VE would overwrite it with a volume group. Choose another LUN, or detach this one first, in a separate apply."+tfbase.SameLUN(base, uses[0].Volume))
+			uses[0].String()+". Proxmox VE would overwrite it with a volume group. Choose another LUN, or detach this one first, in a separate apply."+clustercheck.SameLUN(base, uses[0].Volume))
 	}
 }
 

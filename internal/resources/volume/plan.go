@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/privileges"
@@ -179,7 +180,7 @@ func (r *Resource) defaultNode(ctx context.Context, storage types.String, diags 
 // checkStorage checks the planned node, storage and format, and the token's privileges.
 func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	client, node := r.Data.Client.Planned(), plan.Node.ValueString()
-	if node == "" || plan.Storage.IsUnknown() || !tfbase.CheckNode(ctx, client, node, path.Root("node"), diags) {
+	if node == "" || plan.Storage.IsUnknown() || !clustercheck.CheckNode(ctx, client, node, path.Root("node"), diags) {
 		return proxmox.NodeStorage{}, false
 	}
 	storages, err := client.View.Storages(ctx, node)
@@ -187,7 +188,7 @@ func (r *Resource) checkStorage(ctx context.Context, plan *model, diags *diag.Di
 		explain.AddError(diags, "list the storages of node "+node, err)
 		return proxmox.NodeStorage{}, false
 	}
-	storage, ok := tfbase.FindStorage(ctx, client, storages, node, plan.Storage.ValueString(), "images", path.Root("storage"), diags)
+	storage, ok := clustercheck.FindStorage(ctx, client, storages, node, plan.Storage.ValueString(), "images", path.Root("storage"), diags)
 	if !ok {
 		return storage, false
 	}
@@ -370,7 +371,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v volumes.HeldVolu
 	}
 	_, err := volumes.ResizingUser(ctx, client, v)
 	explain.AddAttributeError(diags, here, "grow "+state.String(), err)
-	tfbase.WarnUnseenUsers(ctx, client, v.ID(), "growing it while that guest runs can corrupt its data", diags)
+	clustercheck.WarnUnseenUsers(ctx, client, v.ID(), "growing it while that guest runs can corrupt its data", diags)
 }
 
 var errUnmarked = errors.New("its holder VM, the stopped VM that owns it, has no marker in its notes. Apply once with the volume in the configuration, which writes " +
@@ -421,7 +422,7 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	if err != nil {
 		return err
 	}
-	tfbase.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
+	clustercheck.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes().Delete(v.ID())
 	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Run().Guest(user.Guest.VMID).IsRemoved })
 	inUse := &volumes.VolumeInUseError{Volume: v.ID(), Users: users}

@@ -7,7 +7,7 @@
 //
 //	// warnOfLostTemplate warns of a new clone whose template this run destroys.
 //	func warnOfLostTemplate(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-//		if c.Client != nil && c.Creates() && c.Data.Run().Guest(c.Config.Integer("template")).IsDestroyed {
+//		if c.Client != nil && c.Creates() && c.Data.Run().Guest(c.Config.Integer("template")).Template.IsDestroyed {
 //			f.AddAttributeWarning(settings.At("template"), "The template is destroyed in this run", "Choose another template.")
 //		}
 //	}

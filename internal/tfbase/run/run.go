@@ -77,7 +77,7 @@ func GuestID(vmid int) ResourceID { return ResourceID{"guest", strconv.Itoa(vmid
 
 // Fate is what the plans so far do with a resource.
 type Fate struct {
-	// IsKept is set if it stays, with or without an update. IsDestroyed is set if it is removed, and for a guest also if
+	// IsKept is set if it stays, with or without an update. IsDestroyed is set if it is removed, and for a VM or container also if
 	// its changed configuration forces replacement.
 	IsKept, IsDestroyed bool
 	// waiting has the warnings of [Run.LeaveToUser].

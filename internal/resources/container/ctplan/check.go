@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -19,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -104,7 +104,7 @@ func checkSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		checkBackup(ctx, c, f)
 	case ctmodel.IsClone(c.Config):
 		if ctmodel.IsLinked(c.Config) {
-			tfbase.CheckPlannedTemplate(ctx, c.Client, ctmodel.Kind.Kind, c.Config.Integer("clone_from"), &f.Diagnostics)
+			clustercheck.CheckPlannedTemplate(ctx, c.Client, ctmodel.Kind.Kind, c.Config.Integer("clone_from"), &f.Diagnostics)
 		}
 		checkClone(ctx, c, f)
 	case guestcheck.NodeOfNew(ctx, c, f):
@@ -184,7 +184,7 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		guestcheck.ExplainNode(ctx, c, f, err)
 		return
 	}
-	if found, ok := tfbase.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, &f.Diagnostics); !ok || found.Awaits("vztmpl") {
+	if found, ok := clustercheck.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, &f.Diagnostics); !ok || found.Awaits("vztmpl") {
 		return
 	}
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -160,7 +161,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if c.Node == "" {
 		return
 	}
-	if !tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
+	if !clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
 		f.Halt()
 		return
 	}
@@ -190,7 +191,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		explain.AddError(&f.Diagnostics, "list the storages of node "+c.Source.Node, err)
 		return
 	case storage != "":
-		tfbase.FindStorage(ctx, c.Client, beside, c.Source.Node, storage, ctmodel.Kind.Content, settings.At("root_volume"), &f.Diagnostics)
+		clustercheck.FindStorage(ctx, c.Client, beside, c.Source.Node, storage, ctmodel.Kind.Content, settings.At("root_volume"), &f.Diagnostics)
 	}
 	root := c.Config.Values["root_volume"]
 	isKnown := !c.HasUnknown("linked_clone") && !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))

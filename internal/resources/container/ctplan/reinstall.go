@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -267,7 +268,7 @@ func usesOfReinstall(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	effects := effectsOf(c)
 	for slot, mount := range volumesOf(c) {
 		if effects[slot] == volumeKept && mount.IsVolume() && survives(c, mount) {
-			uses = append(uses, tfbase.UseOfVolume(ctx, c.Client, mount.Volume))
+			uses = append(uses, clustercheck.UseOfVolume(ctx, c.Client, mount.Volume))
 		}
 	}
 	return uses

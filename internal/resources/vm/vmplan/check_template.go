@@ -10,13 +10,13 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -42,7 +42,7 @@ func (d *vmDraft) resolveTemplate(ctx context.Context) {
 // checkTemplate checks the template and the VM to be cloned from it.
 func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if vmmodel.IsLinked(c.Config) {
-		tfbase.CheckPlannedTemplate(ctx, c.Client, vmmodel.Kind.Kind, c.Config.Integer("template"), &f.Diagnostics)
+		clustercheck.CheckPlannedTemplate(ctx, c.Client, vmmodel.Kind.Kind, c.Config.Integer("template"), &f.Diagnostics)
 	}
 	if !settings.IsKnown(c.Config.Values["template"]) {
 		return
@@ -57,7 +57,7 @@ func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *gue
 	checkPassthrough(c, f, template)
 	switch {
 	case c.Node == "" || c.Node == template.Node:
-	case tfbase.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
+	case clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
 		checkCrossNodeClone(ctx, c, f, template)
 	default:
 		f.Halt()

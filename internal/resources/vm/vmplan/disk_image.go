@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -190,7 +191,7 @@ func findStorage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		guestcheck.ExplainNode(ctx, c, f, err)
 		return proxmox.NodeStorage{}, false
 	}
-	return tfbase.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, &f.Diagnostics)
+	return clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, &f.Diagnostics)
 }
 
 // rejectMissingImage reports an image that is missing on the VM's node.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -19,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/claim"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -139,12 +139,12 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		}
 		return
 	}
-	if !tfbase.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, &f.Diagnostics) {
+	if !clustercheck.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, &f.Diagnostics) {
 		return
 	}
 	checkVolumeReachable(ctx, c, f, slot, volid, v.Holder.Node)
 	warnMovedWhileAttached(c, f, slot, v)
-	tfbase.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
+	clustercheck.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
 	var inUse *volumes.VolumeInUseError
 	if err := volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID()); !errors.As(err, &inUse) {
 		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -78,7 +79,7 @@ func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			Skip: func(need privileges.Need) bool { return need.Object() != vmmodel.Kind.Content },
 		}
 		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
-			tfbase.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
+			clustercheck.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
 			checkNoStorageOn(ctx, c, f, lunAt(slot), volid)
 			checkLUNUsers(ctx, c, f, slot, volid, disk["shared"])
 		}
@@ -96,7 +97,7 @@ func checkNoStorageOn(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	if i := slices.IndexFunc(storages, func(s proxmox.StorageConfig) bool { return c.Client.View.LUN(ctx, s.Base).Is(lun) }); i >= 0 {
 		f.AddAttributeError(at, "Cannot attach a LUN that a storage is built on",
 			fmt.Sprintf("%s has the volume group of storage %s, whose disks the VM would overwrite. Choose another LUN, or create a disk on %[2]s.", volume, storages[i].Storage)+
-				tfbase.SameLUN(volume, storages[i].Base))
+				clustercheck.SameLUN(volume, storages[i].Base))
 	}
 }
 
@@ -106,15 +107,15 @@ func checkLUNUsers(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	case settings.IsUnknown(shared), settings.IsUnknown(c.Plan.Values["name"]):
 		return
 	case settings.IsTrue(shared):
-		tfbase.ClaimLUN(ctx, c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)
+		clustercheck.ClaimLUN(ctx, c.Client, volid, "a disk with shared = true", lunAt(slot), &f.Diagnostics)
 		return
 	}
-	tfbase.ClaimLUN(ctx, c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
-	for _, use := range tfbase.LUNUses(ctx, c.Client, volid, "attaching it again corrupts its data", lunAt(slot), &f.Diagnostics) {
+	clustercheck.ClaimLUN(ctx, c.Client, volid, fmt.Sprintf("%s of VM %q", slot, c.Plan.Name()), lunAt(slot), &f.Diagnostics)
+	for _, use := range clustercheck.LUNUses(ctx, c.Client, volid, "attaching it again corrupts its data", lunAt(slot), &f.Diagnostics) {
 		// The apply checks that the replaced VM is gone.
 		isReplaced := c.Creates() && (use.User.Name == c.Plan.Name() || c.Data.Run().Guest(use.User.VMID).IsReplaced)
 		if isThisDisk := use.User.VMID == c.State.VMID() && use.Slot == slot; !isReplaced && !isThisDisk {
-			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+"."+tfbase.SameLUN(volid, use.Volume))
+			f.AddAttributeError(lunAt(slot), "Cannot attach a LUN that is in use", use.String()+". "+vmmodel.LUNInUseRemedy+"."+clustercheck.SameLUN(volid, use.Volume))
 		}
 	}
 }

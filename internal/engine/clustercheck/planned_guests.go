@@ -1,4 +1,4 @@
-package tfbase
+package clustercheck
 
 import (
 	"context"

@@ -1,4 +1,5 @@
-package tfbase
+// Package clustercheck has the checks of nodes, storages and volumes that the plans of several resources share.
+package clustercheck
 
 import (
 	"cmp"

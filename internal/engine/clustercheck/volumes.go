@@ -1,4 +1,4 @@
-package tfbase
+package clustercheck
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -96,11 +97,11 @@ func LUNUses(ctx context.Context, client *proxmox.Client, volid, risk string, at
 
 // UseOfVolume returns the privileges needed to attach another guest's volume. Datastore.Allocate on
 // the volume's storage replaces all of them except those on the VM itself.
-func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) Use {
+func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) tfbase.Use {
 	storage, _, _ := codec.SplitVolID(volid)
 	granted, err := client.View.Permissions(ctx)
 	spared := err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
-	return Use{
+	return tfbase.Use{
 		Capability: "volume.attach", Action: "attach " + volid,
 		Scope: privileges.Scope{"images": {storage}, "source": {strconv.Itoa(codec.VolumeOwner(volid))}},
 		Skip:  func(need privileges.Need) bool { return spared && need.Object() != "vmid" },

@@ -1,4 +1,4 @@
-package tfbase
+package clustercheck
 
 import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"

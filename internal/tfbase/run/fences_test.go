@@ -1,4 +1,4 @@
-package tfbase
+package run
 
 import (
 	"reflect"
@@ -10,11 +10,11 @@ import (
 
 // Two fences may share a target. The later one finds the guests that the earlier one stopped
 // already down.
-func TestFenceRunMergesRecordsOfOneTarget(t *testing.T) {
+func TestFencesMergesRecordsOfOneTarget(t *testing.T) {
 	t.Parallel()
 	took := fencing.Before{Guests: []fencing.Guest{{Kind: guestconfig.KindVM, VMID: 101}}, LinksUp: []string{}}
 	for name, order := range map[string][]fencing.Before{"first": {took, {}}, "last": {{}, took}} {
-		var run FenceRun
+		var run Fences
 		for _, each := range order {
 			run.Record("here", each)
 		}
