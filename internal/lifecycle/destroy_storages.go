@@ -26,9 +26,9 @@ func (e *MissingStorageError) Error() string {
 // deletedStorage has the storages that this run deletes.
 var deletedStorage runfacts.Set[string]
 
-// AnnounceStorageDeleted records that this run deletes a storage, so that [Destroy] checks whether it
+// RecordStorageDeleted records that this run deletes a storage, so that [Destroy] checks whether it
 // still exists.
-func AnnounceStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Add(c.Facts, storage) }
+func RecordStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Add(c.Facts, storage) }
 
 // CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes is missing. It
 // asks the node only about storages that the cluster does not list, because an offline one is slow to fail.

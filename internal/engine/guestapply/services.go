@@ -49,7 +49,7 @@ func (a *Apply) applyServices(ctx context.Context) error {
 	if !a.serviceChanged(guestschema.HA) {
 		return nil
 	}
-	guests.AnnounceUnchecked(a.Client, a.Plan, a.Guest.VMID) // The plan may not have known the VMID.
+	guests.RecordUnchecked(a.Client, a.Plan, a.Guest.VMID) // The plan may not have known the VMID.
 	if settings.IsNull(a.Managed.Values[guestschema.HA.Name]) {
 		return lifecycle.ReleaseHA(ctx, a.Client, a.Guest)
 	}

@@ -52,7 +52,7 @@ func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	if c.Client == nil {
 		return
 	}
-	guests.AnnounceUnchecked(c.Client, c.Plan, c.Plan.VMID())
+	guests.RecordUnchecked(c.Client, c.Plan, c.Plan.VMID())
 	standing := standingOf(c)
 	if !c.Changes() {
 		warnOfRisk(c, f, c.State.Node(), standing.Risk, standing.Advice)

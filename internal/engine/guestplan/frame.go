@@ -53,7 +53,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.predictor = planner
 
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
-	d.announceTemplate(ctx)
+	d.recordNewTemplate(ctx)
 	d.withholdFormerTemplate(ctx)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
 	if d.needsCheck() {
@@ -63,7 +63,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planVolumes()
 	d.planReadiness()
 	d.planPredicted()
-	d.announce()
+	d.recordOutcome()
 	if d.Client != nil && d.UpdatesInPlace() {
 		d.Diags.Append(d.Data.Run().RecordKept(run.GuestID(d.State.VMID()))...)
 	}

@@ -27,8 +27,8 @@ func ChecksFailover(d settings.Document) bool {
 	return Recovers(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
 }
 
-// AnnounceUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover.
-func AnnounceUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
+// RecordUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover.
+func RecordUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
 	if vmid != 0 && !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
 		runfacts.UncheckedGuests.Add(client.Facts, strconv.Itoa(vmid))
 	}

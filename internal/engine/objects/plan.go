@@ -98,7 +98,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		return
 	}
 	change.Client = r.Client(change.Diags)
-	r.Kind.announcePlan(change)
+	r.Kind.recordStagedPlan(change)
 	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isSupported(ctx, change) {
 		return
 	}

@@ -31,7 +31,7 @@ func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) boo
 	return c.data.Run().Await(ctx, isAllowed)
 }
 
-func (k *Kind) announcePlan(c *Change) {
+func (k *Kind) recordStagedPlan(c *Change) {
 	if !k.Staged {
 		return
 	}
@@ -63,18 +63,18 @@ func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string 
 	return keys
 }
 
-// announceWrite comes before the request, so that whoever sees the pending change knows its author.
-func (k *Kind) announceWrite(client *proxmox.Client, object settings.Document, key string) {
+// recordStagedWrite comes before the request, so that whoever sees the pending change knows its author.
+func (k *Kind) recordStagedWrite(client *proxmox.Client, object settings.Document, key string) {
 	if k.Staged {
 		runfacts.StagedWrites.Add(client.Facts, k.describe(object)+" "+key)
 	}
 }
 
-func (k *Kind) announceUpdate(client *proxmox.Client, object settings.Document, params url.Values) {
+func (k *Kind) recordStagedUpdate(client *proxmox.Client, object settings.Document, params url.Values) {
 	for key := range params {
-		k.announceWrite(client, object, key)
+		k.recordStagedWrite(client, object, key)
 	}
 	for key := range strings.FieldsFuncSeq(params.Get("delete"), func(r rune) bool { return r == ',' }) {
-		k.announceWrite(client, object, key)
+		k.recordStagedWrite(client, object, key)
 	}
 }

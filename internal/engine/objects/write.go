@@ -21,7 +21,7 @@ import (
 
 // create creates the object and returns PVE's response.
 func (k *Kind) create(ctx context.Context, client *proxmox.Client, managed, plan settings.Document) (proxmox.Object, error) {
-	k.announceWrite(client, plan, "")
+	k.recordStagedWrite(client, plan, "")
 	e := edit{managed: managed, plan: plan}
 	if k.Sections != nil {
 		return nil, k.updateSections(ctx, client, e)
@@ -83,7 +83,7 @@ func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error
 		if err != nil || len(params) == 0 && k.Calls == nil {
 			return err
 		}
-		k.announceUpdate(client, plan, params)
+		k.recordStagedUpdate(client, plan, params)
 		if k.Updates == WithDigest && found["digest"] != "" && len(params) > 0 {
 			params.Set("digest", found["digest"])
 		}
@@ -107,7 +107,7 @@ func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
 
 // remove deletes the object.
 func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
-	k.announceWrite(client, state, "")
+	k.recordStagedWrite(client, state, "")
 	if k.Sections != nil {
 		return k.updateSections(ctx, client, edit{plan: state, state: state})
 	}

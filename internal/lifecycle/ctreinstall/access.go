@@ -17,14 +17,14 @@ import (
 // holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can
 // edit them could make the provider grant any role.
 
-// restoredACL has the VMIDs that were passed to [AnnounceACLRestored].
+// restoredACL has the VMIDs that were passed to [RecordACLRestored].
 var restoredACL runfacts.Set[int]
 
-// AnnounceACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
+// RecordACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
 // have dropped the container's ACL entries from the state, although they exist again afterward.
-func AnnounceACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
+func RecordACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
 
-// IsACLRestored reports whether [AnnounceACLRestored] was called for one of the guests.
+// IsACLRestored reports whether [RecordACLRestored] was called for one of the guests.
 func IsACLRestored(c *proxmox.Client, vmids ...int) bool {
 	return slices.ContainsFunc(vmids, func(vmid int) bool { return restoredACL.Has(c.Facts, vmid) })
 }

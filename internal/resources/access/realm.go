@@ -19,7 +19,7 @@ var realm = objects.Kind{
 	Doc: "Manages an authentication realm: OpenID Connect, LDAP or Active Directory.\n\n" +
 		"Destroying it keeps its users, who can then no longer log in.",
 	List: realmsPath, Item: realmPath, Lookup: objects.ItemAlways, Updates: objects.WithDigest,
-	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"}, Check: announceRealm,
+	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"}, Check: recordChangedRealm,
 	HideInQuery: func(realm proxmox.Object) bool { return realm["type"] == "pam" || realm["type"] == "pve" },
 	Deletion: objects.Deletion{
 		Warn:    checkRealmDeletion,

@@ -26,7 +26,7 @@ const mayRemove = "A realm sync may remove users, groups or permissions"
 // changedRealms has the realms that this run creates or changes. A dry run would use their old settings.
 var changedRealms runfacts.Set[string]
 
-func announceRealm(_ context.Context, c *objects.Change) {
+func recordChangedRealm(_ context.Context, c *objects.Change) {
 	if c.Plan.Exists() {
 		changedRealms.Add(c.Client.Facts, c.Plan.Text("name"))
 	}

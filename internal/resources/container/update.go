@@ -41,7 +41,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // resume finishes a create or reinstall that an earlier run started.
 func (a *containerApply) resume(ctx context.Context) error {
 	if !settings.IsNull(a.Plan.Values["reinstall"]) {
-		ctreinstall.AnnounceACLRestored(a.Client, a.Guest.VMID)
+		ctreinstall.RecordACLRestored(a.Client, a.Guest.VMID)
 	}
 	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
 	if err != nil {

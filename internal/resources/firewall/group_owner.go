@@ -28,8 +28,8 @@ func (r *Resource) groupNote(scope proxmox.FirewallScope) string {
 	return r.Data.Endpoint + " " + scope.Group
 }
 
-// announceOwner tells the later plans of the run that a state has created its group.
-func (r *Resource) announceOwner(ctx context.Context, state tfsdk.State, private tfbase.PrivateReader, diags *diag.Diagnostics) {
+// recordOwner tells the later plans of the run that a state has created its group.
+func (r *Resource) recordOwner(ctx context.Context, state tfsdk.State, private tfbase.PrivateReader, diags *diag.Diagnostics) {
 	if !privateCreatedGroup.Get(ctx, private, diags) || state.Raw.IsNull() || !r.Ready() {
 		return
 	}

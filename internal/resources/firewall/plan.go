@@ -25,10 +25,10 @@ func (r *Resource) OmitDefaults(context.Context, *tfsdk.State, *diag.Diagnostics
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
-		r.announceDestroyed(ctx, req, &resp.Diagnostics)
+		r.recordDestroyed(ctx, req, &resp.Diagnostics)
 		return
 	}
-	r.announceOwner(ctx, req.State, req.Private, &resp.Diagnostics)
+	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	d := draft{plan: fields(req.Config.Raw), state: fields(req.State.Raw), diags: &resp.Diagnostics}
 	d.plan["id"] = d.state["id"]
 	if d.state != nil {

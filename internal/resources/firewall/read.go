@@ -69,7 +69,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.ID = types.StringValue(state.identifier(j.scope))
 		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 	}
-	r.announceOwner(ctx, req.State, req.Private, &resp.Diagnostics)
+	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
 	privateImported.Set(ctx, resp.Private, false, &resp.Diagnostics)
 }

@@ -32,9 +32,9 @@ func (d *draft) planReapply(config tftypes.Value) {
 	}
 }
 
-// announceDestroyed records that the firewall is being destroyed, so that the guest's destroy plan does
+// recordDestroyed records that the firewall is being destroyed, so that the guest's destroy plan does
 // not warn about it.
-func (r *Resource) announceDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
+func (r *Resource) recordDestroyed(ctx context.Context, req resource.ModifyPlanRequest, diags *diag.Diagnostics) {
 	var state model
 	diags.Append(req.State.GetAttribute(ctx, path.Root("scope"), &state.Scope)...)
 	scope, ok := state.scope(ctx, diags)

@@ -56,7 +56,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
-		d.announce(ctx, r.Data.Client.Planned())
+		d.recordFile(ctx, r.Data.Client.Planned())
 	}
 	if len(d.replaces) > 0 {
 		r.warnOfUsers(ctx, &d.state, true, d.diags)
@@ -305,9 +305,9 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 }
 
-// announce lets guests that are planned after the image refer to its volume. If the node, or
+// recordFile lets guests that are planned after the image refer to its volume. If the node, or
 // whether the storage is shared, is not known yet, the apply checks it.
-func (d *draft) announce(ctx context.Context, client *proxmox.Client) {
+func (d *draft) recordFile(ctx context.Context, client *proxmox.Client) {
 	if d.plan.VolumeID.IsUnknown() {
 		return
 	}

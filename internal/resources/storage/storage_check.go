@@ -256,7 +256,7 @@ func storageOptions(found proxmox.Object) []string {
 // prepareDeletion runs right before the request. Guests that are destroyed later in the run then
 // check whether their storage still exists.
 func prepareDeletion(ctx context.Context, c *objects.Change) {
-	lifecycle.AnnounceStorageDeleted(c.Client, c.State.Text("name"))
+	lifecycle.RecordStorageDeleted(c.Client, c.State.Text("name"))
 	refuseErasingKey(ctx, c)
 }
 

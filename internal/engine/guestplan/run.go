@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// announceTemplate tells the guests that refer to a new template that its VMID, which is unknown,
+// recordNewTemplate tells the guests that refer to a new template that its VMID, which is unknown,
 // differs from that of every earlier template.
-func (d *Draft) announceTemplate(ctx context.Context) {
+func (d *Draft) recordNewTemplate(ctx context.Context) {
 	createsTemplate := d.Creates() && d.Kind.IsTemplate(d.Config)
 	if !createsTemplate || settings.IsKnown(d.Config.Values["vmid"]) {
 		return
@@ -46,8 +46,8 @@ func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
 	return err != nil || !exists
 }
 
-// announce tells the later plans of the run, such as those of clones and HA rules, what this one makes of the guest.
-func (d *Draft) announce() {
+// recordOutcome tells the later plans of the run, such as those of clones and HA rules, what this one makes of the guest.
+func (d *Draft) recordOutcome() {
 	if d.Client == nil || !d.Changes() || len(d.Replaces) > 0 {
 		return
 	}
