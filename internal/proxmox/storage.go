@@ -375,16 +375,6 @@ func (v *View) File(ctx context.Context, node, volid string) (Volume, bool, erro
 	return findVolume(ctx, node, volid, v.Files)
 }
 
-// Images lists the ISO images of a storage, as the node sees it.
-func (v *View) Images(ctx context.Context, node, storage string) ([]Volume, error) {
-	return v.Files(ctx, node, storage, "iso")
-}
-
-// Snippets lists the snippets of a storage, as the node sees it.
-func (v *View) Snippets(ctx context.Context, node, storage string) ([]Volume, error) {
-	return v.Files(ctx, node, storage, "snippets")
-}
-
 // Importable looks up a volume that a disk can be imported from, as the node sees it, with the size
 // that the disk will have. A [PlannedFile] is treated as existing; its size is 0 if unknown.
 func (v *View) Importable(ctx context.Context, node, volid string) (Volume, bool, error) {

@@ -81,15 +81,6 @@ func (f *Set[K]) Has(s *Store, key K) bool {
 // Delete forgets a key.
 func (f *Set[K]) Delete(s *Store, key K) { f.keys.Delete(s, key) }
 
-// Flag is a fact about the run as a whole. It is declared like a [Map].
-type Flag struct{ set Set[struct{}] }
-
-// Set records the fact.
-func (f *Flag) Set(s *Store) { f.set.Add(s, struct{}{}) }
-
-// IsSet reports whether the fact is recorded.
-func (f *Flag) IsSet(s *Store) bool { return f.set.Has(s, struct{}{}) }
-
 var warned Set[string]
 
 // WarnOnce calls warn unless the run has already done so for the topic.

@@ -22,18 +22,12 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// plannedForAddresses has the VMIDs of the existing guests whose plans have claimed their addresses.
-var plannedForAddresses runfacts.Set[int]
-
 // SharedAddresses warns if the plan leaves two of this run's guests with the same static address in the same
 // network, be it configured or inherited. A restored guest is also compared with its original. That takes the only API
 // call, in a plan that connects it.
 func SharedAddresses(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || c.Data.ForTemplates || len(c.Replaces) > 0 || c.IsGone() {
 		return
-	}
-	if !c.Creates() {
-		plannedForAddresses.Add(c.Client.Facts, c.State.VMID())
 	}
 	switch {
 	case !guests.IsRestored(c.Plan):
@@ -58,10 +52,10 @@ func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *di
 	claimAddresses(c, uses, diags)
 }
 
-// claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and its own plan has not done so.
+// claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and has no plan that does so.
 func claimForOriginal(ctx context.Context, c *guestplan.Change) {
 	vmid, _ := strconv.Atoi(proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName)))
-	if vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || c.Data.Run().Guest(vmid).IsDestroyed || plannedForAddresses.Has(c.Client.Facts, vmid) {
+	if original := c.Data.Run().Guest(vmid); vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || original.IsDestroyed || original.IsKept {
 		return
 	}
 	listed, exists, _ := c.Client.View.Guest(ctx, vmid)

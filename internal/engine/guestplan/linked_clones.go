@@ -16,11 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// DestroysTemplate reports whether a plan of this run has destroyed or replaced a template.
-func (c *Change) DestroysTemplate(vmid int) bool {
-	return c.Data.Run().Guest(vmid).Template.IsDestroyed
-}
-
 // checkLinkedClones reports, once per run, the linked clones that prevent a template from being
 // destroyed. Managed clones are only a warning, because the run can replace them first.
 func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {

@@ -117,7 +117,7 @@ var (
 	SharedSeeds runfacts.Map[string, Change]
 	// UploadsSharedSeed is set if the run uploads an image that cloud-init reads, so that an unknown
 	// volume ID may be a seed.
-	UploadsSharedSeed runfacts.Flag
+	UploadsSharedSeed runfacts.Set[struct{}]
 )
 
 // Warn adds the warnings about the guest's next boot.

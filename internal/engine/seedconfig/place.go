@@ -79,7 +79,7 @@ func Lookup(ctx context.Context, client *proxmox.Client, node, volid string) (pr
 	if err != nil {
 		return proxmox.Volume{}, err
 	}
-	images, err := client.View.Images(ctx, node, storage)
+	images, err := client.View.Files(ctx, node, storage, "iso")
 	if apierrors.IsNoStorage(err) {
 		return proxmox.Volume{}, nil
 	}

@@ -126,7 +126,7 @@ func (d *draft) announce(ctx context.Context, data *tfbase.ProviderData) {
 	if d.uploads() {
 		config.WarnIneffective(path.Empty(), false, d.diags)
 		if isShared {
-			seedconfig.UploadsSharedSeed.Set(data.Facts)
+			seedconfig.UploadsSharedSeed.Add(data.Facts, struct{}{})
 		}
 	}
 	if d.creates {

@@ -1,8 +1,6 @@
 package run
 
 import (
-	"maps"
-
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -90,10 +88,6 @@ type Layout struct {
 	PoolUnknown bool
 	// Volumes are those whose storage is known, by slot.
 	Volumes map[string]PlannedVolume
-}
-
-func (l Layout) equal(other Layout) bool {
-	return l.Kind == other.Kind && l.Template == other.Template && l.Node == other.Node && l.Pool == other.Pool && l.PoolUnknown == other.PoolUnknown && maps.Equal(l.Volumes, other.Volumes)
 }
 
 // PlannedVolume is a volume of a [Layout]. Format is "" if it is not known.

@@ -2,6 +2,7 @@ package run
 
 import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"reflect"
 	"slices"
 	"strconv"
 	"terraform-provider-proxmox/internal/failover"
@@ -135,7 +136,7 @@ func (r *Run) LeaveToUser(warning diag.Diagnostic, ids ...ResourceID) bool {
 // RecordCreated adds to [Guest.Created]. Guests that are alike are recorded once.
 func (r *Run) RecordCreated(vmid int, layout Layout) {
 	r.change(vmid, func(g *Guest) {
-		if !slices.ContainsFunc(g.Created, func(other Layout) bool { return other.equal(layout) }) {
+		if !slices.ContainsFunc(g.Created, func(other Layout) bool { return reflect.DeepEqual(other, layout) }) {
 			g.Created = append(g.Created, layout)
 		}
 	})

@@ -147,7 +147,7 @@ func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
 		return
 	}
-	images, err := c.Client.View.Images(ctx, c.Node, storage)
+	images, err := c.Client.View.Files(ctx, c.Node, storage, "iso")
 	if err != nil {
 		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
 		return
@@ -185,6 +185,6 @@ func lacksImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	if _, isPlanned := c.Client.View.PlannedFile(c.Node, volid); isPlanned {
 		return false
 	}
-	images, err := c.Client.View.Images(ctx, c.Node, codec.Disk{Volume: volid}.Storage())
+	images, err := c.Client.View.Files(ctx, c.Node, codec.Disk{Volume: volid}.Storage(), "iso")
 	return !f.CouldNotCheck("whether the inherited ISO image "+volid+" exists", err) && !slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid })
 }

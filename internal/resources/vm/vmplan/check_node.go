@@ -96,7 +96,7 @@ func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestp
 		if inherited, _ := c.Before().Wanted.Get("cicustom").Property(part); volid == "" || volid != inherited {
 			continue
 		}
-		listed, err := c.Client.View.Snippets(ctx, c.Node, codec.Disk{Volume: volid}.Storage())
+		listed, err := c.Client.View.Files(ctx, c.Node, codec.Disk{Volume: volid}.Storage(), "snippets")
 		if !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && lacksSnippet(ctx, c, f, listed, volid) {
 			f.AddAttributeWarning(settings.At("cloud_init"), "A VM cannot be started: an inherited snippet is missing",
 				fmt.Sprintf("The VM %q cannot start without the snippet %s, which it inherits from %s. Put that file on node %s, or set cloud_init.custom.%s to another snippet.",
@@ -115,7 +115,7 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	if c.Client.View.Awaits(ctx, c.Node, storage, "snippets") {
 		return
 	}
-	snippets, err := c.Client.View.Snippets(ctx, c.Node, storage)
+	snippets, err := c.Client.View.Files(ctx, c.Node, storage, "snippets")
 	if err != nil && !apierrors.IsPermission(err) {
 		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)
 	}

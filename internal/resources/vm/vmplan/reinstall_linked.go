@@ -64,7 +64,7 @@ func (v *vmFacts) checkStillLinked(c *guestplan.Change, f *guestplan.Findings) {
 		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()
 		cause := fmt.Sprintf("The reinstall of VM %d keeps %s, which is a linked clone of template %d.", v.reinstalled.VMID, slot, template)
 		const remedy = " To make it a full copy, set its storage attribute to another storage. A later apply can move it back."
-		if c.DestroysTemplate(template) {
+		if c.Data.Run().Guest(template).Template.IsDestroyed {
 			f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall VM %d: %s depends on a template that this run destroys", v.reinstalled.VMID, slot), cause+remedy)
 		} else {
 			f.AddAttributeWarning(here, "A kept disk stays linked to its template", cause+" Proxmox VE does not destroy a template that has linked clones."+remedy)

@@ -36,7 +36,7 @@ func sharedSeedPlan(c *guestplan.Change, slot string) (seedconfig.Change, bool) 
 
 // expectsSeed reports whether a drive's medium is unknown, and there is reason to take it for a seed.
 func expectsSeed(c *guestplan.Change, slot string) bool {
-	isUploaded := c.Client != nil && seedconfig.UploadsSharedSeed.IsSet(c.Client.Facts)
+	isUploaded := c.Client != nil && seedconfig.UploadsSharedSeed.Has(c.Client.Facts, struct{}{})
 	return guestplan.HasUnknownMedium(c.Plan, slot) && (isUploaded || slices.Contains(vmmodel.SharedSeedSlots(c.State), slot))
 }
 
