@@ -1,6 +1,7 @@
 package tfbase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -68,6 +69,15 @@ type Defaults struct {
 	Pool    string
 	// ReportInherited makes guests also report the settings that they do not configure.
 	ReportInherited bool
+}
+
+// StorageOfClone returns the storage that a clone's or a restored guest's volumes are copied to, or
+// "" if they keep the storages of their source. configured is the guest's own choice, or "".
+func (d Defaults) StorageOfClone(configured string, linked bool) string {
+	if linked {
+		return ""
+	}
+	return cmp.Or(configured, d.Storage)
 }
 
 // Timeouts limit the duration of a resource's operations.
