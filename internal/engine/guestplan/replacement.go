@@ -23,7 +23,6 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 		return
 	}
 	if !d.Creates() {
-		guests.PrivateRemoved.Drop(ctx, resp.Private, d.Diags) // A refused destroy has left it.
 		r.Data.Run().RecordPlanned(r.Kind.Managed(ctx, d.State, req.Private, d.Diags))
 		guests.PlannedPredecessor.Set(ctx, resp.Private, d.State.VMID(), d.Diags)
 		r.AddDeferredWarnings(d.Diags)
@@ -32,7 +31,7 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	vmid := d.Config.VMID()
 	var found diag.Diagnostics
 	if vmid != 0 {
-		guests.PrivateSuccessor.Set(ctx, resp.Private, vmid, d.Diags)
+		guests.PlannedSuccessor.Set(ctx, resp.Private, vmid, d.Diags)
 	}
 	if !d.Config.Values["vmid"].IsUnknown() {
 		r.Data.PlanVMID(ctx, vmid, &found)

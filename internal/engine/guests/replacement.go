@@ -11,17 +11,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// Keys of private state that pass from one step of a replacement to the next.
+// The values of private state that pass from one step of a replacement to the next.
 const (
 	// PlannedPredecessor passes the guest's VMID from the first plan of a replacement, which has the
 	// state, to the second, which has only the first one's private state.
 	PlannedPredecessor tfbase.PlanField[int] = "predecessor"
-	// PrivateSuccessor passes the new guest's configured VMID to the destroy of the old one, which
+	// PlannedSuccessor passes the new guest's configured VMID to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
-	PrivateSuccessor tfbase.PrivateKey[int] = "successor"
-	// PrivateRemoved passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
+	PlannedSuccessor tfbase.PlanField[int] = "successor"
+	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
 	// recorded successors that the same apply creates.
-	PrivateRemoved tfbase.PrivateKey[[]string] = "removed"
+	PlannedRemoval tfbase.PlanField[[]string] = "removed"
 	// PrivateInDestroy passes from the refresh before a destroy to the destroy of a deposed guest, which the CLI
 	// plans again during the apply. A saved plan contains nothing else that reaches it. Any other refresh drops the key.
 	PrivateInDestroy tfbase.PrivateKey[bool] = "in_destroy"

@@ -36,7 +36,7 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 	vmid, who := strconv.Itoa(state.VMID()), r.Kind.Describe(state)
 	isDeposed := r.Data.Run().Guest(state.VMID()).IsDestroyed
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags) // No successor stays.
-	toCreate, isRemoved := guests.PrivateRemoved.Lookup(ctx, private, diags)
+	toCreate, isRemoved := guests.PlannedRemoval.Lookup(ctx, private, diags)
 	if !isDeposed && (!isRemoved || isInDestroy || !state.Provisioned()) {
 		return
 	}

@@ -85,6 +85,6 @@ func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 				fmt.Sprintf("The apply destroys %s only if %s runs and passes its checks, which no apply has seen yet.", r.Kind.Describe(state), successor.describe(r.Kind)))
 		}
 	}
-	guests.PrivateRemoved.Set(ctx, resp.Private, created, diags)
+	guests.PlannedRemoval.Set(ctx, resp.Private, created, diags)
 	privateSuccessors.SetOrDrop(ctx, resp.Private, successors, diags)
 }

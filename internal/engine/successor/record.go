@@ -38,7 +38,6 @@ const privateSuccessors tfbase.PrivateKey[[]Guest] = "kept_for"
 // Forget drops what a refused destroy has recorded, from the private state of a guest that stays after all.
 func Forget(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	privateSuccessors.Drop(ctx, private, diags)
-	guests.PrivateRemoved.Drop(ctx, private, diags)
 }
 
 // recordedBesides returns the recorded successors that are not among those of this run.

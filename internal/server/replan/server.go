@@ -111,7 +111,7 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 // planKeys are [tfbase.PrivatePlan], and the keys that its fields have in released states. No other key may have such a name.
 var planKeys = []string{
 	string(tfbase.PrivatePlan), "attaches", "backup", "decision", "deletion_allowed", "destroyed", "has_system", "held", "hidden_loss",
-	"missing", "no_holder", "planned", "resumed", "untainted", "users", "uses_checked",
+	"missing", "no_holder", "planned", "removed", "resumed", "successor", "untainted", "users", "uses_checked",
 }
 
 func withoutPlan(private []byte) []byte {
