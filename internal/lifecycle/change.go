@@ -30,14 +30,14 @@ func configure(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error), restarts bool,
 ) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
 		if err != nil || IsEmptyUpdate(update) {
 			return err
 		}
 		tried = update
-		return WriteTraced(ctx, t, own, update)
+		return WriteTracked(ctx, t, own, update)
 	})
 	if restarts && apierrors.NeedsRestart(err) {
 		err = nil
@@ -55,9 +55,9 @@ func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
 }
 
-// WriteTraced applies one update. An update that creates or deletes a VM's volume runs as a task: outside
+// WriteTracked applies one update. An update that creates or deletes a VM's volume runs as a task: outside
 // a task, ZFS times out after 10 seconds and the API after 30.
-func WriteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
+func WriteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	c, guest := t.c, t.guest
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
 		return c.Guests(guest.GuestKind()).Update(ctx, own, update)

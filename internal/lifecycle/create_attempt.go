@@ -38,10 +38,10 @@ type creator struct {
 	// conflict is why the last VMID was unavailable. That VMID was not listed, so the token cannot
 	// see all guests.
 	conflict error
-	// traces has the volumes that failed attempts may have left under this VMID. sent is the time of
+	// tracker has the volumes that failed attempts may have left under this VMID. sent is the time of
 	// the first request whose response was lost, or else of the last one.
-	traces *Traces
-	sent   time.Time
+	tracker *VolumeTracker
+	sent    time.Time
 }
 
 // outcome is the result of trying one VMID.
@@ -85,8 +85,8 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 // tryVMID repeats the create request until the outcome for the VMID is known.
 func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 	var result outcome
-	k.traces = NewTraces(k.c, k.guest())
-	k.traces.writesTo(k.storages...)
+	k.tracker = NewVolumeTracker(k.c, k.guest())
+	k.tracker.writesTo(k.storages...)
 	err := k.c.Retry(ctx, func() (bool, error) {
 		var err error
 		failure := k.sendLimited(ctx)
@@ -125,7 +125,7 @@ func (k *creator) sendAndWait(ctx context.Context, description string) error {
 	}
 	k.c.IDs.TrackClone(upid)
 	k.started = true
-	result, err := k.traces.wait(ctx, upid, proxmox.WaitOptions{Progress: k.progress})
+	result, err := k.tracker.wait(ctx, upid, proxmox.WaitOptions{Progress: k.progress})
 	k.warnings = append(k.warnings, warningsOf(result)...)
 	return err
 }

@@ -30,7 +30,7 @@ func (e *VolumeInTheWayError) Unwrap() error { return e.Err }
 // freeFailedAttempt deletes the volumes that a failed creation left, while no guest has the VMID.
 // They would otherwise stay for good, and a cloud-init drive would fail the next attempt.
 func (k *creator) freeFailedAttempt(ctx context.Context) error {
-	t := k.traces
+	t := k.tracker
 	if k.responseLost {
 		upid, err := k.c.IDs.LostCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew))
 		if err == nil && !upid.IsZero() {
@@ -45,7 +45,7 @@ func (k *creator) freeFailedAttempt(ctx context.Context) error {
 // freeThroughGuest deletes what failed attempts left and only the new guest can show: a storage
 // that allows only containers lists a volume only while a container has its VMID.
 func (k *creator) freeThroughGuest(ctx context.Context) error {
-	t := k.traces
+	t := k.tracker
 	t.guest, t.gone = k.guest(), false
 	if len(t.storages()) == 0 {
 		return nil
@@ -55,7 +55,7 @@ func (k *creator) freeThroughGuest(ctx context.Context) error {
 
 // warnUnproven warns of leftovers under the current VMID that could not be identified.
 func (k *creator) warnUnproven() {
-	if err := k.traces.doubt(); err != nil {
+	if err := k.tracker.doubt(); err != nil {
 		k.warnings = appendNew(k.warnings, err.Error())
 	}
 }

@@ -32,13 +32,13 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		own = nil
 	}
 	var tried proxmox.ConfigUpdate
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		tried.Delete = slotsToDelete(own.Config(), list)
 		if len(tried.Delete) == 0 {
 			return nil
 		}
-		return DeleteTraced(ctx, t, own, list, tried)
+		return DeleteTracked(ctx, t, own, list, tried)
 	})
 	err = t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {
@@ -103,8 +103,8 @@ func slotsToDelete(config *guestconfig.Config, list proxmox.Deletions) []string 
 	return slots
 }
 
-// DeleteTraced applies an update whose deleted keys are volumes in list, and waits for its task.
-func DeleteTraced(ctx context.Context, t *Traces, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
+// DeleteTracked applies an update whose deleted keys are volumes in list, and waits for its task.
+func DeleteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
 	volumes, err := t.c.Gate.PermitDeletion(ctx, own, list, update.Delete...)
 	if err != nil {
 		return err

@@ -95,9 +95,9 @@ func Destroy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Dest
 }
 
 func newDestruction(c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) *destruction {
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	t.gone = true
-	return &destruction{c: c, guest: guest, o: o, traces: t}
+	return &destruction{c: c, guest: guest, o: o, tracker: t}
 }
 
 // run destroys the guest itself.
@@ -126,10 +126,10 @@ type destruction struct {
 	result Destroyed
 	// site is where the destroy task runs.
 	site limiter.Site
-	// traces has the volumes that were to be deleted. found is what is left of them, or nil if the
+	// tracker has the volumes that were to be deleted. found is what is left of them, or nil if the
 	// task's end was not seen.
-	traces *Traces
-	found  *findings
+	tracker *VolumeTracker
+	found   *findings
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
 	// released is set once HA and replication are removed.
@@ -175,7 +175,7 @@ func (d *destruction) try(ctx context.Context) error {
 
 // request checks the guest, sends the destroy request and reads the result.
 func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
-	d.guest.Node, d.traces.guest.Node = own.Node(), own.Node()
+	d.guest.Node, d.tracker.guest.Node = own.Node(), own.Node()
 	if err := d.checkDestroyable(own.Config()); err != nil {
 		return err
 	}
@@ -199,8 +199,8 @@ func (d *destruction) request(ctx context.Context, own *proxmox.Owned) error {
 func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.TaskResult, error) {
 	upid, err := d.c.Guests(d.guest.GuestKind()).Delete(ctx, own, proxmox.DeleteOptions{Purge: d.o.Purge, DestroyUnreferencedDisks: d.o.DestroyUnreferencedDisks})
 	if err == nil || apierrors.IsLostResponse(err) {
-		d.requested, d.traces.all = true, d.o.DestroyUnreferencedDisks
-		d.traces.expectGone(referencesOf(own.Config()).deleted...)
+		d.requested, d.tracker.all = true, d.o.DestroyUnreferencedDisks
+		d.tracker.expectGone(referencesOf(own.Config()).deleted...)
 	}
 	if err != nil {
 		return proxmox.TaskResult{}, err

@@ -15,7 +15,7 @@ import (
 // readResult finds out what a destroy task that succeeded has left. config is the guest's last
 // configuration. The log is read only if the storages' lists do not suffice.
 func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config, result proxmox.TaskResult) {
-	t := d.traces
+	t := d.tracker
 	t.read(result.Log, false)
 	found := t.find(ctx, nil)
 	// PVE 8 ends the task OK in any case. A snapshot's memory, and unreferenced disks, can be on any storage.
@@ -39,7 +39,7 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 
 // freeLeftovers deletes what is left of the guest, which no longer exists.
 func (d *destruction) freeLeftovers(ctx context.Context) error {
-	t := d.traces
+	t := d.tracker
 	if d.result.Unmanaged != nil {
 		holder, err := findHolder(ctx, d.c, d.guest, d.result.Unmanaged.Found)
 		if holder == nil {

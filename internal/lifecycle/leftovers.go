@@ -81,8 +81,8 @@ func keyOf(volid string) volumeName {
 	return volumeName{storage, path.Base(name)}
 }
 
-// Traces is what is known about the volumes that our tasks may have left under one VMID.
-type Traces struct {
+// VolumeTracker knows the volumes that our tasks may have left under one VMID.
+type VolumeTracker struct {
 	c *proxmox.Client
 	// guest has the VMID, or had it if gone is set.
 	guest proxmox.Guest
@@ -106,13 +106,13 @@ type Traces struct {
 	replacedIn string
 }
 
-// NewTraces starts the traces of one operation on a guest, which ends with [Traces.CleanUp].
-func NewTraces(c *proxmox.Client, guest proxmox.Guest) *Traces {
-	return &Traces{c: c, guest: guest, unwanted: map[volumeName]string{}, reported: map[volumeName]bool{}, timedOut: map[string]int{}}
+// NewVolumeTracker starts to track the volumes of one operation on a guest, which ends with [VolumeTracker.CleanUp].
+func NewVolumeTracker(c *proxmox.Client, guest proxmox.Guest) *VolumeTracker {
+	return &VolumeTracker{c: c, guest: guest, unwanted: map[volumeName]string{}, reported: map[volumeName]bool{}, timedOut: map[string]int{}}
 }
 
 // writesTo notes the storages that the tasks create disks on.
-func (t *Traces) writesTo(storages ...string) {
+func (t *VolumeTracker) writesTo(storages ...string) {
 	t.target = ""
 	if storages = slices.Compact(slices.Sorted(slices.Values(storages))); len(storages) == 1 {
 		t.target = storages[0]
@@ -120,7 +120,7 @@ func (t *Traces) writesTo(storages ...string) {
 }
 
 // expectGone notes volumes that a task was asked to delete. Those of other guests are ignored.
-func (t *Traces) expectGone(volids ...string) {
+func (t *VolumeTracker) expectGone(volids ...string) {
 	for _, volid := range volids {
 		if codec.MayBelongTo(volid, t.guest.VMID) {
 			t.unwanted[keyOf(volid)] = volid
@@ -129,10 +129,12 @@ func (t *Traces) expectGone(volids ...string) {
 }
 
 // ExpectNameGone notes a volume that must not exist, and whose ID is not known.
-func (t *Traces) ExpectNameGone(storage, name string) { t.unwanted[volumeName{storage, name}] = "" }
+func (t *VolumeTracker) ExpectNameGone(storage, name string) {
+	t.unwanted[volumeName{storage, name}] = ""
+}
 
 // expectLeft notes volumes that are known not to have been deleted.
-func (t *Traces) expectLeft(volids ...string) {
+func (t *VolumeTracker) expectLeft(volids ...string) {
 	t.expectGone(volids...)
 	for _, volid := range volids {
 		t.reported[keyOf(volid)], t.troubled = true, true
@@ -140,7 +142,7 @@ func (t *Traces) expectLeft(volids ...string) {
 }
 
 // read notes what the log of our task says. What a failed task created is unwanted.
-func (t *Traces) read(log proxmox.TaskLog, failed bool) {
+func (t *VolumeTracker) read(log proxmox.TaskLog, failed bool) {
 	report := log.Volumes()
 	t.troubled = t.troubled || report.Troubled
 	t.expectLeft(report.NotDeleted...)
@@ -159,7 +161,7 @@ func (t *Traces) read(log proxmox.TaskLog, failed bool) {
 }
 
 // wait waits for a task that creates or deletes volumes, and notes what its log says.
-func (t *Traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
+func (t *VolumeTracker) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
 	result, err := t.c.Tasks.Wait(ctx, upid, o)
 	var failed *apierrors.TaskError
 	if errors.As(err, &failed) {
@@ -171,7 +173,7 @@ func (t *Traces) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOption
 
 // delete starts a task that deletes volumes of the guest, and may create others, and waits for it.
 // The volumes are unwanted if the task succeeded, may have, or still may.
-func (t *Traces) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
+func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
 	upid, err := start()
 	if err == nil {
@@ -185,12 +187,12 @@ func (t *Traces) delete(ctx context.Context, own *proxmox.Owned, volids []string
 }
 
 // suspects returns the IDs of the unwanted volumes.
-func (t *Traces) suspects() []string {
+func (t *VolumeTracker) suspects() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Values(t.unwanted)), func(volid string) bool { return volid == "" })
 }
 
 // storages returns the storages on which something may be left.
-func (t *Traces) storages() []string {
+func (t *VolumeTracker) storages() []string {
 	storages := slices.Collect(maps.Keys(t.timedOut))
 	for key := range t.unwanted {
 		storages = append(storages, key.storage)
@@ -199,7 +201,7 @@ func (t *Traces) storages() []string {
 	return slices.Compact(storages)
 }
 
-// findings are what the storages have of the traces.
+// findings are what the storages have of the tracked volumes.
 type findings struct {
 	// left are leftovers that are ours. Some of unproven are too.
 	left, unproven []string
@@ -217,7 +219,7 @@ func (f findings) isEmpty() bool { return len(f.left)+len(f.unproven)+len(f.unse
 
 // find lists the storages. config is that of the guest with the VMID. It may be nil if there is
 // none, or to find out whether the guest needs to be read at all.
-func (t *Traces) find(ctx context.Context, config *guestconfig.Config) findings {
+func (t *VolumeTracker) find(ctx context.Context, config *guestconfig.Config) findings {
 	var f findings
 	refs := referencesOf(config)
 	for _, storage := range t.storages() {
@@ -237,7 +239,7 @@ func (t *Traces) find(ctx context.Context, config *guestconfig.Config) findings 
 }
 
 // list returns the volumes with the VMID on a storage, and whether that is all of them.
-func (t *Traces) list(ctx context.Context, storage string) (listed []proxmox.Volume, complete bool, _ error) {
+func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []proxmox.Volume, complete bool, _ error) {
 	view, kind := t.c.View, t.guest.GuestKind()
 	if t.gone {
 		if kind = guestconfig.KindVM; !view.ShowsVolumes(ctx, storage, t.guest.VMID, true) {
@@ -260,7 +262,7 @@ func (t *Traces) list(ctx context.Context, storage string) (listed []proxmox.Vol
 var allocatedName = regexp.MustCompile(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
 
 // judge finds the leftovers among the volumes that a storage lists for the VMID.
-func (t *Traces) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
+func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
 	var others []string
 	unnamed := t.timedOut[storage]
 	for _, volume := range listed {
@@ -288,7 +290,7 @@ func (t *Traces) judge(storage string, listed []proxmox.Volume, refs references,
 
 // infer finds the leftovers on a storage without its list, from the logs and the configuration.
 // unlisted is the list's error, or nil if the token may not see the volumes.
-func (t *Traces) infer(storage string, refs references, unlisted error, f *findings) {
+func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f *findings) {
 	if !t.troubled {
 		return
 	}
@@ -314,9 +316,9 @@ func (t *Traces) infer(storage string, refs references, unlisted error, f *findi
 	f.err = errors.Join(f.err, unlisted)
 }
 
-// settle replaces the traces with what was found. The counts are only valid until a leftover is
+// settle replaces the tracked volumes with what was found. The counts are only valid until a leftover is
 // deleted.
-func (t *Traces) settle(f findings) {
+func (t *VolumeTracker) settle(f findings) {
 	clear(t.unwanted)
 	t.expectGone(f.left...)
 	maps.DeleteFunc(t.timedOut, func(storage string, _ int) bool { return !slices.Contains(f.unseen, storage) })
@@ -324,7 +326,7 @@ func (t *Traces) settle(f findings) {
 }
 
 // doubt returns an [*UnprovenLeftoverError] if, after settle, a leftover has not been identified.
-func (t *Traces) doubt() error {
+func (t *VolumeTracker) doubt() error {
 	if len(t.unproven)+len(t.timedOut) == 0 {
 		return nil
 	}

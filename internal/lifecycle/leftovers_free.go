@@ -21,14 +21,14 @@ import (
 // FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
 // does not have them attached.
 func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	t.expectLeft(volids...)
 	return t.free(ctx)
 }
 
 // CleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
 // operation's error.
-func (t *Traces) CleanUp(ctx context.Context, cause error) error {
+func (t *VolumeTracker) CleanUp(ctx context.Context, cause error) error {
 	ctx = proxmox.Recovering(ctx)
 	found := t.find(ctx, nil)
 	if suspects := t.suspects(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
@@ -48,7 +48,7 @@ func (t *Traces) CleanUp(ctx context.Context, cause error) error {
 }
 
 // free deletes the leftovers of a guest that exists.
-func (t *Traces) free(ctx context.Context) error {
+func (t *VolumeTracker) free(ctx context.Context) error {
 	err := t.tryFree(ctx)
 	if err == nil {
 		clear(t.unwanted)
@@ -57,7 +57,7 @@ func (t *Traces) free(ctx context.Context) error {
 	return &LeftoverError{VMID: t.guest.VMID, Volumes: t.suspects(), Err: err}
 }
 
-func (t *Traces) tryFree(ctx context.Context) error {
+func (t *VolumeTracker) tryFree(ctx context.Context) error {
 	own, err := t.c.Gate.Own(ctx, t.guest)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (t *Traces) tryFree(ctx context.Context) error {
 
 // checkUnattached returns an error if another guest has attached a leftover, as an operator may do
 // to rescue its data.
-func (t *Traces) checkUnattached(ctx context.Context, volids []string) error {
+func (t *VolumeTracker) checkUnattached(ctx context.Context, volids []string) error {
 	uses, err := t.c.View.ForeignUsesOf(ctx, t.guest.Node, t.guest.VMID, volids)
 	if err != nil || len(uses) == 0 {
 		return err
@@ -185,7 +185,7 @@ func CheckVolumesExist(ctx context.Context, c *proxmox.Client, config *guestconf
 // missingVolumes returns those of a guest's own volumes that are proven not to exist.
 func missingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) (missing []string) {
 	volids = slices.DeleteFunc(slices.Clone(volids), func(volid string) bool { return codec.VolumeOwner(volid) != config.VMID })
-	t := NewTraces(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
+	t := NewVolumeTracker(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
 	t.troubled = true // An empty list needs confirming.
 	for _, storage := range storagesIn(volids...) {
 		listed, complete, _ := t.list(ctx, storage)

@@ -37,7 +37,7 @@ var errVMIDReused = errors.New("another guest has the VMID by now")
 
 // freeOrphans deletes the leftovers of a guest that is gone. f is what was found without a holder.
 // name and pool are the holder's, and may be "".
-func (t *Traces) freeOrphans(ctx context.Context, f findings, name, pool string) error {
+func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool string) error {
 	if len(f.left)+len(f.unseen) == 0 {
 		t.settle(f)
 		return nil
@@ -57,7 +57,7 @@ func (t *Traces) freeOrphans(ctx context.Context, f findings, name, pool string)
 	return &LeftoverError{VMID: t.guest.VMID, Volumes: f.left, Orphaned: true, Err: fmt.Errorf("cannot create a temporary VM to own them: %w", err)}
 }
 
-func (t *Traces) createHolder(ctx context.Context, volids []string, name, pool string) (proxmox.Guest, error) {
+func (t *VolumeTracker) createHolder(ctx context.Context, volids []string, name, pool string) (proxmox.Guest, error) {
 	c, vmid := t.c, t.guest.VMID
 	name, pool = holderNameOf(name, vmid), cmp.Or(pool, holderPool(ctx, c))
 	k := &creator{c: c, candidate: vmid, createRequest: createRequest{
@@ -92,7 +92,7 @@ func holderPool(ctx context.Context, c *proxmox.Client) string {
 }
 
 // emptyHolder deletes the leftovers through their holder, and then the holder.
-func (t *Traces) emptyHolder(ctx context.Context, holder proxmox.Guest) error {
+func (t *VolumeTracker) emptyHolder(ctx context.Context, holder proxmox.Guest) error {
 	former := t.guest
 	t.guest, t.gone = holder, false
 	defer func() { t.guest, t.gone = former, true }()
@@ -112,7 +112,7 @@ func (t *Traces) emptyHolder(ctx context.Context, holder proxmox.Guest) error {
 
 // finishHolder continues with a holder that an earlier run left.
 func finishHolder(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
-	t := NewTraces(c, holderIn(config))
+	t := NewVolumeTracker(c, holderIn(config))
 	t.expectLeft(referencesOf(config).deleted...)
 	return t.emptyHolder(ctx, t.guest)
 }
@@ -160,7 +160,7 @@ const destroyTask = "qmdestroy"
 // readLastDestroy notes what the log of the last destroy of a VM says, if the token started that.
 // It is the only record if a run was killed, or the response was lost. It reports whether the log
 // was read.
-func (t *Traces) readLastDestroy(ctx context.Context) bool {
+func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 	if t.guest.Node == "" || t.guest.GuestKind() != guestconfig.KindVM {
 		return false
 	}
@@ -180,7 +180,7 @@ func (t *Traces) readLastDestroy(ctx context.Context) bool {
 // [Destroy] is called again. ownership and found are the result of reading the guest.
 func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ownership proxmox.Ownership, found *guestconfig.Config) ([]string, error) {
 	if ownership == proxmox.Gone {
-		t := NewTraces(c, guest)
+		t := NewVolumeTracker(c, guest)
 		t.gone = true
 		t.readLastDestroy(ctx)
 		return t.find(ctx, nil).left, ctx.Err()
@@ -199,7 +199,7 @@ func Orphans(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storag
 	if guest.Node == "" {
 		return nil
 	}
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	t.gone = true
 	for _, storage := range slices.Compact(slices.Sorted(slices.Values(storages))) {
 		listed, _, _ := t.list(ctx, storage)

@@ -32,7 +32,7 @@ type Listing struct {
 // LookUpVolume looks for one of a guest's volumes on the guest's node.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volid string) (Listing, error) {
 	key := keyOf(volid)
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	t.troubled = true // An empty list needs confirming.
 	listed, complete, err := t.list(ctx, key.storage)
 	if err != nil && !apierrors.IsNotFound(err) {

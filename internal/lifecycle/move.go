@@ -30,7 +30,7 @@ func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 }
 
 func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
-	t := NewTraces(c, guest)
+	t := NewVolumeTracker(c, guest)
 	t.replacedIn = slot
 	storages := func(config *guestconfig.Config) []string {
 		return append(storagesIn(codec.VolumeIn(config.Get(slot))), storage)

@@ -15,7 +15,7 @@ import (
 //
 // Where the API shows the result, the caller reads it:
 //
-//	qmdestroy, vzdestroy, qmconfig, qmmove, move_volume  a volume is not deleted: TaskLog.Volumes, lifecycle.Traces
+//	qmdestroy, vzdestroy, qmconfig, qmmove, move_volume  a volume is not deleted: TaskLog.Volumes, lifecycle.VolumeTracker
 //	qmmove                                               the volume gets another format: guestapply.Apply.Move
 //	qmclone, qmcreate, qmrestore, vzcreate, vzrestore    options are dropped: the configuration, and the task's warnings
 //	qmtemplate, vztemplate                               a volume is not converted: the configuration

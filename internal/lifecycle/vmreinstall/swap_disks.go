@@ -131,7 +131,7 @@ func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		return nil
 	}
 	var tried proxmox.ConfigUpdate
-	t := lifecycle.NewTraces(c, guest)
+	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) (err error) {
 		swap, _ := SwapOf(own.Config())
 		swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return slices.Contains(volids, old) })
@@ -139,7 +139,7 @@ func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 			return err
 		}
 		tried.Delete = lifecycle.UnusedSlotsOf(volids...)(own.Config())
-		return lifecycle.DeleteTraced(ctx, t, own, proxmox.AsUnused(volids...), tried)
+		return lifecycle.DeleteTracked(ctx, t, own, proxmox.AsUnused(volids...), tried)
 	})
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
@@ -153,7 +153,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
 	}
 	var tried proxmox.ConfigUpdate
-	t := lifecycle.NewTraces(c, guest)
+	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
 		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks, reserved...); err != nil || lifecycle.IsEmptyUpdate(tried) {
 			return err
@@ -165,7 +165,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		if err := checkSwappable(ctx, c, own.Config()); err != nil {
 			return err
 		}
-		return lifecycle.WriteTraced(ctx, t, own, tried)
+		return lifecycle.WriteTracked(ctx, t, own, tried)
 	})
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
@@ -298,7 +298,7 @@ func withVolume(disk codec.Disk, volid string) string {
 // configuration.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
-	t := lifecycle.NewTraces(c, guest)
+	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.Perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
 		swap, inProgress := SwapOf(own.Config())
 		if tried = (proxmox.ConfigUpdate{}); !inProgress {
@@ -309,7 +309,7 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 			return err
 		}
 		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: lifecycle.UnusedSlotsOf(swap.Old...)(own.Config())}
-		return lifecycle.DeleteTraced(ctx, t, own, list, tried)
+		return lifecycle.DeleteTracked(ctx, t, own, list, tried)
 	})
 	if err := t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err)); err != nil {
 		return nil, err

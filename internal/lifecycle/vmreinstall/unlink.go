@@ -34,7 +34,7 @@ func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
 	fingerprints := Fingerprints(ctx, c, last, last.Volumes()[EFISlot])
 	var tried proxmox.ConfigUpdate
-	t := lifecycle.NewTraces(c, guest)
+	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, nil, func(own *proxmox.Owned) error {
 		config := own.Config()
 		disk, err := codec.ParseDisk(config.Get(EFISlot))
@@ -53,7 +53,7 @@ func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 			return err
 		}
 		tried.Set = map[string]string{EFISlot: importOf(disk), "description": description}
-		return lifecycle.WriteTraced(ctx, t, own, tried)
+		return lifecycle.WriteTracked(ctx, t, own, tried)
 	})
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }

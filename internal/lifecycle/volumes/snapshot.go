@@ -197,7 +197,7 @@ func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 		return cause
 	}
 	guest.Node = failed.UPID.Node
-	t := lifecycle.NewTraces(c, guest)
+	t := lifecycle.NewVolumeTracker(c, guest)
 	for _, storage := range proxmox.TaskLog(failed.Log).Volumes().TimedOut {
 		for _, extension := range []string{"", ".raw"} {
 			t.ExpectNameGone(storage, fmt.Sprintf("vm-%d-state-%s%s", guest.VMID, r.Name, extension))
