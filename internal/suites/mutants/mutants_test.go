@@ -51,6 +51,9 @@ var mutants = []mutant{
 	}, only: test{"resources/firewall", "TestUpdateOfOptionsSetsAndAliasesIsNeverMoreOpen"}},
 
 	// Addresses and clusters.
+	{name: "proof-takes-an-earlier-quorum", edits: []edit{
+		{"proxmox/wire/membership.go", "since.Before(recent)", "OLD || PLANTED"},
+	}, only: test{"proxmox", "TestHealthChangesAfterACachedVerdict"}},
 	{name: "address-conflict-is-planned", edits: []edit{
 		{"server/claims/server.go", "len(contested) > 0", "OLD && !PLANTED"},
 	}, only: test{"server/claims", "TestRenamedFence"}},
