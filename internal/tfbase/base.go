@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/ephemeral"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -110,6 +111,23 @@ func (b *DataSourceBase) ReadModel(
 		return
 	}
 	diags.Append(resp.State.Set(ctx, model)...)
+}
+
+// EphemeralBase is embedded by every ephemeral resource.
+type EphemeralBase struct {
+	base
+	// Name is the type name without the provider prefix.
+	Name string
+}
+
+// Metadata sets the ephemeral resource's type name.
+func (b *EphemeralBase) Metadata(_ context.Context, req ephemeral.MetadataRequest, resp *ephemeral.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + b.Name
+}
+
+// Configure stores the provider data.
+func (b *EphemeralBase) Configure(_ context.Context, req ephemeral.ConfigureRequest, resp *ephemeral.ConfigureResponse) {
+	b.Data = providerData(req.ProviderData, &resp.Diagnostics)
 }
 
 func providerData(handed any, diags *diag.Diagnostics) *ProviderData {

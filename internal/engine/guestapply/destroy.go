@@ -51,9 +51,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	d.groups = runfacts.Of[rolling.Run](r.Data.Facts)
 	d.defaults, d.hidden = r.Data.Defaults, losses.Hidden(ctx, req.Private, diags)
 	r.Data.Run().RecordReplaced(d.State.VMID())
-	if vmid, replaced := guests.PlannedSuccessor.Lookup(ctx, req.Private, diags); replaced {
-		d.Client.IDs.Keep(vmid)
-	}
+	d.Client.IDs.Keep(guests.PlannedSuccessor.Get(ctx, req.Private, diags))
 	successor.Check(ctx, r, d.Client, d.State, d.private, diags)
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	recheckUses(ctx, r, d)

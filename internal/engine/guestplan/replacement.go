@@ -30,9 +30,7 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 	}
 	vmid := d.Config.VMID()
 	var found diag.Diagnostics
-	if vmid != 0 {
-		guests.PlannedSuccessor.Set(ctx, resp.Private, vmid, d.Diags)
-	}
+	guests.PlannedSuccessor.Set(ctx, resp.Private, vmid, d.Diags)
 	if !d.Config.Values["vmid"].IsUnknown() {
 		r.Data.PlanVMID(ctx, vmid, &found)
 	}

@@ -16,7 +16,7 @@ const (
 	// PlannedPredecessor passes the guest's VMID from the first plan of a replacement, which has the
 	// state, to the second, which has only the first one's private state.
 	PlannedPredecessor tfbase.PlanField[int] = "predecessor"
-	// PlannedSuccessor passes the new guest's configured VMID to the destroy of the old one, which
+	// PlannedSuccessor passes the new guest's configured VMID, or 0, to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PlannedSuccessor tfbase.PlanField[int] = "successor"
 	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the

@@ -35,11 +35,10 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 	if found, there, err := k.find(ctx, client, applied, false); there && err == nil {
 		step = k.read(applied, found, false, diags).Integer(name)
 	}
-	if step == target || step == 0 {
-		privateProgress.Drop(ctx, private, diags)
-		return
+	if step == target {
+		step = 0
 	}
-	privateProgress.Set(ctx, private, step, diags)
+	privateProgress.SetOrDrop(ctx, private, step, diags)
 }
 
 // withoutProgress returns the object with the state's gradual number, if the actual one is between that

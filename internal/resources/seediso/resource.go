@@ -137,10 +137,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		plan.Size = state.Size
 	}
 	privateDue.Drop(ctx, resp.Private, &resp.Diagnostics)
-	privateAwaited.Drop(ctx, resp.Private, &resp.Diagnostics)
-	if k.awaited != "" {
-		privateAwaited.Set(ctx, resp.Private, k.awaited, &resp.Diagnostics)
-	}
+	privateAwaited.SetOrDrop(ctx, resp.Private, k.awaited, &resp.Diagnostics)
 	privateOutdated.Set(ctx, resp.Private, outdated, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
