@@ -36,13 +36,10 @@ func Of(facts *runfacts.Store) *Run {
 }
 
 // Guest returns a copy of a VMID's record, which is the zero value if no plan has mentioned it.
-func (r *Run) Guest(vmid int) (guest Guest) {
+func (r *Run) Guest(vmid int) Guest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if found := r.guests[vmid]; found != nil {
-		guest = *found
-	}
-	return guest
+	return *r.guest(vmid)
 }
 
 // Named returns the record of a name, and whether a guest with that name was planned.
