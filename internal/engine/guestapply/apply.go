@@ -33,14 +33,15 @@ type Apply struct {
 	Approved
 	Outcome
 
+	// Each part owns the fields and steps of one subject.
+	Turn Turn
+
 	Kind     *guests.Kind
 	Client   *proxmox.Client
 	Defaults tfbase.Defaults
 	Diags    *diag.Diagnostics
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
-	// OnHalt, if set, undoes what an earlier apply has prepared for a turn that the member cannot get.
-	OnHalt func(context.Context) error
 	// result and identity point into the response.
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
@@ -128,10 +129,15 @@ type Outcome struct {
 	stoppedWaiting bool
 	// journal has the calls with which the apply has changed the guest.
 	journal  proxmox.Journal
-	turn     turn
 	heritage heritage
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
+}
+
+// WithParts connects the parts of an apply to it, and returns it.
+func (a *Apply) WithParts() *Apply {
+	a.Turn.Apply = a
+	return a
 }
 
 // BeginCreate starts the Apply for a create request. It returns nil on error.
@@ -197,10 +203,10 @@ func begin(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly t
 	if diags.HasError() {
 		return nil
 	}
-	a.facts, a.interrupted, a.turn.run = r.Data.Facts, ctx.Done(), runfacts.Of[rolling.Run](r.Data.Facts)
+	a.facts, a.interrupted = r.Data.Facts, ctx.Done()
 	r.Data.Run().RecordTemplateApplied(a.Plan.VMID())
 	a.Managed = a.Decided.Configured.Select(a.Plan, writeOnly)
-	return a
+	return a.WithParts()
 }
 
 func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *Apply {
@@ -222,9 +228,9 @@ func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 // instead: the guest is saved in the state, and the next apply finishes it. With on_wait_timeout =
 // "fail", each timeout is an error.
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
-	bounded, cancel := a.withDeadline(proxmox.WithJournal(ctx, &a.journal))
+	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
-	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
+	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.Turn.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.warnIfLeftStopped(bounded)
@@ -254,9 +260,9 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	case errors.As(err, &discarded):
 		a.Diags.AddError("Cannot "+a.action+": "+discarded.Cause, discarded.Remedy)
 	case errors.As(err, &rolledBack):
-		rolledBack.report(a.action, a.quorumRemedy(), a.Diags)
-	case errors.As(err, &waited) && a.turn.notReady && (a.State.Exists() || !onlyWarns && ctx.Err() == nil):
-		a.reportNotReady(waited)
+		rolledBack.report(a.action, a.Turn.quorumRemedy(), a.Diags)
+	case errors.As(err, &waited) && a.Turn.IsNotReady() && (a.State.Exists() || !onlyWarns && ctx.Err() == nil):
+		a.Turn.reportNotReady(waited)
 	case ctx.Err() != nil && begun:
 		a.Diags.AddWarning("The guest is not fully provisioned: the run was interrupted",
 			unfinished+"the run was interrupted. The guest is saved in the state as planned, with provisioned = false. Tasks that Proxmox VE has started keep running. The next apply finishes provisioning the guest.")
@@ -376,7 +382,7 @@ func (a *Apply) isElsewhere() bool {
 // It obtains a permission for the next change, and returns the configuration that the gate read.
 // storage is the target for volumes that must be copied; "" means the storage of the same name.
 func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
-	a.join(ctx)
+	a.Turn.join(ctx)
 	if err := a.dropInherited(ctx); err != nil {
 		return nil, err
 	}
@@ -461,3 +467,21 @@ func (a *Apply) Progress(ctx context.Context) func(string) { return progress(ctx
 func progress(ctx context.Context) func(string) {
 	return func(line string) { tfbase.LogInfo(ctx, line) }
 }
+
+// DiscardedError reports a new guest that cannot be finished, and that the next apply replaces.
+type DiscardedError struct{ Cause, Remedy string }
+
+func (e *DiscardedError) Error() string { return e.Cause + ". " + e.Remedy }
+
+// lastWriteError reports that the final write of a create failed: the guest is complete, but its
+// marker still shows it as unfinished.
+type lastWriteError struct {
+	kind guestconfig.Kind
+	err  error
+}
+
+func (e *lastWriteError) Error() string {
+	return fmt.Sprintf("mark the %s as provisioned: %s", e.kind, e.err)
+}
+
+func (e *lastWriteError) Unwrap() error { return e.err }

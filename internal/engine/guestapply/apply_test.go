@@ -62,7 +62,7 @@ func TestApplyOutcomes(t *testing.T) {
 				Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store),
 				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, Unprovisioned: test.first},
 			}
-			finished := a.Run(ctx, func(context.Context) error {
+			finished := a.WithParts().Run(ctx, func(context.Context) error {
 				if test.cancelled {
 					cancel()
 				}

@@ -9,7 +9,7 @@
 //
 // # Adding a step
 //
-//   - Call [Apply.TakeTurn] before the step stops or disconnects the guest.
+//   - Call [Turn.Take] before the step stops or disconnects the guest.
 //   - If the step brings the guest back or cleans up, use [proxmox.Recovering], so that a change since
 //     the plan does not block it.
 //   - Add the step's effect to package predict, or to the kind's predict.go. The contract test fails

@@ -31,7 +31,7 @@ func awaitMoveByHA(ctx context.Context, a *Apply) error {
 // target, which may be what the plan called another one. So the plan's names follow their slots.
 func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if a.restartsToMigrate() {
-		if err := a.TakeTurn(ctx); err != nil {
+		if err := a.Turn.Take(ctx); err != nil {
 			return err
 		}
 	}
@@ -77,3 +77,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 
 // VolumeNow returns the ID of a volume of the plan after the apply's migration.
 func (a *Apply) VolumeNow(volid string) string { return cmp.Or(a.renamed[volid], volid) }
+
+func (a *Apply) restartsToMigrate() bool {
+	return a.Kind.Kind == guestconfig.KindContainer && a.Moves()
+}

@@ -26,7 +26,7 @@ func (a *Apply) Start(ctx context.Context) error {
 	if err := a.startWithServices(ctx); err != nil {
 		return err
 	}
-	if err := a.expectReady(ctx); err != nil {
+	if err := a.Turn.expectReady(ctx); err != nil {
 		return err
 	}
 	if mayReboot := !a.State.Provisioned() && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
@@ -99,7 +99,7 @@ func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) 
 }
 
 func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
-	if err := a.TakeTurn(ctx); err != nil {
+	if err := a.Turn.Take(ctx); err != nil {
 		return err
 	}
 	if err := a.endReplication(ctx); err != nil { // That takes up to a minute.
@@ -207,7 +207,7 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 		a.warnOfPending(waiting)
 		return false, nil
 	}
-	if err := a.takeTurnToReboot(ctx); err != nil {
+	if err := a.Turn.takeToReboot(ctx); err != nil {
 		return false, err
 	}
 	if err := a.restart(ctx); err != nil {

@@ -38,7 +38,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	}
 	a.Kind.ReportDeprecated(state, a.Plan.Values["network"])
 	if ready := guests.RollingFields(state)["ready"]; ready != nil && ready.IsUnknown() {
-		guests.SetRolling(state, "ready", types.BoolValue(!a.turn.notReady))
+		guests.SetRolling(state, "ready", types.BoolValue(!a.Turn.IsNotReady()))
 	}
 	state.Values["vmid"] = types.Int64Value(int64(a.Guest.VMID))
 	state.Values["uid"] = types.StringValue(a.Guest.UID)

@@ -12,27 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 )
-
-// ProveReady is [Apply.AwaitReady] also for a running member that is not tagged as not ready.
-func (a *Apply) ProveReady(ctx context.Context) error {
-	if err := a.tagNotReady(ctx); err != nil {
-		return err
-	}
-	return a.AwaitReady(ctx)
-}
-
-// tagNotReady tags a running member that has to pass its checks without having had a turn.
-func (a *Apply) tagNotReady(ctx context.Context) error {
-	if a.turn.member != nil && !a.turn.notReady && a.Status() == guests.PowerRunning {
-		a.turn.notReady = true
-		if err := a.retag(ctx, func(tags *records.GroupTags) { tags.NotReady = true }); err != nil {
-			return fmt.Errorf("tag it as not ready: %w", err)
-		}
-	}
-	return nil
-}
 
 // SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
@@ -49,7 +29,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool, additions vmreinsta
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return swap, err
 	}
-	if err := a.TakeTurn(ctx); err != nil {
+	if err := a.Turn.Take(ctx); err != nil {
 		return swap, err
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
@@ -152,17 +132,6 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
 			cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
 	}
-}
-
-// describeFailure returns an error's text, with the last result of a wait, or "" for nil.
-func describeFailure(err error) string {
-	if err == nil {
-		return ""
-	}
-	if waited := new(WaitError); errors.As(err, &waited) {
-		return fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
-	}
-	return err.Error()
 }
 
 // ReadStaged reads the VM, and permits [Apply.FinishSwap] to delete the new disks that it has staged.

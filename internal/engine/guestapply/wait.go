@@ -1,11 +1,14 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -16,11 +19,8 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 	if !guests.Waits(a.Plan) || !a.Started || a.Status() != guests.PowerRunning {
 		return nil
 	}
-	if a.isExpectedBack() {
-		limited, done := a.turn.member.LimitWait(ctx)
-		defer done()
-		ctx = limited
-	}
+	ctx, done := a.Turn.limitWait(ctx)
+	defer done()
 	config := *a.Latest
 	config.Node = a.Guest.Node
 	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) })
@@ -40,7 +40,7 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error))
 		case err == nil && done:
 			return nil
 		case ctx.Err() != nil:
-			return &WaitError{What: what, Err: ctx.Err(), last: last, limit: a.waitLimit()} // The request that it ended is not the cause.
+			return &WaitError{What: what, Err: ctx.Err(), last: last, limit: a.Turn.waitLimit()} // The request that it ended is not the cause.
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
 		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
@@ -51,7 +51,64 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error))
 			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", a.Kind, a.Guest.VMID, result))
 		}
 		if err := a.Client.Clock.Sleep(ctx, pollInterval); err != nil {
-			return &WaitError{What: what, Err: err, last: last, limit: a.waitLimit()}
+			return &WaitError{What: what, Err: err, last: last, limit: a.Turn.waitLimit()}
 		}
 	}
+}
+
+// Afterwards returns a context with a new timeout, to clean up after ctx has timed out. It still
+// ends if the run is interrupted, or a member's node dies during its turn.
+func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
+	const least = 5 * time.Minute
+	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(a.Turn.RollbackTimeout(), least))
+	nodeDown := a.Turn.nodeDown()
+	go func() {
+		select {
+		case <-a.interrupted:
+		case <-nodeDown:
+		case <-again.Done():
+		}
+		cancel()
+	}()
+	return again, cancel
+}
+
+// WaitError reports a wait that failed or timed out. The guest itself is fully configured.
+type WaitError struct {
+	What string
+	Err  error
+	// last is the result of the last check, or "". limit names the timeout, unless it is the operation's.
+	last, limit string
+}
+
+func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.Err.Error() }
+
+// Unwrap returns the error that ended the wait.
+func (e *WaitError) Unwrap() error { return e.Err }
+
+// outcome describes whether the wait timed out or failed.
+func (e *WaitError) outcome() string {
+	if errors.Is(e.Err, context.DeadlineExceeded) {
+		return "timed out waiting for " + e.What
+	}
+	return "hit an error while waiting for " + e.What
+}
+
+// cause describes why the wait ended.
+func (e *WaitError) cause() string {
+	if e.Err == context.DeadlineExceeded { //nolint:errorlint // An error that wraps it has more to tell.
+		return cmp.Or(e.last, "its first check had not ended")
+	}
+	return e.Err.Error()
+}
+
+// describeFailure returns an error's text, with the last result of a wait, or "" for nil.
+func describeFailure(err error) string {
+	if err == nil {
+		return ""
+	}
+	if waited := new(WaitError); errors.As(err, &waited) {
+		return fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
+	}
+	return err.Error()
 }

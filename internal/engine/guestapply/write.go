@@ -94,6 +94,19 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have lowercased them.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
-	a.writeGroupTags(w, config)
+	a.Turn.writeGroupTags(w, config)
 	return w.Update(), nil
+}
+
+// BeforeWrite takes a member's turn if the configuration that is about to be written disconnects it,
+// or needs a reboot, so that no change is pending on a member that never gets its turn.
+// It first frees the names of deleted volumes on the replication targets.
+func (a *Apply) BeforeWrite(ctx context.Context) error {
+	if err := a.freeDeletedNames(ctx); err != nil {
+		return err
+	}
+	if !a.Decided.NeedsRestart && !a.Decided.Disconnects {
+		return nil
+	}
+	return a.Turn.Take(ctx)
 }

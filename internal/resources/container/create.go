@@ -99,7 +99,7 @@ func (a *containerApply) finish(ctx context.Context) error {
 		return err
 	}
 	// Until it is complete, the marker tells a later plan what a member was reinstalled from.
-	if err := a.AwaitReady(ctx); err != nil {
+	if err := a.Turn.AwaitReady(ctx); err != nil {
 		return err
 	}
 	return a.Complete(ctx)

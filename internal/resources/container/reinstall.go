@@ -27,7 +27,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.TakeTurn(ctx); err != nil {
+	if err := a.Turn.Take(ctx); err != nil {
 		return err
 	}
 	if had["protection"] == "1" {
@@ -42,8 +42,8 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:  a.RunsAfterReinstall(),
-		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.IsNotReady(),
-		Tag:         a.TagSubstitute,
+		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsNotReady(),
+		Tag:         a.Turn.TagSubstitute,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 			return a.renew(ctx, had, config, made)
 		},

@@ -89,7 +89,7 @@ func (a *vmApply) finish(ctx context.Context) error {
 	if err := a.wait(ctx); err != nil {
 		return err
 	}
-	if err := a.AwaitReady(ctx); err != nil {
+	if err := a.Turn.AwaitReady(ctx); err != nil {
 		return err
 	}
 	return a.Complete(ctx)

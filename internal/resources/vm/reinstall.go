@@ -75,9 +75,9 @@ func (a *vmApply) serve(ctx context.Context, swap vmreinstall.Swap) error {
 		return err
 	}
 	if a.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
-		return a.ProveReady(ctx)
+		return a.Turn.ProveReady(ctx)
 	}
-	return a.AwaitReady(ctx)
+	return a.Turn.AwaitReady(ctx)
 }
 
 func (a *vmApply) finishSwap(ctx context.Context) error {

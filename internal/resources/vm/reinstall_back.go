@@ -74,7 +74,7 @@ func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error
 			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
 	}
-	a.HaltGroup("it did not become ready, and was rolled back")
+	a.Turn.HaltGroup("it did not become ready, and was rolled back")
 	notBack, err := a.rollBack(ctx)
 	return &guestapply.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
 }
@@ -88,13 +88,13 @@ func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 		return nil, err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
-	patience, cancel := context.WithTimeout(ctx, a.RollbackTimeout())
+	patience, cancel := context.WithTimeout(ctx, a.Turn.RollbackTimeout())
 	defer cancel()
 	waited := a.wait(patience)
 	if waited == nil {
-		waited = a.AwaitReady(patience)
+		waited = a.Turn.AwaitReady(patience)
 	}
 	ctx, cancel = a.Afterwards(expired)
 	defer cancel()
-	return waited, errors.Join(a.finishSwap(ctx), a.TagReady(ctx, a.Decided.SourceDigest))
+	return waited, errors.Join(a.finishSwap(ctx), a.Turn.TagReady(ctx, a.Decided.SourceDigest))
 }

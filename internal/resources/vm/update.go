@@ -21,7 +21,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := &vmApply{Apply: begun, seed: seedWork{saved: saved}}
 	if a.Decided.RunsReinstall {
-		a.OnHalt = a.unstageEarlier
+		a.Turn.OnHalt = a.unstageEarlier
 	}
 	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
