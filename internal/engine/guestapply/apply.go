@@ -34,7 +34,9 @@ type Apply struct {
 	Outcome
 
 	// Each part owns the fields and steps of one subject.
-	Turn Turn
+	Turn     Turn
+	Replicas Replicas
+	Services Services
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -115,8 +117,6 @@ type Outcome struct {
 	hadMoved bool
 	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
-	// released is set if the guest was removed from HA and replication in order to be recreated.
-	released bool
 	// cloudInit contains the cloud-init changes that wait for the next boot.
 	cloudInit guests.PendingCloudInit
 	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
@@ -136,7 +136,7 @@ type Outcome struct {
 
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
-	a.Turn.Apply = a
+	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply = a, a, a
 	return a
 }
 
@@ -397,7 +397,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err := awaitMoveByHA(ctx, a); err != nil {
 		return nil, err
 	}
-	if err := a.endReplication(ctx); err != nil {
+	if err := a.Replicas.end(ctx); err != nil {
 		return nil, err
 	}
 	config, err := a.Permit(ctx)

@@ -305,7 +305,7 @@ func (a *Apply) saveServices(ctx context.Context, state *failedState) {
 	}
 	_ = guests.ReadServices(ctx, a.Client, sent, a.Guest, false) // What cannot be read counts as written.
 	a.saveChanges(state, guestschema.Services, a.State.Object(), sent.Object())
-	if !a.released { // Otherwise the next apply restores them from the state.
+	if !a.Services.released { // Otherwise the next apply restores them from the state.
 		_ = guests.ReadServices(ctx, a.Client, state.Document, a.Guest, false)
 		a.forgetRemoved(state, guestschema.Services, a.State.Object(), state.Object())
 	}

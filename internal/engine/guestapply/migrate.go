@@ -3,10 +3,12 @@ package guestapply
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -72,7 +74,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if a.Guest.Jobs == "" {
 		return nil
 	}
-	return a.recordJobs(ctx, guests.ReplicaTargets(a.State)) // PVE may have reversed one.
+	return a.Replicas.recordJobs(ctx, guests.ReplicaTargets(a.State)) // PVE may have reversed one.
 }
 
 // VolumeNow returns the ID of a volume of the plan after the apply's migration.
@@ -80,4 +82,24 @@ func (a *Apply) VolumeNow(volid string) string { return cmp.Or(a.renamed[volid],
 
 func (a *Apply) restartsToMigrate() bool {
 	return a.Kind.Kind == guestconfig.KindContainer && a.Moves()
+}
+
+// returnToNode migrates a guest that HA has started elsewhere in this apply, as ha-rebalance-on-start does, unless
+// its configuration allows that node or an HA rule keeps it there.
+func (a *Apply) returnToNode(ctx context.Context) error {
+	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
+	involvedHA := a.Started || a.writes().Has(proxmox.OpHA)
+	movedByHA := a.isElsewhere() && !a.hadMoved && involvedHA
+	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
+	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {
+		return nil
+	}
+	if reversal, err := (lifecycle.HAMove{}).Reversal(ctx, a.Client, a.Guest, target, true); err != nil || reversal != "" {
+		return err
+	}
+	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, nil, target, "", a.PowerOptions(ctx)); err != nil {
+		return fmt.Errorf("HA started it on %s, which node and allowed_nodes do not allow: %w", a.Guest.Node, err)
+	}
+	a.Guest.Node = target
+	return nil
 }

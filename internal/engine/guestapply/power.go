@@ -43,7 +43,7 @@ func (a *Apply) startWithServices(ctx context.Context) error {
 	if err := a.start(ctx); err != nil {
 		return err
 	}
-	if err := a.applyServices(ctx); err != nil {
+	if err := a.Services.apply(ctx); err != nil {
 		return err
 	}
 	return a.returnToNode(ctx)
@@ -102,7 +102,7 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	if err := a.Turn.Take(ctx); err != nil {
 		return err
 	}
-	if err := a.endReplication(ctx); err != nil { // That takes up to a minute.
+	if err := a.Replicas.end(ctx); err != nil { // That takes up to a minute.
 		return err
 	}
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -156,7 +156,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err
 	}
-	if err := a.freeStaleNames(ctx); err != nil {
+	if err := a.Replicas.freeStaleNames(ctx); err != nil {
 		return err
 	}
 	if guests.Stops(a.Plan, a.State) {
@@ -183,7 +183,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 			return false, err
 		}
 	}
-	if err := a.applyServices(ctx); err != nil {
+	if err := a.Services.apply(ctx); err != nil {
 		return false, err
 	}
 	if err := a.returnToNode(ctx); err != nil {
@@ -301,5 +301,12 @@ func StopOptions(d settings.Document) (timeout time.Duration, force bool) {
 func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	if len(warnings) > 0 {
 		diags.AddWarning(summary, heading+":\n"+strings.Join(warnings, "\n"))
+	}
+}
+
+// RecordPower records that the guest is running or stopped, if that differs from its last known state.
+func (a *Apply) RecordPower(power lifecycle.PowerState) {
+	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == guests.PowerStopped) {
+		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
 	}
 }

@@ -1,6 +1,7 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,117 +16,266 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
+// Replicas writes a guest's replication jobs, and runs them when an update changes its volumes.
+type Replicas struct{ *Apply }
+
 // requireOriginals precedes the removal of jobs from a guest that stays: see [lifecycle.RequireOriginals].
-func (a *Apply) requireOriginals(ctx context.Context) error {
-	_, err := lifecycle.Perform(ctx, a.Client, a.Guest, nil, func(own *proxmox.Owned) error {
-		return lifecycle.RequireOriginals(ctx, a.Client, own.Config(), a.Client.Storage.Content)
+func (r *Replicas) requireOriginals(ctx context.Context) error {
+	_, err := lifecycle.Perform(ctx, r.Client, r.Guest, nil, func(own *proxmox.Owned) error {
+		return lifecycle.RequireOriginals(ctx, r.Client, own.Config(), r.Client.Storage.Content)
 	})
 	return err
 }
 
 // removeJobs removes the jobs of the keys that the plan removes, except the [guests.RenamedJobs], which it returns.
-func (a *Apply) removeJobs(ctx context.Context, wanted []string) (renamed map[string]string, _ error) {
-	removed := slices.Clone(a.Decided.Removed.Slots(settings.At(guestschema.Replication.Name)))
+func (r *Replicas) removeJobs(ctx context.Context, wanted []string) (renamed map[string]string, _ error) {
+	removed := slices.Clone(r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name)))
 	if len(removed) == 0 {
 		return renamed, nil
 	}
-	jobs, err := a.Client.Replication.Jobs(ctx)
+	jobs, err := r.Client.Replication.Jobs(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the replication jobs: %w", err)
 	}
 	all := slices.Concat(wanted, removed)
-	prior := proxmox.ReplicationsTo(jobs, a.Guest, all)
-	renamed = guests.RenamedJobs(jobs, prior, a.Guest, wanted)
+	prior := proxmox.ReplicationsTo(jobs, r.Guest, all)
+	renamed = guests.RenamedJobs(jobs, prior, r.Guest, wanted)
 	for _, old := range renamed {
 		removed = slices.DeleteFunc(removed, func(key string) bool { return key == old })
 	}
 	if slices.ContainsFunc(removed, func(key string) bool { return prior[key].ID != "" }) {
-		if err := a.requireOriginals(ctx); err != nil {
+		if err := r.requireOriginals(ctx); err != nil {
 			return nil, err
 		}
 	}
-	left, err := lifecycle.AbandonDeadTargets(ctx, a.Client, a.Guest, removed, all)
+	left, err := lifecycle.AbandonDeadTargets(ctx, r.Client, r.Guest, removed, all)
 	for _, text := range left {
-		a.Diags.AddWarning("Replicas stay on a node that cannot be reached", a.Kind.Describe(a.State)+": "+text)
+		r.Diags.AddWarning("Replicas stay on a node that cannot be reached", r.Kind.Describe(r.State)+": "+text)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return renamed, lifecycle.StopReplicating(ctx, a.Client, a.Guest, removed, all)
+	return renamed, lifecycle.StopReplicating(ctx, r.Client, r.Guest, removed, all)
 }
 
 // recordJobs saves the jobs that stand for the targets now.
-func (a *Apply) recordJobs(ctx context.Context, targets []string) error {
+func (r *Replicas) recordJobs(ctx context.Context, targets []string) error {
 	var jobs []proxmox.ReplicationJob
 	if len(targets) > 0 {
 		var err error
-		if jobs, err = a.Client.Replication.Jobs(ctx); err != nil {
+		if jobs, err = r.Client.Replication.Jobs(ctx); err != nil {
 			return fmt.Errorf("list the replication jobs: %w", err)
 		}
 	}
-	a.Guest.Jobs = proxmox.JobsTo(jobs, a.Guest, targets)
-	guests.PrivateJobs.SetOrDrop(ctx, a.Private, a.Guest.Jobs, a.Diags)
+	r.Guest.Jobs = proxmox.JobsTo(jobs, r.Guest, targets)
+	guests.PrivateJobs.SetOrDrop(ctx, r.Private, r.Guest.Jobs, r.Diags)
 	return nil
 }
 
-// SyncReplicas runs the guest's replication jobs after an update that has added, grown or deleted a volume.
+// Sync runs the guest's replication jobs after an update that has added, grown or deleted a volume.
 // Until a run, a failover lacks the new volume, and the replica of the deleted one keeps its name.
-func (a *Apply) SyncReplicas(ctx context.Context) {
-	if len(guests.ReplicaTargets(a.State)) == 0 || ctx.Err() != nil {
+func (r *Replicas) Sync(ctx context.Context) {
+	if len(guests.ReplicaTargets(r.State)) == 0 || ctx.Err() != nil {
 		return
 	}
-	hasDeleted := a.hasDeletedVolume()
-	if !hasDeleted && !a.hasOutdatedReplicas(ctx) {
+	hasDeleted := r.hasDeletedVolume()
+	if !hasDeleted && !r.areOutdated(ctx) {
 		return
 	}
-	ctx, cancel := a.Afterwards(ctx)
+	ctx, cancel := r.Afterwards(ctx)
 	defer cancel()
-	switch err := lifecycle.RunReplication(ctx, a.Client, a.Guest, func(job proxmox.ReplicationJob) bool { return hasDeleted || !bool(job.Disabled) }); {
+	switch err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool { return hasDeleted || !bool(job.Disabled) }); {
 	case err != nil && hasDeleted:
-		a.Diags.AddWarning("A replication target may still have the replica of a deleted disk",
+		r.Diags.AddWarning("A replication target may still have the replica of a deleted disk",
 			fmt.Sprintf("%s: %s.\n\nLet the job run before you add a disk or reinstall the guest. Otherwise the new disk may get the replica's name, "+
-				"and the job fails with \"No common base snapshot\" until it is deleted and created again.", a.Kind.Describe(a.State), err))
+				"and the job fails with \"No common base snapshot\" until it is deleted and created again.", r.Kind.Describe(r.State), err))
 	case err != nil:
-		a.Diags.AddWarning("A new or resized volume is not replicated yet",
-			fmt.Sprintf("%s: %s.\n\nUntil the job succeeds, the guest may not start on its target. The data source proxmox_replication reports when it is ready.", a.Kind.Describe(a.State), err))
+		r.Diags.AddWarning("A new or resized volume is not replicated yet",
+			fmt.Sprintf("%s: %s.\n\nUntil the job succeeds, the guest may not start on its target. The data source proxmox_replication reports when it is ready.", r.Kind.Describe(r.State), err))
 	}
 }
 
-// hasOutdatedReplicas reports whether a successful update has added a replicated volume, or changed its size.
-func (a *Apply) hasOutdatedReplicas(ctx context.Context) bool {
-	if a.released || a.Latest == nil || a.Diags.HasError() {
+// areOutdated reports whether a successful update has added a replicated volume, or changed its size.
+func (r *Replicas) areOutdated(ctx context.Context) bool {
+	if r.Services.released || r.Latest == nil || r.Diags.HasError() {
 		return false
 	}
-	before := lifecycle.ReplicatedVolumes(ctx, a.Client, a.priorDevices())
-	for volid, size := range lifecycle.ReplicatedVolumes(ctx, a.Client, a.Latest) {
+	before := lifecycle.ReplicatedVolumes(ctx, r.Client, r.priorDevices())
+	for volid, size := range lifecycle.ReplicatedVolumes(ctx, r.Client, r.Latest) {
 		if prior, existed := before[volid]; !existed || size > prior {
 			return true
 		}
 	}
-	return a.mayReuseName()
+	return r.mayReuseName()
 }
 
 // priorDevices returns the devices of the prior state as a configuration.
-func (a *Apply) priorDevices() *guestconfig.Config {
-	return &guestconfig.Config{Kind: a.Kind.Kind, Node: a.Guest.Node, VMID: a.Guest.VMID, Current: guests.DevicesIn(a.State)}
+func (r *Replicas) priorDevices() *guestconfig.Config {
+	return &guestconfig.Config{Kind: r.Kind.Kind, Node: r.Guest.Node, VMID: r.Guest.VMID, Current: guests.DevicesIn(r.State)}
 }
 
 // hasDeletedVolume reports whether the update may have deleted a volume under a running job.
-func (a *Apply) hasDeletedVolume() bool {
+func (r *Replicas) hasDeletedVolume() bool {
 	switch {
-	case a.released: // The jobs are new.
+	case r.Services.released: // The jobs are new.
 		return false
-	case a.Kind.Kind == guestconfig.KindVM && a.Decided.RunsReinstall && a.reached != "":
+	case r.Kind.Kind == guestconfig.KindVM && r.Decided.RunsReinstall && r.reached != "":
 		return true // Also after a rollback, which deletes disks that no state has.
-	case a.Latest == nil:
+	case r.Latest == nil:
 		return false
 	}
-	left := slices.Collect(maps.Values(a.Latest.Volumes()))
-	for slot, device := range a.State.Devices() {
+	left := slices.Collect(maps.Values(r.Latest.Volumes()))
+	for slot, device := range r.State.Devices() {
 		volid := codec.VolumeIn(settings.TextOf(device))
-		if a.Kind.IsVolume(slot, settings.TextOf(device)) && codec.MayBelongTo(volid, a.Guest.VMID) && a.Latest.SlotOf(volid) == "" && !slices.Contains(left, volid) {
+		if r.Kind.IsVolume(slot, settings.TextOf(device)) && codec.MayBelongTo(volid, r.Guest.VMID) && r.Latest.SlotOf(volid) == "" && !slices.Contains(left, volid) {
 			return true
 		}
 	}
 	return false
+}
+
+// addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its jobs.
+func (r *Replicas) addsVolume() bool {
+	isEmpty := func(slot string) bool { return r.State.Devices()[slot] == nil }
+	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && slices.ContainsFunc(r.Kind.Table.Groups, func(g *settings.Group) bool {
+		switch planned := r.Plan.Values[g.Name]; {
+		case g.Volume == nil || settings.IsNull(planned):
+			return false
+		case g.Slots == nil:
+			return isEmpty(g.Device)
+		default:
+			return slices.ContainsFunc(slices.Collect(maps.Keys(settings.Entries(planned))), isEmpty)
+		}
+	})
+}
+
+// mayReuseName reports whether the update adds a volume after it has deleted or moved one.
+func (r *Replicas) mayReuseName() bool {
+	return r.addsVolume() && (len(r.Decided.DeletedSlots) > 0 || r.writes().Has(proxmox.OpMove))
+}
+
+// freeDeletedNames runs the jobs between the deletion of a volume and the allocation of another. The plan has
+// checked those that cannot run.
+func (r *Replicas) freeDeletedNames(ctx context.Context) error {
+	if !r.mayReuseName() {
+		return nil
+	}
+	return r.freeNames(ctx, func(job proxmox.ReplicationJob) bool { return !bool(job.Disabled) })
+}
+
+// freeStaleNames runs the jobs whose target still has the replica of a volume that was deleted earlier, before
+// the update allocates one.
+func (r *Replicas) freeStaleNames(ctx context.Context) error {
+	if !r.addsVolume() {
+		return nil
+	}
+	prior := r.priorDevices()
+	return r.freeNames(ctx, func(job proxmox.ReplicationJob) bool {
+		return slices.ContainsFunc(r.volumesOn(ctx, job.Target, prior), func(volid string) bool { return !prior.RefersTo(volid) })
+	})
+}
+
+// freeNames runs the selected jobs, except those that the update removes or whose target is down.
+func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.ReplicationJob) bool) error {
+	nodes, nodesErr := r.Client.View.Nodes(ctx)
+	jobs, jobsErr := r.Client.View.ReplicationJobs(ctx)
+	if err := cmp.Or(nodesErr, jobsErr); err != nil {
+		return fmt.Errorf("read the replication jobs and their targets: %w", err)
+	}
+	isRemoved := map[string]bool{}
+	for target, job := range proxmox.ReplicationsTo(jobs, r.Guest, guests.ReplicaTargets(r.State)) {
+		isRemoved[job.ID] = !slices.Contains(guests.ReplicaTargets(r.Plan), target)
+	}
+	r.permission = nil // The wait outdates what the gate has read.
+	err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool {
+		return !isRemoved[job.ID] && proxmox.AbsenceOf(nodes, job.Target) == "" && selects(job)
+	})
+	if err != nil {
+		return fmt.Errorf("a new volume could get the name of a deleted volume's replica, which only a run of its job deletes: %w. "+
+			"Repair or enable the job first, or remove its target from replication", err)
+	}
+	return nil
+}
+
+// volumesOn returns the volumes with the guest's VMID that another node has on the guest's replicated storages,
+// as far as they can be listed.
+func (r *Replicas) volumesOn(ctx context.Context, node string, config *guestconfig.Config) (volids []string) {
+	storages := map[string]bool{}
+	for volid := range lifecycle.ReplicatedVolumes(ctx, r.Client, config) {
+		storages[codec.Disk{Volume: volid}.Storage()] = true
+	}
+	for storage := range storages {
+		volumes, _ := r.Client.View.Files(ctx, node, storage, "") // The job reports a storage that fails.
+		for _, volume := range volumes {
+			if int(volume.VMID) == r.Guest.VMID && !(codec.Disk{Volume: volume.VolID}).IsCloudInit() {
+				volids = append(volids, volume.VolID)
+			}
+		}
+	}
+	return volids
+}
+
+// occupiedTargets returns the new targets that already have volumes with the guest's VMID.
+func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []string {
+	config := r.lastRead()
+	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool {
+		return config == nil || target == r.Guest.Node || slices.Contains(guests.ReplicaTargets(r.State), target) || len(r.volumesOn(ctx, target, config)) == 0
+	})
+}
+
+// tryOccupiedTargets runs the new jobs to such targets, because only that shows whether the volumes are in
+// the way. They may be the last copy of another guest's data, so they are not deleted.
+func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
+	for _, target := range targets {
+		err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool { return job.Target == target && !bool(job.Disabled) })
+		if err != nil {
+			r.Diags.AddWarning("A new replication job fails",
+				fmt.Sprintf("%s already had volumes with VMID %d, probably replicas of an earlier job: %s.\n\n"+
+					"If you do not need them, delete each on that node with \"pvesm free\". The job then succeeds at its next run.", target, r.Guest.VMID, err))
+		}
+	}
+}
+
+// end removes the jobs of a guest that keeps none. It precedes the write, because PVE refuses a
+// volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
+func (r *Replicas) end(ctx context.Context) error {
+	removed := r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
+	if len(removed) == 0 || len(guests.ReplicaTargets(r.Plan)) > 0 || r.Services.released || r.Moves() || r.hasEnded() {
+		return nil
+	}
+	r.permission = nil // The wait outdates what the gate has read.
+	return r.apply(ctx)
+}
+
+func (r *Replicas) hasEnded() bool {
+	return !r.Services.released && r.writes().Has(proxmox.OpReplication) && len(guests.ReplicaTargets(r.Plan)) == 0
+}
+
+// apply applies the planned replication jobs. Removed jobs are deleted first, because PVE
+// allows only one job per target node.
+func (r *Replicas) apply(ctx context.Context) error {
+	here := settings.At(guestschema.Replication.Name)
+	config, planned := settings.Entries(r.Managed.Values[guestschema.Replication.Name]), settings.Entries(r.Plan.Values[guestschema.Replication.Name])
+	wanted := slices.Sorted(maps.Keys(config))
+	renamed, err := r.removeJobs(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	if r.Guest.Jobs != "" { // A new job may get the ID of one that is gone.
+		if err := r.recordJobs(ctx, wanted); err != nil {
+			return err
+		}
+	}
+	occupied := slices.DeleteFunc(r.occupiedTargets(ctx, wanted), func(target string) bool { return renamed[target] != "" })
+	for _, target := range wanted {
+		err := lifecycle.Replicate(ctx, r.Client, r.Guest, target, wanted, func(has map[string]string) (proxmox.ConfigUpdate, error) {
+			appliedAt := here.AtMapKey(cmp.Or(renamed[target], target))
+			return r.Services.diff(guestschema.Replication, appliedAt, has, config[target], planned[target])
+		})
+		if err != nil {
+			return err
+		}
+	}
+	r.tryOccupiedTargets(ctx, occupied)
+	return r.recordJobs(ctx, wanted)
 }

@@ -79,7 +79,7 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 			return err
 		}
 	}
-	return a.applyServices(ctx)
+	return a.Services.apply(ctx)
 }
 
 // RollBack gives a VM its disks from before the reinstall back, and starts it.

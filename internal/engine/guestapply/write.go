@@ -102,7 +102,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 // or needs a reboot, so that no change is pending on a member that never gets its turn.
 // It first frees the names of deleted volumes on the replication targets.
 func (a *Apply) BeforeWrite(ctx context.Context) error {
-	if err := a.freeDeletedNames(ctx); err != nil {
+	if err := a.Replicas.freeDeletedNames(ctx); err != nil {
 		return err
 	}
 	if !a.Decided.NeedsRestart && !a.Decided.Disconnects {

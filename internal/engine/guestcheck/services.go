@@ -170,7 +170,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 	targets, kept := guests.ReplicaTargets(c.Config), keptJobs(c, jobs)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node}, targets)
-	// The holder of an interrupted reinstall may have a reversed job: see [guestapply.Apply.Release].
+	// The holder of an interrupted reinstall may have a reversed job: see [guestapply.Services.Release].
 	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)

@@ -36,7 +36,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		}
 	}
 	kept := ctmodel.KeptSlots(a.Plan)
-	if err := a.Release(ctx); err != nil {
+	if err := a.Services.Release(ctx); err != nil {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{

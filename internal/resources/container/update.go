@@ -30,7 +30,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.change(ctx)
 	})
-	a.SyncReplicas(ctx)
+	a.Replicas.Sync(ctx)
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx, guestapply.StaleSaver(a.Apply))
 		return

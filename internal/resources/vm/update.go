@@ -51,7 +51,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if a.Decided.RunsReinstall && (!finished || a.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
 		a.renewFingerprints(ctx)
 	}
-	a.SyncReplicas(ctx)
+	a.Replicas.Sync(ctx)
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)
 		defer cancel()
