@@ -37,6 +37,7 @@ type Apply struct {
 	Turn     Turn
 	Replicas Replicas
 	Services Services
+	drift    drift
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -136,7 +137,7 @@ type Outcome struct {
 
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
-	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply = a, a, a
+	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply = a, a, a, a
 	return a
 }
 
@@ -230,7 +231,7 @@ func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
-	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.Turn.inGroup(ctx, a.asPlanned(a.withLeftovers(work))) })
+	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.Turn.inGroup(ctx, a.drift.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.warnIfLeftStopped(bounded)

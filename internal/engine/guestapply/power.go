@@ -160,7 +160,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 		return err
 	}
 	if guests.Stops(a.Plan, a.State) {
-		if err := a.checkStopShown(ctx); err != nil {
+		if err := a.drift.checkStopShown(ctx); err != nil {
 			return err
 		}
 		return a.powerWith(ctx, a.TakePermission(), lifecycle.PowerStopped)

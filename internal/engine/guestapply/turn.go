@@ -180,7 +180,7 @@ func (t *Turn) Take(ctx context.Context) error {
 	taken, err := m.TakeTurn(ctx)
 	t.taken, t.wasUp = err == nil, taken
 	if err == nil && t.Decided.StopsToMove && t.reached == "" {
-		err = t.checkPower(ctx) // It may have been stopped during the wait.
+		err = t.drift.checkPower(ctx) // It may have been stopped during the wait.
 	}
 	if !taken || err != nil {
 		return err

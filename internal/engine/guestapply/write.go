@@ -52,7 +52,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })
 	}
 	w.Guest(a.Kind.Table, a.Managed.Object(), a.Plan.Object())
-	a.keepLateTags(w)
+	a.drift.keepLateTags(w)
 	return w, errors.Join(w.Problems...)
 }
 

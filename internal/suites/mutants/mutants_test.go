@@ -84,7 +84,7 @@ var mutants = []mutant{
 		{"engine/guestapply/drift.go", "case len(added) == 0", "OLD, PLANTED"},
 	}},
 	{name: "plan-is-compared-only-once", edits: []edit{
-		{"engine/guestapply/drift.go", "return a.checkPower(ctx)", "if PLANTED { a.journal.Compare = nil }\nOLD"},
+		{"engine/guestapply/drift.go", "return d.checkPower(ctx)", "if PLANTED { d.journal.Compare = nil }\nOLD"},
 	}},
 
 	// Updates.
