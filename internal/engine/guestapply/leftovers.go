@@ -3,15 +3,12 @@ package guestapply
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // withLeftovers returns work, preceded by the deletion of an earlier apply's leftovers, whose names
@@ -90,30 +87,6 @@ func (a *Apply) recordLeftovers(ctx context.Context, volids []string) {
 		}
 		if record, _ := guests.FingerprintRecord(ctx, a.Client, a.Latest, volid); record != "" { // Without it, the next run only names the volume.
 			a.Known = append(a.Known, record)
-		}
-	}
-}
-
-// releaseUnseenDeletions drops the devices from the state of a failed update whose volumes it may have deleted
-// unseen. Nothing would tell such a volume from the next one in its slot, so no later apply deletes it.
-func (a *Apply) releaseUnseenDeletions(state *failedState, after *guestconfig.Config) {
-	for _, g := range a.Kind.Table.Groups {
-		for _, slot := range a.Decided.DeletedSlots {
-			if !g.Has(slot) || after.Get(slot) == "" || !a.hasDeleted(slot) {
-				continue
-			}
-			state.applied.Forget(g.PathOf(slot))
-			if entries := settings.Entries(state.Values[g.Name]); g.Slots != nil {
-				delete(entries, slot)
-				state.Values[g.Name] = g.Mapping(entries)
-			} else {
-				state.SetNullAt(g.Name)
-			}
-			volid := codec.VolumeIn(after.Get(slot))
-			state.known = append(state.known, volid)
-			a.Diags.AddWarning("A removed disk is no longer managed, and may still exist",
-				fmt.Sprintf("The provider could not see whether Proxmox VE has deleted %s, which was %s of %s. No later apply deletes it, because the slot may have another disk by then. "+
-					"If the disk stays, remove it in Proxmox VE, or configure it again and repeat its removal.", volid, slot, a.Kind.Describe(a.State)))
 		}
 	}
 }

@@ -206,3 +206,6 @@ func (a *Apply) givesUp(slot string) bool {
 		return g.Volume != nil && g.Has(slot) && a.Applied.Has(g.PathOf(slot)) && !a.Decided.Applied.Has(g.PathOf(slot))
 	})
 }
+
+// isNew reports whether no earlier apply has configured the guest.
+func (a *Apply) isNew() bool { return !a.State.Provisioned() && len(a.Applied) == 0 }

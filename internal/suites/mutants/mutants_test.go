@@ -131,25 +131,25 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "return known == slot", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
-		{"engine/guestapply/failed.go", "a.givesUp(slot)", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "f.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
 	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
 		{"engine/guestapply/save.go", "a.givesUp(slot) || a.Latest != nil && slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == \"\"", "(OLD) && !PLANTED"},
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
-		{"engine/guestapply/failed.go", "if a.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "if f.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-the-power", edits: []edit{
-		{"engine/guestapply/failed.go", "case a.reached == a.Plan.Power()", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "case f.reached == f.Plan.Power()", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-a-begun-change-of-power", edits: []edit{
 		{"engine/guestapply/failed.go", "(isOpen || hasJoined)", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-the-password", edits: []edit{
-		{"engine/guestapply/failed.go", "a.writes().Sets(key)", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "f.writes().Sets(key)", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-its-services", edits: []edit{
-		{"engine/guestapply/failed.go", "!settings.IsNull(a.Plan.Values[g.Name])", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "!settings.IsNull(f.Plan.Values[g.Name])", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-what-it-cannot-read", edits: []edit{
 		{"engine/guestapply/failed.go", "if !isRead && w.Before == latest", "OLD && !PLANTED"},
@@ -203,7 +203,7 @@ var mutants = []mutant{
 		{"engine/guestapply/leftovers.go", `guests.SlotWith(a.Latest, volid) != ""`, "OLD && !PLANTED"},
 	}, only: test{"engine/guests", "TestDetachedSourceOfAMoveThatFailsLaterIsKept"}},
 	{name: "unseen-deletion-is-repeated", edits: []edit{
-		{"engine/guestapply/failed.go", "a.releaseUnseenDeletions(failed, after)", "if len(a.Decided.DeletedSlots) == 0 || !PLANTED { OLD }"},
+		{"engine/guestapply/failed.go", "f.releaseUnseenDeletions()", "if len(f.Decided.DeletedSlots) == 0 || !PLANTED { OLD }"},
 	}, otherwise: test{"suites/history", "TestTwinInTheSlotOfAnUnseenDeletionIsKept"}},
 
 	// Destroys.
