@@ -34,10 +34,11 @@ type Apply struct {
 	Outcome
 
 	// Each part owns the fields and steps of one subject.
-	Turn     Turn
-	Replicas Replicas
-	Services Services
-	drift    drift
+	Turn       Turn
+	Replicas   Replicas
+	Services   Services
+	drift      drift
+	Permission Permission
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -96,12 +97,6 @@ type Outcome struct {
 	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
 	volumesKnown  bool
 	creationSlots guests.CreationSlots
-	// permission has been granted and not yet used.
-	permission *proxmox.Owned
-	// unspent is the permission of the last configuration write, if that had nothing to change.
-	unspent *proxmox.Owned
-	// completion is prepared by the first start. It is nil if there was no start.
-	completion *proxmox.Completion
 	// reached is the power state that the apply brought the guest to, or "" if it did not change
 	// it.
 	reached string
@@ -137,7 +132,7 @@ type Outcome struct {
 
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
-	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply = a, a, a, a
+	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
 	return a
 }
 
@@ -306,7 +301,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores them.
 		a.Guest = created.Guest
 	}
-	a.permission = created.Own
+	a.Permission.held = created.Own
 	if created.Own != nil && !a.State.Exists() {
 		a.recordCopy(created.Own.Config())
 	}
@@ -343,7 +338,7 @@ func (a *Apply) Complete(ctx context.Context) error {
 	if a.Latest != nil {
 		a.found = new(a.findAddresses(ctx))
 	}
-	before, err := a.Client.Complete(ctx, a.Guest, a.completion)
+	before, err := a.Client.Complete(ctx, a.Guest, a.Permission.completion)
 	if err != nil {
 		return &lastWriteError{a.Kind.Kind, err}
 	}
@@ -401,7 +396,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err := a.Replicas.end(ctx); err != nil {
 		return nil, err
 	}
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -410,27 +405,6 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	a.staysStopped = marker.Stopped
 	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
 	return config, a.checkRestored(ctx, config)
-}
-
-// Permit obtains a permission for the next change, unless an unused one is left, and returns the
-// configuration that the gate read.
-func (a *Apply) Permit(ctx context.Context) (*guestconfig.Config, error) {
-	if a.permission == nil {
-		granted, err := a.Client.Gate.Own(ctx, a.Guest)
-		if err != nil {
-			return nil, err
-		}
-		a.permission = granted
-	}
-	a.recordIdentity(a.permission.Config())
-	return a.permission.Config(), nil
-}
-
-// TakePermission returns the unused permission, if any, and clears it.
-func (a *Apply) TakePermission() *proxmox.Owned {
-	permission := a.permission
-	a.permission = nil
-	return permission
 }
 
 // writes returns the calls with which the apply has changed the guest, or may have.
@@ -449,9 +423,9 @@ func (a *Apply) recordIdentity(config *guestconfig.Config) {
 func (a *Apply) read(ctx context.Context) error {
 	config, err := a.Client.Pending(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
 	if apierrors.IsNotFound(err) { // HA may have moved it.
-		a.permission = nil
-		config, err = a.Permit(ctx)
-		a.permission = nil
+		a.Permission.Take()
+		config, err = a.Permission.Obtain(ctx)
+		a.Permission.Take()
 	}
 	if err != nil {
 		return err

@@ -26,5 +26,5 @@
 // # Network devices
 //
 // PVE disconnects a network device in order to change it. If connecting it again fails, a container
-// gets its old device back. A VM needs a restart, so reboot_required lists the slot (replug.go).
+// gets its old device back. A VM needs a restart, so reboot_required lists the slot (write.go).
 package guestapply

@@ -55,7 +55,7 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 		}
 		return slices.Concat(changes, d.addedTags(config, writes), d.addedProtection(config, writes))
 	})
-	switch _, err := d.Permit(ctx); {
+	switch _, err := d.Permission.Obtain(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
 		return nil // A reinstall goes on from its holder. Anything else fails at the gate.
 	case proxmox.HasOwnership(err, proxmox.Stub) && !d.task.IsZero():

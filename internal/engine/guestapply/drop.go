@@ -22,7 +22,7 @@ func (a *Apply) dropInherited(ctx context.Context) error {
 	if !a.IsAsCopied() || len(a.Managed.List(guestschema.DropName)) == 0 {
 		return nil
 	}
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (a *Apply) RemoveInherited(ctx context.Context, config *guestconfig.Config,
 // removeDevices removes slots, and deletes the volumes among them.
 func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes proxmox.Deletions) error {
 	if len(volumes) > 0 {
-		if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), volumes); err != nil {
+		if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Permission.Take(), volumes); err != nil {
 			return err
 		}
 	}

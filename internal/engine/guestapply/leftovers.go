@@ -39,8 +39,7 @@ func (a *Apply) freeLeftovers(ctx context.Context) error {
 	}
 	err := a.recheckLeftovers(ctx)
 	if left := guests.DeletableLeftovers(a.Known); err == nil && len(left) > 0 {
-		a.TakePermission() // Its configuration still has them.
-		err = lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left)
+		err = a.Permission.Wait(func() error { return lifecycle.FreeLeftovers(ctx, a.Client, a.Guest, left) })
 	}
 	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
 		a.Known = guests.WithoutLeftovers(a.Known, guests.LeftoversIn(a.Known)...)

@@ -25,8 +25,7 @@ func awaitMoveByHA(ctx context.Context, a *Apply) error {
 	if !staysUp {
 		return nil
 	}
-	a.TakePermission() // It would be outdated after the wait.
-	return lifecycle.AwaitHARestart(ctx, a.Client, a.Guest)
+	return a.Permission.Wait(func() error { return lifecycle.AwaitHARestart(ctx, a.Client, a.Guest) })
 }
 
 // migrate moves the guest to its planned node. PVE gives a copied volume the lowest free name on the
@@ -37,16 +36,16 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 			return err
 		}
 	}
-	before, err := a.Permit(ctx)
+	before, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
 	target := a.Plan.Node()
-	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.TakePermission(), target, a.Decided.StorageMap.Parameter(storage), a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.Permission.Take(), target, a.Decided.StorageMap.Parameter(storage), a.PowerOptions(ctx)); err != nil {
 		return err
 	}
 	a.Guest.Node = target
-	after, err := a.Permit(ctx)
+	after, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}

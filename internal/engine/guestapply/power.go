@@ -32,7 +32,7 @@ func (a *Apply) Start(ctx context.Context) error {
 	if mayReboot := !a.State.Provisioned() && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
 		return nil
 	}
-	a.completion = nil // An earlier run has started the guest, and a reboot outdates what was read.
+	a.Permission.Forget() // An earlier run has started the guest, and a reboot outdates what was read.
 	if _, err := a.rebootIfPending(ctx); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (a *Apply) boot(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("start it: %w", err)
 	}
-	a.completion = completion
+	a.Permission.completion = completion
 	a.Latest, a.reached, a.Started = completion.Config(), guests.PowerRunning, true
 	return nil
 }
@@ -163,7 +163,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 		if err := a.drift.checkStopShown(ctx); err != nil {
 			return err
 		}
-		return a.powerWith(ctx, a.TakePermission(), lifecycle.PowerStopped)
+		return a.powerWith(ctx, a.Permission.Take(), lifecycle.PowerStopped)
 	}
 	if a.State.Status() == guests.PowerStopped {
 		return a.attachIncoming(ctx)
@@ -263,7 +263,7 @@ func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
 
 // powerWith is [Apply.Power] with a permission for its first request, which may be nil.
 func (a *Apply) powerWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
-	a.permission = nil // Stopping applies pending changes.
+	a.Permission.Take() // Stopping applies pending changes.
 	before, err := lifecycle.Power(ctx, a.Client, a.Guest, own, want, a.PowerOptions(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)

@@ -44,7 +44,7 @@ func (a *Apply) RemoveVolumes(ctx context.Context) error {
 	if len(removed) == 0 {
 		return nil
 	}
-	if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.TakePermission(), removed); err != nil {
+	if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Permission.Take(), removed); err != nil {
 		return fmt.Errorf("delete the volumes of %s: %w", strings.Join(a.Decided.DeletedSlots, ", "), err)
 	}
 	return nil

@@ -84,7 +84,7 @@ func (r *Replicas) Sync(ctx context.Context) {
 	}
 	ctx, cancel := r.Afterwards(ctx)
 	defer cancel()
-	switch err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool { return hasDeleted || !bool(job.Disabled) }); {
+	switch err := r.run(ctx, func(job proxmox.ReplicationJob) bool { return hasDeleted || !bool(job.Disabled) }); {
 	case err != nil && hasDeleted:
 		r.Diags.AddWarning("A replication target may still have the replica of a deleted disk",
 			fmt.Sprintf("%s: %s.\n\nLet the job run before you add a disk or reinstall the guest. Otherwise the new disk may get the replica's name, "+
@@ -186,8 +186,7 @@ func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.Replicati
 	for target, job := range proxmox.ReplicationsTo(jobs, r.Guest, guests.ReplicaTargets(r.State)) {
 		isRemoved[job.ID] = !slices.Contains(guests.ReplicaTargets(r.Plan), target)
 	}
-	r.permission = nil // The wait outdates what the gate has read.
-	err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool {
+	err := r.run(ctx, func(job proxmox.ReplicationJob) bool {
 		return !isRemoved[job.ID] && proxmox.AbsenceOf(nodes, job.Target) == "" && selects(job)
 	})
 	if err != nil {
@@ -227,7 +226,7 @@ func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []stri
 // the way. They may be the last copy of another guest's data, so they are not deleted.
 func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
 	for _, target := range targets {
-		err := lifecycle.RunReplication(ctx, r.Client, r.Guest, func(job proxmox.ReplicationJob) bool { return job.Target == target && !bool(job.Disabled) })
+		err := r.run(ctx, func(job proxmox.ReplicationJob) bool { return job.Target == target && !bool(job.Disabled) })
 		if err != nil {
 			r.Diags.AddWarning("A new replication job fails",
 				fmt.Sprintf("%s already had volumes with VMID %d, probably replicas of an earlier job: %s.\n\n"+
@@ -243,8 +242,7 @@ func (r *Replicas) end(ctx context.Context) error {
 	if len(removed) == 0 || len(guests.ReplicaTargets(r.Plan)) > 0 || r.Services.released || r.Moves() || r.hasEnded() {
 		return nil
 	}
-	r.permission = nil // The wait outdates what the gate has read.
-	return r.apply(ctx)
+	return r.Permission.Wait(func() error { return r.apply(ctx) })
 }
 
 func (r *Replicas) hasEnded() bool {
@@ -278,4 +276,9 @@ func (r *Replicas) apply(ctx context.Context) error {
 	}
 	r.tryOccupiedTargets(ctx, occupied)
 	return r.recordJobs(ctx, wanted)
+}
+
+// run runs the selected jobs, and waits for them.
+func (r *Replicas) run(ctx context.Context, selects func(proxmox.ReplicationJob) bool) error {
+	return r.Permission.Wait(func() error { return lifecycle.RunReplication(ctx, r.Client, r.Guest, selects) })
 }

@@ -34,7 +34,7 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
-	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.TakePermission(), a.PowerOptions(ctx))
+	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.Permission.Take(), a.PowerOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
@@ -69,11 +69,11 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 	}
 	switch {
 	case want == guests.PowerRunning:
-		completion, err := lifecycle.StartNew(ctx, a.Client, a.Guest, a.unspent, a.PowerOptions(ctx))
+		completion, err := lifecycle.StartNew(ctx, a.Client, a.Guest, a.Permission.unspent, a.PowerOptions(ctx))
 		if err != nil {
 			return fmt.Errorf("start it: %w", err)
 		}
-		a.completion, a.Latest, a.reached, a.Started = completion, completion.Config(), guests.PowerRunning, true
+		a.Permission.completion, a.Latest, a.reached, a.Started = completion, completion.Config(), guests.PowerRunning, true
 	case want != a.Status():
 		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
 			return err
@@ -86,7 +86,7 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 func (a *Apply) RollBack(ctx context.Context, staying []string) error {
 	options := a.PowerOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
-	a.permission, a.unspent, a.completion = nil, nil, nil
+	a.Permission.Forget()
 	if _, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
 		return fmt.Errorf("stop it: %w", err)
 	}
@@ -99,7 +99,7 @@ func (a *Apply) RollBack(ctx context.Context, staying []string) error {
 
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.
 func (a *Apply) FinishSwap(ctx context.Context) error {
-	config, err := vmreinstall.FinishSwap(ctx, a.Client, a.Guest, a.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
+	config, err := vmreinstall.FinishSwap(ctx, a.Client, a.Guest, a.Permission.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}
@@ -136,7 +136,7 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 
 // ReadStaged reads the VM, and permits [Apply.FinishSwap] to delete the new disks that it has staged.
 func (a *Apply) ReadStaged(ctx context.Context) (*guestconfig.Config, error) {
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err == nil {
 		a.staged = vmreinstall.StagedVolumes(config)
 	}

@@ -104,7 +104,7 @@ func (t *Turn) recordFailure(expired context.Context, err error) error {
 	defer cancel()
 	// If a tag stays, the next update of this member removes it.
 	var waited *WaitError
-	t.permission = nil
+	t.Permission.Take()
 	switch {
 	case t.served:
 		_ = t.retag(ctx, func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = false, false })
@@ -204,7 +204,8 @@ func (t *Turn) Take(ctx context.Context) error {
 
 // tagTurn tags a member that is about to go down, and returns the tags that it had.
 func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) {
-	t.permission, t.notReady, t.tagsTurn = nil, true, true
+	t.Permission.Take() // The member has waited for its turn.
+	t.notReady, t.tagsTurn = true, true
 	isRead := false
 	tag := func(tags *records.GroupTags) {
 		if !isRead { // A later attempt may read what this one wrote.
@@ -248,7 +249,7 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 		return nil
 	}
 	m := t.member
-	if err := m.AwaitReady(ctx); err != nil {
+	if err := t.Permission.Wait(func() error { return m.AwaitReady(ctx) }); err != nil {
 		return &WaitError{What: fmt.Sprintf("the %s to be ready", t.Kind), Err: err, limit: t.waitLimit()}
 	}
 	if !t.State.Exists() { // A new member has had no turn, and its marker has to be the last write.
@@ -260,7 +261,7 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 	if err := m.RunAfterCommand(hook); err != nil {
 		return err
 	}
-	t.served, t.permission = true, nil
+	t.served = true
 	lost, err := m.EndTurn(ctx)
 	if len(lost) > 0 {
 		t.Diags.AddWarning("A member of a rolling update group has become unavailable",

@@ -26,7 +26,7 @@ func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[
 	}
 	for _, slot := range slots {
 		size := settings.BytesOf(sizes[slot])
-		before, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.TakePermission(), slot, size, progress(ctx))
+		before, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.Permission.Take(), slot, size, progress(ctx))
 		if err == nil {
 			err = a.checkSize(ctx, before, slot, size)
 		}
@@ -87,7 +87,7 @@ func (a *Apply) growRemaining(ctx context.Context) error {
 		return err
 	}
 	err := a.Grow(ctx, a.Latest, sizes)
-	a.permission, a.completion = nil, nil
+	a.Permission.Forget()
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (a *Apply) attachIncoming(ctx context.Context) error {
 
 // checkSize compares the size after a resize with the one requested.
 func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot string, size codec.Size) error {
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
@@ -139,10 +139,10 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 // Move moves a volume to another storage or converts it to another format, and checks the
 // result. An empty storage or format stays as it is.
 func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
-	if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.TakePermission(), slot, storage, format, progress(ctx)); err != nil {
+	if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.Permission.Take(), slot, storage, format, progress(ctx)); err != nil {
 		return fmt.Errorf("move %s: %w", slot, err)
 	}
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}

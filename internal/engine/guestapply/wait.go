@@ -23,7 +23,8 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 	defer done()
 	config := *a.Latest
 	config.Node = a.Guest.Node
-	return a.poll(ctx, what, func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) })
+	ask := func() (bool, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) }
+	return a.Permission.Wait(func() error { return a.poll(ctx, what, ask) })
 }
 
 // pollInterval is the polling interval while waiting for a guest.

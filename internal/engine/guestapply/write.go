@@ -3,6 +3,7 @@ package guestapply
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,10 +12,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -22,15 +25,12 @@ import (
 // Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
 // node does not know a key. If the plan allows a restart, a refused hotplug stays pending for it.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
-	own, configure := a.TakePermission(), lifecycle.Configure
+	own, configure := a.Permission.Take(), lifecycle.Configure
 	if a.Decided.Restarts {
 		configure = lifecycle.ConfigureForRestart
 	}
 	before, err := configure(ctx, a.Client, a.Guest, own, build)
-	a.unspent = nil
-	if own != nil && !own.Spent() {
-		a.unspent = own
-	}
+	a.Permission.recordWrite(own)
 	if before != nil {
 		a.recordIdentity(before)
 		a.recoverNICs(ctx, before, err)
@@ -109,4 +109,54 @@ func (a *Apply) BeforeWrite(ctx context.Context) error {
 		return nil
 	}
 	return a.Turn.Take(ctx)
+}
+
+// recoverNICs handles the network devices that a rejected write has left disconnected. before is
+// the configuration before that write.
+func (a *Apply) recoverNICs(ctx context.Context, before *guestconfig.Config, err error) {
+	slots := slices.DeleteFunc(apierrors.FailedPlugs(err), func(slot string) bool { return before.Get(slot) == "" })
+	if len(slots) == 0 {
+		return
+	}
+	if a.Kind.Kind == guestconfig.KindContainer {
+		a.restoreNICs(ctx, before, slots)
+		return
+	}
+	// A VM's configuration still has the old device, so writing it changes nothing. QEMU may also keep the
+	// host's side of the rejected device, which blocks the slot until the process ends.
+	lost := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{}}
+	for _, slot := range slots {
+		lost.Keys[slot] = guests.CloudInitChange{Before: before.Get(slot)}
+	}
+	a.RecordCloudInit(ctx, lost)
+	a.lostNICs = slots
+}
+
+// restoreNICs gives a container its old interfaces back, which PVE has also taken out of its configuration.
+func (a *Apply) restoreNICs(ctx context.Context, before *guestconfig.Config, slots []string) {
+	_, err := lifecycle.Configure(proxmox.Recovering(ctx), a.Client, a.Guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for _, slot := range slots {
+			if config.Get(slot) != before.Get(slot) {
+				update.Set[slot] = before.Get(slot)
+			}
+		}
+		return update, nil
+	})
+	if err != nil {
+		a.lostNICs = slots
+	}
+}
+
+// lostNICAdvice returns what an error has to add about devices that stay disconnected.
+func (a *Apply) lostNICAdvice() []string {
+	if len(a.lostNICs) == 0 {
+		return nil
+	}
+	lost := fmt.Sprintf("Proxmox VE had already disconnected %s, so the running %s is left without that network. ", strings.Join(a.lostNICs, ", "), a.Kind)
+	if a.Kind.Kind == guestconfig.KindContainer {
+		return []string{lost + "The old interface could not be restored either. Fix the cause and apply again, which adds the interface as it is configured."}
+	}
+	return []string{lost + fmt.Sprintf("The VM gets the old device back at its next start, and reboot_required lists it until then. "+
+		"Reboot the VM from Proxmox VE, or revert the change and apply with reboot = %q.", guestschema.RebootAuto)}
 }

@@ -22,7 +22,7 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 			return err
 		}
 	}
-	a.TakePermission() // Its configuration lacks the volumes that have come back.
+	a.Permission.Take() // Its configuration lacks the volumes that have come back.
 	a.Unprovisioned = false
 	if guests.WasSeenUp(a.State) {
 		if err := a.finishUndo(ctx, holders); err != nil {

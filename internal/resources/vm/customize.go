@@ -77,10 +77,10 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 	}
 	if name, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
 		name = records.Seed{Storage: record.Storage, UID: owner, Digest: image.Digest}
-		if _, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, image); err != nil {
+		upload := func() error { _, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, image); return err }
+		if err := a.Permission.Wait(upload); err != nil {
 			return fmt.Errorf("cannot upload the seed: %w", err)
 		}
-		a.TakePermission() // The upload may have outlasted it.
 		err := a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			drive, err := vmsettings.Medium{}.Put("", name.String())
 			return proxmox.ConfigUpdate{Set: map[string]string{record.Slot: drive}}, err
@@ -89,7 +89,7 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 			return fmt.Errorf("cannot insert the seed: %w", err)
 		}
 	}
-	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.TakePermission(), lifecycle.PowerRunning, a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.Permission.Take(), lifecycle.PowerRunning, a.PowerOptions(ctx)); err != nil {
 		return fmt.Errorf("cannot start the VM: %w", err)
 	}
 	return a.awaitSuccess(ctx, config, record.Slot, wanted.Limit())

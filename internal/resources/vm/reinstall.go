@@ -103,7 +103,7 @@ func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 // known is as in [vmmodel.DiskSources].
 func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
 	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: vmmodel.SourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
-	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.TakePermission(), fresh.Source, a.slotsOfNewDisks()...)
+	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.Permission.Take(), fresh.Source, a.slotsOfNewDisks()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}

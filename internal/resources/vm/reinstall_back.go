@@ -27,7 +27,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped, wasSt
 	if config, unread := a.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
 		return errors.Join(err, unread)
 	}
-	a.TakePermission()
+	a.Permission.Take()
 	if left := a.unstage(ctx); left != nil || !wasStoppedForSwap {
 		return errors.Join(err, left)
 	}

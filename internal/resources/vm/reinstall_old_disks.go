@@ -22,7 +22,7 @@ func (a *vmApply) settleOldDisks(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("record that the old disks are kept: %w", err)
 	}
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (a *vmApply) settleOldDisks(ctx context.Context) error {
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
 // longer an old disk, because PVE gives that name to the next volume. It returns the configuration.
 func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, error) {
-	config, err := a.Permit(ctx)
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, e
 		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 	}
 	a.hasProvenOldDisks = true
-	return a.Permit(ctx)
+	return a.Permission.Obtain(ctx)
 }
 
 // proveOldDisks drops the unused disks from a record that are not proven to be the old ones, and fails if the plan
@@ -80,8 +80,8 @@ func (a *vmApply) renewFingerprints(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
 	defer cancel()
-	a.TakePermission()
-	config, err := a.Permit(ctx)
+	a.Permission.Take()
+	config, err := a.Permission.Obtain(ctx)
 	if err != nil {
 		return
 	}

@@ -193,7 +193,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := a.customize(ctx, config); err != nil {
 		return err
 	}
-	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.TakePermission(), a.Progress(ctx)); err != nil {
+	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Permission.Take(), a.Progress(ctx)); err != nil {
 		return err
 	}
 	if err := a.RemoveVolumes(ctx); err != nil {
