@@ -39,6 +39,7 @@ type Apply struct {
 	Services   Services
 	drift      drift
 	Permission Permission
+	Power      Power
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -86,8 +87,6 @@ type Outcome struct {
 	Grown map[string]codec.Size
 	// Latest is the most recently read configuration of the guest.
 	Latest *guestconfig.Config
-	// Started is set once the apply has started or restarted the guest.
-	Started bool
 	// Configured is set once all planned settings have been written.
 	Configured bool
 
@@ -97,14 +96,8 @@ type Outcome struct {
 	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
 	volumesKnown  bool
 	creationSlots guests.CreationSlots
-	// reached is the power state that the apply brought the guest to, or "" if it did not change
-	// it.
-	reached string
 	// found caches the addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
-	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
-	// running before.
-	staysStopped bool
 	// staged are the new disks of a VM's reinstall, which it may delete again.
 	staged []string
 	// renamed maps the IDs of the guest's volumes before its migration to those after it.
@@ -133,6 +126,7 @@ type Outcome struct {
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
+	a.Power.Apply = a
 	return a
 }
 
@@ -229,7 +223,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.Turn.inGroup(ctx, a.drift.asPlanned(a.withLeftovers(work))) })
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
-		a.warnIfLeftStopped(bounded)
+		a.Power.warnIfLeftStopped(bounded)
 		a.releaseName(bounded, err)
 	}
 	defer a.recordCandidate(err)
@@ -402,7 +396,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	}
 	a.hadMoved = a.isElsewhere()
 	marker, _ := config.Marker()
-	a.staysStopped = marker.Stopped
+	a.Power.staysStopped = marker.Stopped
 	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
 	return config, a.checkRestored(ctx, config)
 }

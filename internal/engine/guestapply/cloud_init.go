@@ -44,12 +44,12 @@ func StaleSaver(a *Apply) WriteSaver {
 // observeProcess forgets the changes that the guest has read since, and reports whether there may be any to record.
 // It makes one API call if a change is pending.
 func observeProcess(ctx context.Context, a *Apply, hasChanges bool) bool {
-	wasDown := a.Status() == "" || a.Status() == guests.PowerStopped
+	wasDown := a.Power.Status() == "" || a.Power.Status() == guests.PowerStopped
 	if wasDown {
 		a.cloudInit = guests.PendingCloudInit{}
 	}
 	// Somebody may have started the guest since the state was read.
-	mayRun := !wasDown || a.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall && !a.Kind.IsTemplate(a.Plan)
+	mayRun := !wasDown || a.Power.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall && !a.Kind.IsTemplate(a.Plan)
 	if !mayRun || !hasChanges && a.cloudInit.IsEmpty() {
 		return false
 	}

@@ -33,7 +33,7 @@ func (a *Apply) recordCandidate(err error) {
 	c := &successor.Candidate{
 		Guest: successor.Guest{VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Plan.WaitFor()},
 		Kind:  a.Kind, Group: guests.PolicyOf(a.Plan).Group, Unfinished: describeFailure(err), HasFailed: a.Diags.HasError(), Namesakes: a.namesakes,
-		IsStopped: err == nil && a.Status() != guests.PowerRunning && !a.Kind.IsTemplate(a.Plan), WasToRun: a.State.Exists() && guests.ShouldRun(a.State),
+		IsStopped: err == nil && a.Power.Status() != guests.PowerRunning && !a.Kind.IsTemplate(a.Plan), WasToRun: a.State.Exists() && guests.ShouldRun(a.State),
 	}
 	if err == nil {
 		c.Check = a.Turn.lateCheck()

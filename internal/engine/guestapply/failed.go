@@ -176,9 +176,9 @@ func (f *failedState) savePower() {
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
 	switch {
 	case f.Plan.Power() == "", !f.changesOnly():
-	case f.reached == f.Plan.Power() && !f.Decided.RunsReinstall:
+	case f.Power.reached == f.Plan.Power() && !f.Decided.RunsReinstall:
 		f.saved.Values["power"] = f.Plan.Values["power"]
-		f.saved.SetStatus(f.reached)
+		f.saved.SetStatus(f.Power.reached)
 	case f.Plan.Power() != f.State.Power() && (isOpen || hasJoined):
 		f.saved.Values["power"] = types.StringNull()
 	}

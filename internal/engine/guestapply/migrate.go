@@ -41,7 +41,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 		return err
 	}
 	target := a.Plan.Node()
-	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.Permission.Take(), target, a.Decided.StorageMap.Parameter(storage), a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, a.Permission.Take(), target, a.Decided.StorageMap.Parameter(storage), a.Power.Options(ctx)); err != nil {
 		return err
 	}
 	a.Guest.Node = target
@@ -87,7 +87,7 @@ func (a *Apply) restartsToMigrate() bool {
 // its configuration allows that node or an HA rule keeps it there.
 func (a *Apply) returnToNode(ctx context.Context) error {
 	allowed, target := a.Plan.AllowedNodes(), a.Plan.Node()
-	involvedHA := a.Started || a.writes().Has(proxmox.OpHA)
+	involvedHA := a.Power.Started || a.writes().Has(proxmox.OpHA)
 	movedByHA := a.isElsewhere() && !a.hadMoved && involvedHA
 	anyNode := len(allowed) == 0 && settings.IsNull(a.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, a.Guest.Node) {
@@ -96,7 +96,7 @@ func (a *Apply) returnToNode(ctx context.Context) error {
 	if reversal, err := (lifecycle.HAMove{}).Reversal(ctx, a.Client, a.Guest, target, true); err != nil || reversal != "" {
 		return err
 	}
-	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, nil, target, "", a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Migrate(ctx, a.Client, a.Guest, nil, target, "", a.Power.Options(ctx)); err != nil {
 		return fmt.Errorf("HA started it on %s, which node and allowed_nodes do not allow: %w", a.Guest.Node, err)
 	}
 	a.Guest.Node = target

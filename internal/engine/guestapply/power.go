@@ -20,227 +20,221 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Start sets a new guest's initial power state, then configures HA and replication.
-func (a *Apply) Start(ctx context.Context) error {
-	a.recordCreatedVolumes()
-	if err := a.startWithServices(ctx); err != nil {
-		return err
-	}
-	if err := a.Turn.expectReady(ctx); err != nil {
-		return err
-	}
-	if mayReboot := !a.State.Provisioned() && a.Decided.Restarts; !mayReboot && len(a.remainingSizes()) == 0 {
-		return nil
-	}
-	a.Permission.Forget() // An earlier run has started the guest, and a reboot outdates what was read.
-	if _, err := a.rebootIfPending(ctx); err != nil {
-		return err
-	}
-	return a.growRemaining(ctx)
+// Power starts, stops and reboots a guest.
+type Power struct {
+	*Apply
+	// Started is set once the apply has started or restarted the guest.
+	Started bool
+
+	// reached is the power state that the apply brought the guest to, or "" if it did not change
+	// it.
+	reached string
+	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
+	// running before.
+	staysStopped bool
 }
 
-func (a *Apply) startWithServices(ctx context.Context) error {
-	if err := a.start(ctx); err != nil {
+// StartNew sets a new guest's initial power state, then configures HA and replication.
+func (p *Power) StartNew(ctx context.Context) error {
+	p.recordCreatedVolumes()
+	if err := p.startWithServices(ctx); err != nil {
 		return err
 	}
-	if err := a.Services.apply(ctx); err != nil {
+	if err := p.Turn.expectReady(ctx); err != nil {
 		return err
 	}
-	return a.returnToNode(ctx)
+	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.remainingSizes()) == 0 {
+		return nil
+	}
+	p.Permission.Forget() // An earlier run has started the guest, and a reboot outdates what was read.
+	if _, err := p.rebootIfPending(ctx); err != nil {
+		return err
+	}
+	return p.growRemaining(ctx)
+}
+
+func (p *Power) startWithServices(ctx context.Context) error {
+	if err := p.start(ctx); err != nil {
+		return err
+	}
+	if err := p.Services.apply(ctx); err != nil {
+		return err
+	}
+	return p.returnToNode(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
 // earlier run may be in any state.
-func (a *Apply) start(ctx context.Context) error {
-	want := lifecycle.PowerState(a.Plan.Power())
-	wasStopped := a.staysStopped && (want == "" || !guests.ChangesPower(a.Plan, a.State))
+func (p *Power) start(ctx context.Context) error {
+	want := lifecycle.PowerState(p.Plan.Power())
+	wasStopped := p.staysStopped && (want == "" || !guests.ChangesPower(p.Plan, p.State))
 	switch {
-	case wasStopped, want == "" && guests.HAPower(a.Plan) == guests.PowerStopped, want == lifecycle.PowerStopped && !a.State.Exists():
-		a.reached = guests.PowerStopped
+	case wasStopped, want == "" && guests.HAPower(p.Plan) == guests.PowerStopped, want == lifecycle.PowerStopped && !p.State.Exists():
+		p.reached = guests.PowerStopped
 		return nil
-	case want == "", a.Decided.ReplacesVolumes && a.State.Provisioned() && !guests.ChangesPower(a.Plan, a.State): // It was running.
+	case want == "", p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State): // It was running.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {
-		return a.Power(ctx, want)
+		return p.Set(ctx, want)
 	}
-	return a.boot(ctx)
+	return p.boot(ctx)
 }
 
 // boot starts a guest that is marked as unfinished.
-func (a *Apply) boot(ctx context.Context) error {
-	completion, err := lifecycle.StartNew(ctx, a.Client, a.Guest, nil, a.PowerOptions(ctx))
+func (p *Power) boot(ctx context.Context) error { return p.bootWith(ctx, nil) }
+
+func (p *Power) bootWith(ctx context.Context, own *proxmox.Owned) error {
+	completion, err := lifecycle.StartNew(ctx, p.Client, p.Guest, own, p.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("start it: %w", err)
 	}
-	a.Permission.completion = completion
-	a.Latest, a.reached, a.Started = completion.Config(), guests.PowerRunning, true
+	p.Permission.completion = completion
+	p.Latest, p.reached, p.Started = completion.Config(), guests.PowerRunning, true
 	return nil
 }
 
 // RunsAfterReinstall reports whether a container is to run again, even if the reinstall finds it
 // stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
-func (a *Apply) RunsAfterReinstall() bool {
-	starts := guests.ChangesPower(a.Plan, a.State) && a.Plan.Power() == guests.PowerRunning
-	othersMayStop := a.Unprovisioned || !settings.IsNull(a.State.Values[guestschema.HA.Name])
-	mayBeInterrupted := a.State.Status() == guests.PowerRunning && othersMayStop
+func (p *Power) RunsAfterReinstall() bool {
+	starts := guests.ChangesPower(p.Plan, p.State) && p.Plan.Power() == guests.PowerRunning
+	othersMayStop := p.Unprovisioned || !settings.IsNull(p.State.Values[guestschema.HA.Name])
+	mayBeInterrupted := p.State.Status() == guests.PowerRunning && othersMayStop
 	return starts || mayBeInterrupted
 }
 
 // ChangeStopped stops a running guest, calls change, and starts the guest again even if change fails
 // or times out. The guest is marked as unfinished in the meantime, so that the next run starts it if this
 // one is killed.
-func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
-	err := a.whileStopped(ctx, change, a.startWithServices)
-	if guests.Waits(a.Plan) {
-		a.found = nil // The guest reports its addresses only after the wait.
+func (p *Power) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
+	err := p.whileStopped(ctx, change, p.startWithServices)
+	if guests.Waits(p.Plan) {
+		p.found = nil // The guest reports its addresses only after the wait.
 	}
 	return err
 }
 
-func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
-	if err := a.Turn.Take(ctx); err != nil {
+func (p *Power) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
+	if err := p.Turn.Take(ctx); err != nil {
 		return err
 	}
-	if err := a.Replicas.end(ctx); err != nil { // That takes up to a minute.
+	if err := p.Replicas.end(ctx); err != nil { // That takes up to a minute.
 		return err
 	}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return lifecycle.Reopen(a.Guest, config)
+	err := p.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return lifecycle.Reopen(p.Guest, config)
 	})
 	if err != nil {
 		return err
 	}
-	if err = a.Power(ctx, lifecycle.PowerStopped); err == nil {
-		a.cloudInit = guests.PendingCloudInit{}
+	if err = p.Set(ctx, lifecycle.PowerStopped); err == nil {
+		p.cloudInit = guests.PendingCloudInit{}
 		err = change(ctx)
 	} else if ctx.Err() != nil {
 		return err // The shutdown may still succeed, so the marker has to stay.
 	}
 	if err != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = a.Afterwards(ctx)
+		ctx, cancel = p.Afterwards(ctx)
 		defer cancel()
 	}
 	if again := start(ctx); again != nil {
 		return errors.Join(err, again)
 	}
-	return cmp.Or(err, a.Complete(ctx))
+	return cmp.Or(err, p.Complete(ctx))
 }
 
 // warnIfLeftStopped warns if a failed update has stopped a guest that should run, and has not started it again.
-func (a *Apply) warnIfLeftStopped(expired context.Context) {
-	writes := slices.DeleteFunc(a.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
-	if !writes.Has(proxmox.OpStop) || !guests.WasSeenUp(a.State) || !guests.ShouldRun(a.Plan) {
+func (p *Power) warnIfLeftStopped(expired context.Context) {
+	writes := slices.DeleteFunc(p.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
+	if !writes.Has(proxmox.OpStop) || !guests.WasSeenUp(p.State) || !guests.ShouldRun(p.Plan) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 	defer cancel()
-	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
-	mayStillStop := expired.Err() != nil && !a.Started && writes[len(writes)-1].Op == proxmox.OpStop
+	status, err := p.Client.Status(ctx, p.Kind.Kind, p.Guest.Node, p.Guest.VMID)
+	mayStillStop := expired.Err() != nil && !p.Started && writes[len(writes)-1].Op == proxmox.OpStop
 	const remedy = "Fix the cause and apply again. If the guest is still stopped after that, start it in Proxmox VE."
 	switch {
 	case err == nil && !status.Running():
-		a.Diags.AddWarning("The guest is left stopped",
-			fmt.Sprintf("%s was shut down for the update, which ended before the guest was started again. %s", a.Kind.Describe(a.State), remedy))
-	case err != nil && !a.Started, mayStillStop:
-		a.Diags.AddWarning("The guest may be left stopped",
-			fmt.Sprintf("%s was asked to shut down for the update, which ended before the guest was seen running again. %s", a.Kind.Describe(a.State), remedy))
+		p.Diags.AddWarning("The guest is left stopped",
+			fmt.Sprintf("%s was shut down for the update, which ended before the guest was started again. %s", p.Kind.Describe(p.State), remedy))
+	case err != nil && !p.Started, mayStillStop:
+		p.Diags.AddWarning("The guest may be left stopped",
+			fmt.Sprintf("%s was asked to shut down for the update, which ended before the guest was seen running again. %s", p.Kind.Describe(p.State), remedy))
 	}
-}
-
-// Prepare readies an existing guest for an update. It writes a missing marker. If the plan stops
-// the guest, it does so first, so that no change stays pending and a container's volumes can be
-// moved.
-func (a *Apply) Prepare(ctx context.Context) error {
-	if err := a.mark(ctx); err != nil {
-		return err
-	}
-	if err := a.Replicas.freeStaleNames(ctx); err != nil {
-		return err
-	}
-	if guests.Stops(a.Plan, a.State) {
-		if err := a.drift.checkStopShown(ctx); err != nil {
-			return err
-		}
-		return a.powerWith(ctx, a.Permission.Take(), lifecycle.PowerStopped)
-	}
-	if a.State.Status() == guests.PowerStopped {
-		return a.attachIncoming(ctx)
-	}
-	return nil
 }
 
 // BringUp applies any planned power state other than stopped to an updated guest, then configures
 // HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
 // otherwise warns about them. Volumes that were pending get their sizes. PVE does not reboot a paused VM, so a
 // running one is paused last.
-func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
-	want, changesPower := a.Plan.Power(), guests.ChangesPower(a.Plan, a.State)
-	pausesLast := changesPower && want == guests.PowerPaused && a.Decided.Restarts
+func (p *Power) BringUp(ctx context.Context) (restarted bool, err error) {
+	want, changesPower := p.Plan.Power(), guests.ChangesPower(p.Plan, p.State)
+	pausesLast := changesPower && want == guests.PowerPaused && p.Decided.Restarts
 	if changesPower && want != guests.PowerStopped && !pausesLast {
-		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
+		if err := p.Set(ctx, lifecycle.PowerState(want)); err != nil {
 			return false, err
 		}
 	}
-	if err := a.Services.apply(ctx); err != nil {
+	if err := p.Services.apply(ctx); err != nil {
 		return false, err
 	}
-	if err := a.returnToNode(ctx); err != nil {
+	if err := p.returnToNode(ctx); err != nil {
 		return false, err
 	}
-	if restarted, err = a.rebootIfPending(ctx); err != nil {
+	if restarted, err = p.rebootIfPending(ctx); err != nil {
 		return restarted, err
 	}
-	if err := a.growRemaining(ctx); err != nil || !pausesLast {
+	if err := p.growRemaining(ctx); err != nil || !pausesLast {
 		return restarted, err
 	}
-	return restarted, a.Power(ctx, lifecycle.PowerPaused)
+	return restarted, p.Set(ctx, lifecycle.PowerPaused)
 }
 
-func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error) {
-	if err := a.read(ctx); err != nil {
+func (p *Power) rebootIfPending(ctx context.Context) (restarted bool, err error) {
+	if err := p.read(ctx); err != nil {
 		return false, err
 	}
-	waiting := append(a.Latest.PendingKeys(), a.cloudInit.SortedKeys()...)
-	if !slices.ContainsFunc(a.Kind.RebootsFor(a.Plan, waiting), a.restartsFor) {
-		a.warnOfPending(waiting)
+	waiting := append(p.Latest.PendingKeys(), p.cloudInit.SortedKeys()...)
+	if !slices.ContainsFunc(p.Kind.RebootsFor(p.Plan, waiting), p.restartsFor) {
+		p.warnOfPending(waiting)
 		return false, nil
 	}
-	if err := a.Turn.takeToReboot(ctx); err != nil {
+	if err := p.Turn.takeToReboot(ctx); err != nil {
 		return false, err
 	}
-	if err := a.restart(ctx); err != nil {
+	if err := p.restart(ctx); err != nil {
 		return false, err
 	}
-	a.Started, a.cloudInit = true, guests.PendingCloudInit{}
-	if err := a.read(ctx); err != nil {
+	p.Started, p.cloudInit = true, guests.PendingCloudInit{}
+	if err := p.read(ctx); err != nil {
 		return true, err
 	}
-	return true, stillPending(waiting, a.Latest)
+	return true, stillPending(waiting, p.Latest)
 }
 
 // restartsFor reports whether the plan has announced a reboot for a pending key.
-func (a *Apply) restartsFor(key string) bool {
-	return a.Decided.Restarts && (a.Decided.RunsReinstall || a.Kind.IsCloudInitKey(key) || slices.Contains(a.Decided.RestartsFor, key))
+func (p *Power) restartsFor(key string) bool {
+	return p.Decided.Restarts && (p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(p.Decided.RestartsFor, key))
 }
 
 // warnOfPending warns of the pending keys of which neither the plan nor the prior state has told.
-func (a *Apply) warnOfPending(waiting []string) {
-	if status := a.Status(); !a.Decided.WarnsOfPending && (status == guests.PowerRunning || status == guests.PowerPaused) {
-		added := slices.DeleteFunc(slices.Clone(waiting), func(key string) bool { return slices.Contains(a.State.RebootRequired(), key) })
-		a.Kind.PendingChanges(a.State, status, added).Warn(a.Diags, a.Kind.Kind, "")
+func (p *Power) warnOfPending(waiting []string) {
+	if status := p.Status(); !p.Decided.WarnsOfPending && (status == guests.PowerRunning || status == guests.PowerPaused) {
+		added := slices.DeleteFunc(slices.Clone(waiting), func(key string) bool { return slices.Contains(p.State.RebootRequired(), key) })
+		p.Kind.PendingChanges(p.State, status, added).Warn(p.Diags, p.Kind.Kind, "")
 	}
 }
 
 // restart reboots the guest. Incoming volumes grow while it is down, so that it boots with their full size,
 // unless its marker has to keep the record of an unfinished create or reinstall.
-func (a *Apply) restart(ctx context.Context) error {
-	if len(a.remainingSizes()) == 0 || !a.State.Provisioned() || a.Decided.RunsReinstall {
-		return lifecycle.Restart(ctx, a.Client, a.Guest, a.PowerOptions(ctx))
+func (p *Power) restart(ctx context.Context) error {
+	if len(p.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
+		return lifecycle.Restart(ctx, p.Client, p.Guest, p.Options(ctx))
 	}
-	err := a.whileStopped(ctx, a.growRemaining, a.boot)
-	a.found = nil // The guest has no addresses yet.
+	err := p.whileStopped(ctx, p.growRemaining, p.boot)
+	p.found = nil // The guest has no addresses yet.
 	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
 		return errors.New(err.Error()) // No mere warning, because the plan has provisioned = true.
 	}
@@ -256,33 +250,33 @@ func stillPending(before []string, after *guestconfig.Config) error {
 	return fmt.Errorf("it was rebooted, but Proxmox VE could not apply the pending change of %s: the log of its start task has the cause", strings.Join(left, ", "))
 }
 
-// Power changes the guest's power state.
-func (a *Apply) Power(ctx context.Context, want lifecycle.PowerState) error {
-	return a.powerWith(ctx, nil, want)
+// Set changes the guest's power state.
+func (p *Power) Set(ctx context.Context, want lifecycle.PowerState) error {
+	return p.setWith(ctx, nil, want)
 }
 
-// powerWith is [Apply.Power] with a permission for its first request, which may be nil.
-func (a *Apply) powerWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
-	a.Permission.Take() // Stopping applies pending changes.
-	before, err := lifecycle.Power(ctx, a.Client, a.Guest, own, want, a.PowerOptions(ctx))
+// setWith is [Power.Set] with a permission for its first request, which may be nil.
+func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
+	p.Permission.Take() // Stopping applies pending changes.
+	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, p.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
-	a.Latest, a.reached = before, string(want)
-	a.Started = want == lifecycle.PowerRunning && a.State.Status() != guests.PowerPaused
+	p.Latest, p.reached = before, string(want)
+	p.Started = want == lifecycle.PowerRunning && p.State.Status() != guests.PowerPaused
 	return nil
 }
 
-// PowerOptions returns the planned options for power changes.
-func (a *Apply) PowerOptions(ctx context.Context) lifecycle.PowerOptions {
-	options := lifecycle.PowerOptions{Progress: progress(ctx), Located: func(node string) { a.Guest.Node = node }}
-	options.ShutdownTimeout, options.ForceStop = StopOptions(a.Plan)
+// Options returns the planned options for power changes.
+func (p *Power) Options(ctx context.Context) lifecycle.PowerOptions {
+	options := lifecycle.PowerOptions{Progress: progress(ctx), Located: func(node string) { p.Guest.Node = node }}
+	options.ShutdownTimeout, options.ForceStop = StopOptions(p.Plan)
 	return options
 }
 
 // Status returns the guest's last known power state.
-func (a *Apply) Status() string {
-	return cmp.Or(a.reached, a.State.Status())
+func (p *Power) Status() string {
+	return cmp.Or(p.reached, p.State.Status())
 }
 
 // StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
@@ -304,9 +298,9 @@ func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	}
 }
 
-// RecordPower records that the guest is running or stopped, if that differs from its last known state.
-func (a *Apply) RecordPower(power lifecycle.PowerState) {
-	if power != "" && (power == lifecycle.PowerStopped) != (a.Status() == guests.PowerStopped) {
-		a.reached, a.Started = string(power), power == lifecycle.PowerRunning
+// Record records that the guest is running or stopped, if that differs from its last known state.
+func (p *Power) Record(power lifecycle.PowerState) {
+	if power != "" && (power == lifecycle.PowerStopped) != (p.Status() == guests.PowerStopped) {
+		p.reached, p.Started = string(power), power == lifecycle.PowerRunning
 	}
 }

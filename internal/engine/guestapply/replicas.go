@@ -119,7 +119,7 @@ func (r *Replicas) hasDeletedVolume() bool {
 	switch {
 	case r.Services.released: // The jobs are new.
 		return false
-	case r.Kind.Kind == guestconfig.KindVM && r.Decided.RunsReinstall && r.reached != "":
+	case r.Kind.Kind == guestconfig.KindVM && r.Decided.RunsReinstall && r.Power.reached != "":
 		return true // Also after a rollback, which deletes disks that no state has.
 	case r.Latest == nil:
 		return false

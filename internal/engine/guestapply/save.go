@@ -50,7 +50,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 // Save writes a result to the response. It leaves no unknown values, whatever the outcome of the
 // apply.
 func (a *Apply) Save(ctx context.Context, state settings.Document) {
-	SetIfUnknown(state, "status", a.Status())
+	SetIfUnknown(state, "status", a.Power.Status())
 	if state.Values[settings.AppliedName].IsUnknown() {
 		a.saveApplied(state)
 	}
@@ -87,14 +87,14 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	if found == nil {
 		found = new(a.findAddresses(ctx))
 	}
-	found.Booted, found.Former = a.Started, guestnet.StaticAddresses(a.State)
+	found.Booted, found.Former = a.Power.Started, guestnet.StaticAddresses(a.State)
 	a.Kind.ReportAddresses(state, a.Latest, a.cloudInit.Withhold(*found), a.State.Values["addresses"], true)
 }
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just
 // started without a wait, since it has none yet.
 func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
-	asks := a.Status() == guests.PowerRunning && (guests.Waits(a.Plan) || !a.Started)
+	asks := a.Power.Status() == guests.PowerRunning && (guests.Waits(a.Plan) || !a.Power.Started)
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
 }
 

@@ -62,22 +62,22 @@ func (s *Services) setHA(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("configure HA: %w", err)
 		}
-		s.RecordPower(own)
+		s.Power.Record(own)
 	}
 	power, err := lifecycle.SetHA(ctx, s.Client, s.Guest, func(has map[string]string) (proxmox.ConfigUpdate, error) {
 		update, err := s.diff(guestschema.HA, settings.At(guestschema.HA.Name), has, s.Managed.Values[guestschema.HA.Name], s.Plan.Values[guestschema.HA.Name])
 		if has == nil && update.Set["state"] == "" {
 			update.Set["state"] = proxmox.HAStarted
-			if s.Status() == guests.PowerStopped {
+			if s.Power.Status() == guests.PowerStopped {
 				update.Set["state"] = proxmox.HAStopped
 			}
 		}
 		return update, err
-	}, s.PowerOptions(ctx))
+	}, s.Power.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("configure HA: %w", err)
 	}
-	s.RecordPower(power)
+	s.Power.Record(power)
 	return nil
 }
 

@@ -34,12 +34,12 @@ func (a *Apply) SwapDisks(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
-	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.Permission.Take(), a.PowerOptions(ctx))
+	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.Permission.Take(), a.Power.Options(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
-	swap.Stopped, a.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
+	swap.Stopped, a.Power.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
 	if a.Decided.RestoresOldDisks {
 		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, config, staying, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
@@ -63,19 +63,17 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 	switch {
 	case guests.ChangesPower(a.Plan, a.State):
 	case swap.Stopped:
-		want = a.Status()
+		want = a.Power.Status()
 	case want != guests.PowerPaused:
 		want = guests.PowerRunning
 	}
 	switch {
 	case want == guests.PowerRunning:
-		completion, err := lifecycle.StartNew(ctx, a.Client, a.Guest, a.Permission.unspent, a.PowerOptions(ctx))
-		if err != nil {
-			return fmt.Errorf("start it: %w", err)
+		if err := a.Power.bootWith(ctx, a.Permission.unspent); err != nil {
+			return err
 		}
-		a.Permission.completion, a.Latest, a.reached, a.Started = completion, completion.Config(), guests.PowerRunning, true
-	case want != a.Status():
-		if err := a.Power(ctx, lifecycle.PowerState(want)); err != nil {
+	case want != a.Power.Status():
+		if err := a.Power.Set(ctx, lifecycle.PowerState(want)); err != nil {
 			return err
 		}
 	}
@@ -84,17 +82,17 @@ func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error
 
 // RollBack gives a VM its disks from before the reinstall back, and starts it.
 func (a *Apply) RollBack(ctx context.Context, staying []string) error {
-	options := a.PowerOptions(ctx)
+	options := a.Power.Options(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	a.Permission.Forget()
 	if _, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
 		return fmt.Errorf("stop it: %w", err)
 	}
-	a.reached = guests.PowerStopped
+	a.Power.reached = guests.PowerStopped
 	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, a.lastRead(), staying, false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
-	return a.Power(ctx, lifecycle.PowerRunning)
+	return a.Power.Set(ctx, lifecycle.PowerRunning)
 }
 
 // FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.

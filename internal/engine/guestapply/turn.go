@@ -84,7 +84,7 @@ func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) er
 	if err != nil {
 		return t.recordFailure(ctx, m.Cause(err))
 	}
-	if t.Started && !t.served {
+	if t.Power.Started && !t.served {
 		m.Started(cmp.Or(m.ReadyTimeout, t.timeout))
 	}
 	return nil
@@ -179,7 +179,7 @@ func (t *Turn) Take(ctx context.Context) error {
 	}
 	taken, err := m.TakeTurn(ctx)
 	t.taken, t.wasUp = err == nil, taken
-	if err == nil && t.Decided.StopsToMove && t.reached == "" {
+	if err == nil && t.Decided.StopsToMove && t.Power.reached == "" {
 		err = t.drift.checkPower(ctx) // It may have been stopped during the wait.
 	}
 	if !taken || err != nil {
@@ -272,7 +272,7 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 
 // isExpectedBack reports whether the guest is a running member that has yet to be seen ready.
 func (t *Turn) isExpectedBack() bool {
-	runs := t.Status() == guests.PowerRunning || t.wasUp && t.reached == ""
+	runs := t.Power.Status() == guests.PowerRunning || t.wasUp && t.Power.reached == ""
 	return t.member != nil && t.notReady && !t.served && runs
 }
 
@@ -408,7 +408,7 @@ func (t *Turn) ProveReady(ctx context.Context) error {
 
 // tagNotReady tags a running member that has to pass its checks without having had a turn.
 func (t *Turn) tagNotReady(ctx context.Context) error {
-	if t.member != nil && !t.notReady && t.Status() == guests.PowerRunning {
+	if t.member != nil && !t.notReady && t.Power.Status() == guests.PowerRunning {
 		t.notReady = true
 		if err := t.retag(ctx, func(tags *records.GroupTags) { tags.NotReady = true }); err != nil {
 			return fmt.Errorf("tag it as not ready: %w", err)
@@ -421,12 +421,12 @@ func (t *Turn) tagNotReady(ctx context.Context) error {
 // they fail, the member stays tagged as not ready, so the next run plans an update that waits again.
 // It is nil unless the guest is a running member that has not passed its checks.
 func (t *Turn) lateCheck() func(context.Context) string {
-	if t.member == nil || t.served || t.Status() != guests.PowerRunning {
+	if t.member == nil || t.served || t.Power.Status() != guests.PowerRunning {
 		return nil
 	}
 	late := (&Apply{
 		Approved: t.Approved, Kind: t.Kind, Client: t.Client, Diags: new(diag.Diagnostics), facts: t.facts,
-		Outcome: Outcome{Guest: t.Guest, Unprovisioned: true, reached: guests.PowerRunning},
+		Outcome: Outcome{Guest: t.Guest, Unprovisioned: true}, Power: Power{reached: guests.PowerRunning},
 	}).WithParts()
 	var isBegun atomic.Bool // A caller that waits in a sync.Once would stop the clock of testing/synctest.
 	var err error

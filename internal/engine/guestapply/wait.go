@@ -16,7 +16,7 @@ import (
 
 // Wait waits for the condition in wait_for, if the apply has started the guest. what names it.
 func (a *Apply) Wait(ctx context.Context, what string) error {
-	if !guests.Waits(a.Plan) || !a.Started || a.Status() != guests.PowerRunning {
+	if !guests.Waits(a.Plan) || !a.Power.Started || a.Power.Status() != guests.PowerRunning {
 		return nil
 	}
 	ctx, done := a.Turn.limitWait(ctx)

@@ -160,3 +160,25 @@ func (a *Apply) lostNICAdvice() []string {
 	return []string{lost + fmt.Sprintf("The VM gets the old device back at its next start, and reboot_required lists it until then. "+
 		"Reboot the VM from Proxmox VE, or revert the change and apply with reboot = %q.", guestschema.RebootAuto)}
 }
+
+// Prepare readies an existing guest for an update. It writes a missing marker. If the plan stops
+// the guest, it does so first, so that no change stays pending and a container's volumes can be
+// moved.
+func (a *Apply) Prepare(ctx context.Context) error {
+	if err := a.mark(ctx); err != nil {
+		return err
+	}
+	if err := a.Replicas.freeStaleNames(ctx); err != nil {
+		return err
+	}
+	if guests.Stops(a.Plan, a.State) {
+		if err := a.drift.checkStopShown(ctx); err != nil {
+			return err
+		}
+		return a.Power.setWith(ctx, a.Permission.Take(), lifecycle.PowerStopped)
+	}
+	if a.State.Status() == guests.PowerStopped {
+		return a.attachIncoming(ctx)
+	}
+	return nil
+}

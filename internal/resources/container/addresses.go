@@ -36,7 +36,7 @@ func (a *containerApply) restoreGateways(values map[string]string) (err error) {
 // postponeGateways takes the gateways out of an update that a running container has to get last, to keep its default
 // routes. Proxmox VE sets a route only for a gateway that changes, so one that stays is removed for that moment.
 func (a *containerApply) postponeGateways(config *guestconfig.Config, after map[string]string, update *proxmox.ConfigUpdate) predict.Gateways {
-	if a.Status() != guests.PowerRunning {
+	if a.Power.Status() != guests.PowerRunning {
 		return nil
 	}
 	postponed := ctmodel.GatewaysIn(a.Managed).Postpone(config.Current, after)

@@ -36,7 +36,7 @@ func (r *Resource) forTemplates() *Resource {
 
 // convert turns a new, configured container into a template.
 func (a *containerApply) convert(ctx context.Context) error {
-	if err := a.Power(ctx, lifecycle.PowerStopped); err != nil {
+	if err := a.Power.Set(ctx, lifecycle.PowerStopped); err != nil {
 		return err
 	}
 	if err := lifecycle.MakeContainerTemplate(ctx, a.Client, a.Guest, a.Progress(ctx)); err != nil {

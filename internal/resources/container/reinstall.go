@@ -40,8 +40,8 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.PowerOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
-		WasRunning:  a.RunsAfterReinstall(),
+		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.Options(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
+		WasRunning:  a.Power.RunsAfterReinstall(),
 		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsNotReady(),
 		Tag:         a.Turn.TagSubstitute,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {

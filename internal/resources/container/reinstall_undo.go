@@ -14,7 +14,7 @@ import (
 // the plan showed as stopped is changed before it starts, and starts even if a change fails.
 func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
 	for _, holder := range holders {
-		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.PowerOptions(ctx))
+		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.Options(ctx))
 		for _, warning := range warnings {
 			a.Diags.AddWarning("The reinstall was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
 		}
@@ -42,7 +42,7 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 	if err := a.finishUndo(ctx, holders); err != nil {
 		return err
 	}
-	if _, err := a.BringUp(ctx); err != nil {
+	if _, err := a.Power.BringUp(ctx); err != nil {
 		return err
 	}
 	return a.wait(ctx)
@@ -52,11 +52,11 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 func (a *containerApply) finishUndo(ctx context.Context, holders []ctreinstall.Holder) error {
 	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
 	for _, holder := range holders {
-		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.PowerOptions(ctx)); err != nil {
+		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.Power.Options(ctx)); err != nil {
 			return err
 		}
 		if mayStart && holder.WasRunning {
-			a.RecordPower(lifecycle.PowerRunning)
+			a.Power.Record(lifecycle.PowerRunning)
 		}
 	}
 	return nil

@@ -76,7 +76,7 @@ func (a *containerApply) change(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	if _, err := a.BringUp(ctx); err != nil {
+	if _, err := a.Power.BringUp(ctx); err != nil {
 		return err
 	}
 	return a.wait(ctx)
@@ -84,7 +84,7 @@ func (a *containerApply) change(ctx context.Context) error {
 
 // changeStopped applies the plan to a container that must be stopped while its volumes move.
 func (a *containerApply) changeStopped(ctx context.Context) error {
-	if err := a.ChangeStopped(ctx, a.configure); err != nil {
+	if err := a.Power.ChangeStopped(ctx, a.configure); err != nil {
 		return err
 	}
 	return a.wait(ctx)

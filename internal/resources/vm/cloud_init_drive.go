@@ -125,7 +125,7 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 // start.
 func (a *vmApply) regenerateImage(ctx context.Context) error {
 	before := a.State.Status()
-	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Status() == guests.PowerStopped {
+	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Power.Status() == guests.PowerStopped {
 		return nil
 	}
 	err := lifecycle.RegenerateCloudInit(ctx, a.Client, a.Guest, nil)

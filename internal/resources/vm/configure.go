@@ -72,7 +72,7 @@ func (a *vmApply) removeVolumes(ctx context.Context) error {
 	err := a.RemoveVolumes(ctx)
 	startsAgain := a.Plan.Power() != guests.PowerStopped && !a.Unprovisioned
 	if a.Decided.Restarts && startsAgain && apierrors.NeedsRestart(err) {
-		return a.ChangeStopped(ctx, a.RemoveVolumes)
+		return a.Power.ChangeStopped(ctx, a.RemoveVolumes)
 	}
 	return err
 }

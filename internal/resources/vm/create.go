@@ -83,7 +83,7 @@ func (a *vmApply) finish(ctx context.Context) error {
 	if err := a.regenerateImage(ctx); err != nil {
 		return err
 	}
-	if err := a.Start(ctx); err != nil {
+	if err := a.Power.StartNew(ctx); err != nil {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {

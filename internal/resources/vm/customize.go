@@ -89,7 +89,7 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 			return fmt.Errorf("cannot insert the seed: %w", err)
 		}
 	}
-	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.Permission.Take(), lifecycle.PowerRunning, a.PowerOptions(ctx)); err != nil {
+	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.Permission.Take(), lifecycle.PowerRunning, a.Power.Options(ctx)); err != nil {
 		return fmt.Errorf("cannot start the VM: %w", err)
 	}
 	return a.awaitSuccess(ctx, config, record.Slot, wanted.Limit())

@@ -48,7 +48,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept, additions, a.listedDisks())
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
-		wasStoppedForSwap := a.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
+		wasStoppedForSwap := a.Power.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
 		return a.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
 	}
 	if err := a.serve(ctx, swap); err != nil {
@@ -91,11 +91,11 @@ func (a *vmApply) finishSwap(ctx context.Context) error {
 // boot starts the VM with its new disks. If an earlier run already started it, boot applies the
 // changes as in any update, and the VM is waited for again.
 func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
-	if a.Status() == guests.PowerStopped {
+	if a.Power.Status() == guests.PowerStopped {
 		return a.StartAfterSwap(ctx, swap)
 	}
 	err := a.bringUp(ctx)
-	a.Started = true
+	a.Power.Started = true
 	return err
 }
 

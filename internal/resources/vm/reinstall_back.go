@@ -31,7 +31,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped, wasSt
 	if left := a.unstage(ctx); left != nil || !wasStoppedForSwap {
 		return errors.Join(err, left)
 	}
-	return errors.Join(err, a.Power(ctx, lifecycle.PowerRunning))
+	return errors.Join(err, a.Power.Set(ctx, lifecycle.PowerRunning))
 }
 
 // unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A

@@ -14,7 +14,7 @@ import (
 
 // settleOldDisks deletes or keeps the old disks, as the plan decided.
 func (a *vmApply) settleOldDisks(ctx context.Context) error {
-	unseen := a.Decided.OldDisks == guests.DeleteOldDisksOnceReady && a.Status() != guests.PowerRunning
+	unseen := a.Decided.OldDisks == guests.DeleteOldDisksOnceReady && a.Power.Status() != guests.PowerRunning
 	if a.Decided.OldDisks != guests.KeepOldDisks && !unseen {
 		return a.finishSwap(ctx)
 	}

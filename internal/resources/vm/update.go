@@ -87,7 +87,7 @@ func (a *vmApply) change(ctx context.Context) error {
 
 // changeStopped applies the plan to a VM that must be stopped while its volumes move.
 func (a *vmApply) changeStopped(ctx context.Context) error {
-	if err := a.ChangeStopped(ctx, a.configure); err != nil {
+	if err := a.Power.ChangeStopped(ctx, a.configure); err != nil {
 		return err
 	}
 	return a.wait(ctx)
@@ -96,7 +96,7 @@ func (a *vmApply) changeStopped(ctx context.Context) error {
 // bringUp brings a changed VM to its planned power state, and regenerates its cloud-init drive
 // unless the VM restarts.
 func (a *vmApply) bringUp(ctx context.Context) error {
-	restarted, err := a.BringUp(ctx)
+	restarted, err := a.Power.BringUp(ctx)
 	if err != nil || restarted {
 		return err
 	}
@@ -118,6 +118,6 @@ func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
 	a.saveSeed(ctx, state)
 	a.saveInherited(state)
-	guestapply.SetIfUnknown(state, "status", shownStatus(a.Status(), state))
+	guestapply.SetIfUnknown(state, "status", shownStatus(a.Power.Status(), state))
 	a.Save(ctx, state)
 }
