@@ -40,6 +40,7 @@ type Apply struct {
 	drift      drift
 	Permission Permission
 	Power      Power
+	Volumes    Volumes
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -81,10 +82,6 @@ type Outcome struct {
 	// Unprovisioned is set until the guest has been fully provisioned once, so its first start is still
 	// due.
 	Unprovisioned bool
-	// Known lists the slots of the volumes that are destroyed with the guest.
-	Known []string
-	// Grown contains the sizes that volumes were grown to, by slot.
-	Grown map[string]codec.Size
 	// Latest is the most recently read configuration of the guest.
 	Latest *guestconfig.Config
 	// Configured is set once all planned settings have been written.
@@ -93,15 +90,10 @@ type Outcome struct {
 	// task is the creation task, which may still be running. created is set once the guest exists.
 	task    codec.UPID
 	created bool
-	// volumesKnown is set once Known has the volumes that an unfinished guest was created with.
-	volumesKnown  bool
-	creationSlots guests.CreationSlots
 	// found caches the addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
 	// staged are the new disks of a VM's reinstall, which it may delete again.
 	staged []string
-	// renamed maps the IDs of the guest's volumes before its migration to those after it.
-	renamed map[string]string
 	// hadMoved is set if the guest was found on another node than planned, and left there.
 	hadMoved bool
 	// marked is set once the apply has written the marker to a guest that had none.
@@ -126,7 +118,7 @@ type Outcome struct {
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
-	a.Power.Apply = a
+	a.Power.Apply, a.Volumes.Apply = a, a
 	return a
 }
 
@@ -138,7 +130,7 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 		return nil
 	}
 	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placement.Run](r.Data.Facts)
-	a.Unprovisioned, a.creationSlots = true, guests.CreationSlots{}.With(a.configuredVolumes())
+	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Volumes.configured(a.Managed))
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -158,7 +150,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		return nil
 	}
 	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
-	a.Applied, a.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
+	a.Applied, a.Volumes.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
@@ -167,8 +159,8 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.heritage.isImported = guests.PrivateImported.Get(ctx, req.Private, diags) || r.Kind.WasImported(a.State)
 	a.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
-		a.task, a.volumesKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
-		a.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.configuredVolumes())
+		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
+		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Volumes.configured(a.Managed))
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}
@@ -220,7 +212,9 @@ func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
-	err := a.withPlacement(bounded, func(ctx context.Context) error { return a.Turn.inGroup(ctx, a.drift.asPlanned(a.withLeftovers(work))) })
+	err := a.withPlacement(bounded, func(ctx context.Context) error {
+		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.Volumes.withLeftovers(work)))
+	})
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.Power.warnIfLeftStopped(bounded)
@@ -398,7 +392,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	marker, _ := config.Marker()
 	a.Power.staysStopped = marker.Stopped
 	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
-	return config, a.checkRestored(ctx, config)
+	return config, a.Volumes.checkRestored(ctx, config)
 }
 
 // writes returns the calls with which the apply has changed the guest, or may have.

@@ -3,7 +3,6 @@ package guestapply
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -41,30 +40,6 @@ func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 		return records.SplitDescription(source.Description())
 	}
 	return a.Plan.Text("description")
-}
-
-// expectVolumesOf records that the new guest gets the volumes of a template, container or backup.
-func (a *Apply) expectVolumesOf(source *guestconfig.Config) {
-	a.creationSlots = a.creationSlots.With(a.Kind.Attached(guests.AllValues(source)))
-}
-
-// configuredVolumes returns the slots of the configured volumes.
-func (a *Apply) configuredVolumes() (slots []string) {
-	for _, g := range a.Kind.Table.Groups {
-		switch configured := a.Managed.Values[g.Name]; {
-		case g.Volume == nil, settings.IsNull(configured):
-		case g.Slots == nil:
-			slots = append(slots, g.Device)
-		default:
-			slots = slices.AppendSeq(slots, maps.Keys(settings.Entries(configured)))
-		}
-	}
-	return slots
-}
-
-// createdVolumes returns the slots of those volumes of an unfinished guest that come from its creation.
-func (a *Apply) createdVolumes(config *guestconfig.Config) []string {
-	return slices.DeleteFunc(a.Kind.VolumeSlots(guests.AllValues(config)), a.creationSlots.Excludes)
 }
 
 // loadTask returns the creation task, or zero if none is known.

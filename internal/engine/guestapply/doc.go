@@ -21,7 +21,7 @@
 // # Protection
 //
 // An update that changes protection turns it off before it deletes volumes, or on afterwards
-// (protection.go).
+// (remove.go).
 //
 // # Network devices
 //

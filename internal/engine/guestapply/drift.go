@@ -71,7 +71,7 @@ func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 	slots := slices.Clone(d.Decided.Touches)
 	if d.Configured { // Only the growth of pending volumes is left.
 		return slices.DeleteFunc(slots, func(slot string) bool {
-			size := d.plannedChange(slot, "size_gib")
+			size := d.Volumes.plannedChange(slot, "size_gib")
 			return !guests.MustGrow(guestconfig.SizeIn(d.shown.Devices[slot]), size) && !guests.MustGrow(guestconfig.SizeIn(config.Wanted(slot)), size)
 		})
 	}

@@ -242,7 +242,7 @@ func (f *failedState) saveVolumes() {
 // disownDeleted gives up the slots of removed devices that a write may have emptied unseen. If it has not, a destroy
 // asks before it deletes their volumes.
 func (f *failedState) disownDeleted() {
-	f.known = slices.DeleteFunc(f.known, func(slot string) bool { return f.hasDeleted(slot) && f.givesUp(slot) })
+	f.known = slices.DeleteFunc(f.known, func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) })
 }
 
 // hasDeleted reports whether one of the update's writes has asked to delete a key.

@@ -25,14 +25,14 @@ type heritage struct {
 
 // CopyFrom records that the new guest gets the volumes and settings of a template, container or backup.
 func (a *Apply) CopyFrom(source *guestconfig.Config) {
-	a.expectVolumesOf(source)
+	a.Volumes.expectFrom(source)
 	a.heritage.copied = guests.ValuesOfCopy(source)
 }
 
 // recordCopy takes the values from the new guest itself, because its source may have changed since it was read. The
 // name and the description remain the source's, since the call that copies a guest sets them.
 func (a *Apply) recordCopy(config *guestconfig.Config) {
-	a.expectVolumesOf(config)
+	a.Volumes.expectFrom(config)
 	source := a.heritage.copied
 	if source == nil {
 		return

@@ -1,17 +1,14 @@
 package guestapply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -28,8 +25,7 @@ func awaitMoveByHA(ctx context.Context, a *Apply) error {
 	return a.Permission.Wait(func() error { return lifecycle.AwaitHARestart(ctx, a.Client, a.Guest) })
 }
 
-// migrate moves the guest to its planned node. PVE gives a copied volume the lowest free name on the
-// target, which may be what the plan called another one. So the plan's names follow their slots.
+// migrate moves the guest to its planned node.
 func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if a.restartsToMigrate() {
 		if err := a.Turn.Take(ctx); err != nil {
@@ -49,35 +45,12 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if err != nil {
 		return err
 	}
-	a.renamed = map[string]string{}
-	for _, values := range [][2]map[string]string{{before.Current, after.Current}, {before.Pending, after.Pending}} {
-		for slot, device := range values[0] {
-			if a.Kind.IsOwnVolume(before.VMID, slot, device) {
-				a.renamed[codec.VolumeIn(device)] = codec.VolumeIn(values[1][slot])
-			}
-		}
-	}
-	newNames := slices.Collect(maps.Values(a.renamed))
-	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
-	a.Known = slices.DeleteFunc(a.Known, func(known string) bool { return a.renamed[known] == "" && slices.Contains(newNames, known) })
-	for i, known := range a.Known {
-		a.Known[i] = a.VolumeNow(known)
-	}
-	a.Decided.Deletes = slices.Clone(a.Decided.Deletes)
-	for i, deletion := range a.Decided.Deletes {
-		a.Decided.Deletes[i].Volume = a.VolumeNow(deletion.Volume)
-		if deletion.Slot != "" && a.renamed[deletion.Volume] != "" { // The target may round the size.
-			a.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
-		}
-	}
+	a.Volumes.followMigration(before, after)
 	if a.Guest.Jobs == "" {
 		return nil
 	}
 	return a.Replicas.recordJobs(ctx, guests.ReplicaTargets(a.State)) // PVE may have reversed one.
 }
-
-// VolumeNow returns the ID of a volume of the plan after the apply's migration.
-func (a *Apply) VolumeNow(volid string) string { return cmp.Or(a.renamed[volid], volid) }
 
 func (a *Apply) restartsToMigrate() bool {
 	return a.Kind.Kind == guestconfig.KindContainer && a.Moves()

@@ -36,21 +36,21 @@ type Power struct {
 
 // StartNew sets a new guest's initial power state, then configures HA and replication.
 func (p *Power) StartNew(ctx context.Context) error {
-	p.recordCreatedVolumes()
+	p.Volumes.recordCreated()
 	if err := p.startWithServices(ctx); err != nil {
 		return err
 	}
 	if err := p.Turn.expectReady(ctx); err != nil {
 		return err
 	}
-	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.remainingSizes()) == 0 {
+	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.Volumes.remainingSizes()) == 0 {
 		return nil
 	}
 	p.Permission.Forget() // An earlier run has started the guest, and a reboot outdates what was read.
 	if _, err := p.rebootIfPending(ctx); err != nil {
 		return err
 	}
-	return p.growRemaining(ctx)
+	return p.Volumes.growRemaining(ctx)
 }
 
 func (p *Power) startWithServices(ctx context.Context) error {
@@ -186,7 +186,7 @@ func (p *Power) BringUp(ctx context.Context) (restarted bool, err error) {
 	if restarted, err = p.rebootIfPending(ctx); err != nil {
 		return restarted, err
 	}
-	if err := p.growRemaining(ctx); err != nil || !pausesLast {
+	if err := p.Volumes.growRemaining(ctx); err != nil || !pausesLast {
 		return restarted, err
 	}
 	return restarted, p.Set(ctx, lifecycle.PowerPaused)
@@ -230,10 +230,10 @@ func (p *Power) warnOfPending(waiting []string) {
 // restart reboots the guest. Incoming volumes grow while it is down, so that it boots with their full size,
 // unless its marker has to keep the record of an unfinished create or reinstall.
 func (p *Power) restart(ctx context.Context) error {
-	if len(p.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
+	if len(p.Volumes.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
 		return lifecycle.Restart(ctx, p.Client, p.Guest, p.Options(ctx))
 	}
-	err := p.whileStopped(ctx, p.growRemaining, p.boot)
+	err := p.whileStopped(ctx, p.Volumes.growRemaining, p.boot)
 	p.found = nil // The guest has no addresses yet.
 	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
 		return errors.New(err.Error()) // No mere warning, because the plan has provisioned = true.

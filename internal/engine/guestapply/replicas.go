@@ -137,16 +137,7 @@ func (r *Replicas) hasDeletedVolume() bool {
 // addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its jobs.
 func (r *Replicas) addsVolume() bool {
 	isEmpty := func(slot string) bool { return r.State.Devices()[slot] == nil }
-	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && slices.ContainsFunc(r.Kind.Table.Groups, func(g *settings.Group) bool {
-		switch planned := r.Plan.Values[g.Name]; {
-		case g.Volume == nil || settings.IsNull(planned):
-			return false
-		case g.Slots == nil:
-			return isEmpty(g.Device)
-		default:
-			return slices.ContainsFunc(slices.Collect(maps.Keys(settings.Entries(planned))), isEmpty)
-		}
-	})
+	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && slices.ContainsFunc(r.Volumes.configured(r.Plan), isEmpty)
 }
 
 // mayReuseName reports whether the update adds a volume after it has deleted or moved one.

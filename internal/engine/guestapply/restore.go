@@ -24,44 +24,44 @@ import (
 
 // checkRestored stops a restored guest before its first start if it refers to a volume of another
 // guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
-func (a *Apply) checkRestored(ctx context.Context, config *guestconfig.Config) error {
-	if !a.Unprovisioned || !guests.IsRestored(a.Plan) || a.State.Status() == guests.PowerRunning {
+func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config) error {
+	if !v.Unprovisioned || !guests.IsRestored(v.Plan) || v.State.Status() == guests.PowerRunning {
 		return nil
 	}
 	volumes := config.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		volid := volumes[slot]
 		if codec.HidesOwner(volid) { // The cached list may be older than the restore.
-			a.Client.View.DropDisks(codec.Disk{Volume: volid}.Storage())
+			v.Client.View.DropDisks(codec.Disk{Volume: volid}.Storage())
 		}
-		owner := a.Client.View.VolumeOwner(ctx, config.Node, volid)
+		owner := v.Client.View.VolumeOwner(ctx, config.Node, volid)
 		configured := func(g *settings.Group) bool {
-			return volumeOf(settings.Entries(a.Managed.Values[g.Name])[slot]) == volid
+			return volumeOf(settings.Entries(v.Managed.Values[g.Name])[slot]) == volid
 		}
-		if owner.MayBeOtherThan(config.VMID) && !slices.ContainsFunc(a.Kind.Table.Groups, configured) {
+		if owner.MayBeOtherThan(config.VMID) && !slices.ContainsFunc(v.Kind.Table.Groups, configured) {
 			return fmt.Errorf("the restored %s was not started, because %s still refers to %s of %s. "+
-				"In Proxmox VE, detach that volume and attach the restored copy, which is listed as an unused disk", a.Kind, slot, volid, owner)
+				"In Proxmox VE, detach that volume and attach the restored copy, which is listed as an unused disk", v.Kind, slot, volid, owner)
 		}
 	}
-	return a.recordBackupCopies(ctx, config)
+	return v.recordBackupCopies(ctx, config)
 }
 
 // recordBackupCopies records the restored volumes that the configuration replaces with existing ones.
-func (a *Apply) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
-	if !a.IsAsCopied() {
+func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
+	if !v.IsAsCopied() {
 		return nil
 	}
-	for _, slot := range a.Kind.Attached(config.Current) {
-		isReplaced := guests.ExistingVolumeAttribute(a.Kind.DeviceIn(a.Managed, slot)) != ""
-		if !isReplaced || a.creationSlots.Excludes(slot) || !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) {
+	for _, slot := range v.Kind.Attached(config.Current) {
+		isReplaced := guests.ExistingVolumeAttribute(v.Kind.DeviceIn(v.Managed, slot)) != ""
+		if !isReplaced || v.creationSlots.Excludes(slot) || !v.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) {
 			continue
 		}
-		record, err := guests.CopyRecord(ctx, a.Client, config, codec.VolumeIn(config.Get(slot)))
+		record, err := guests.CopyRecord(ctx, v.Client, config, codec.VolumeIn(config.Get(slot)))
 		if err != nil {
 			return fmt.Errorf("read the restored volume in %s: %w", slot, err)
 		}
-		if record != "" && !slices.Contains(a.Known, record) {
-			a.Known = append(a.Known, record)
+		if record != "" && !slices.Contains(v.Known, record) {
+			v.Known = append(v.Known, record)
 		}
 	}
 	return nil

@@ -107,36 +107,24 @@ func SetIfUnknown(d settings.Document, name, value string) {
 
 // SavePrivate writes the private state that goes with a state.
 func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
-	if state.Provisioned() { // Only an unfinished guest needs these keys.
-		a.volumesKnown, a.hasNamesake, a.creationSlots = false, false, nil
-	}
 	if a.marked {
 		guests.PrivateAdopting.Drop(ctx, a.Private, a.Diags)
 	}
 	if a.Configured {
 		guests.PrivateImported.Drop(ctx, a.Private, a.Diags)
+		guests.PrivateDiskStorages.SetOrDrop(ctx, a.Private, a.Decided.DiskStorages, a.Diags)
 	}
 	if a.Configured || a.isNew() {
 		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasReturning(a.Managed), a.Diags)
-	}
-	if a.Configured && len(a.Decided.DiskStorages) > 0 {
-		guests.PrivateDiskStorages.Set(ctx, a.Private, a.Decided.DiskStorages, a.Diags)
-	} else if a.Configured {
-		guests.PrivateDiskStorages.Drop(ctx, a.Private, a.Diags)
 	}
 	if a.task.IsZero() {
 		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)
 	} else {
 		guests.PrivateTask.Set(ctx, a.Private, a.task.String(), a.Diags)
 	}
-	guests.PrivateVolumesKnown.SetOrDrop(ctx, a.Private, a.volumesKnown, a.Diags)
-	if a.creationSlots != nil && !a.volumesKnown {
-		guests.PrivateCreationSlots.Set(ctx, a.Private, a.creationSlots, a.Diags)
-	} else {
-		guests.PrivateCreationSlots.Drop(ctx, a.Private, a.Diags)
-	}
+	a.Volumes.savePrivate(ctx, state)
 	successor.Forget(ctx, a.Private, a.Diags)
-	privateNamesake.SetOrDrop(ctx, a.Private, a.hasNamesake, a.Diags)
+	privateNamesake.SetOrDrop(ctx, a.Private, a.hasNamesake && !state.Provisioned(), a.Diags)
 	a.saveInheritance(ctx)
 	a.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
@@ -145,15 +133,15 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
-		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.knownDisks())
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.Volumes.knownDisks())
 		return
 	}
 	if a.State.Exists() {
 		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
 	}
-	a.saveLeftovers(state)
-	if created := a.writtenVolumes(); a.volumesKnown && len(created) > 0 && !a.Diags.HasError() {
-		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Known, created)))))
+	a.Volumes.saveLeftovers(state)
+	if created := a.Volumes.written(); a.Volumes.areKnown && len(created) > 0 && !a.Diags.HasError() {
+		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Volumes.Known, created)))))
 	}
 }
 
@@ -164,47 +152,6 @@ func (a *Apply) AppliedPaths() settings.Applied {
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
 	maps.Copy(applied, a.Decided.Applied)
 	return applied
-}
-
-// recordCreatedVolumes makes the volumes of a new guest known before its first start. Later ones may be an operator's.
-func (a *Apply) recordCreatedVolumes() {
-	if a.Unprovisioned && a.Configured && !a.volumesKnown && a.lastRead() != nil {
-		a.Known, a.volumesKnown = append(a.Known, a.createdVolumes(a.lastRead())...), true
-	}
-}
-
-// writtenVolumes returns the configured slots into which the apply has written a volume.
-func (a *Apply) writtenVolumes() (slots []string) {
-	for _, w := range a.writes() {
-		slots = append(slots, a.Kind.VolumeSlots(w.Update.Set)...)
-	}
-	return slices.DeleteFunc(slots, func(slot string) bool { return a.Kind.DeviceIn(a.Managed, slot) == nil })
-}
-
-// knownDisks returns the slots of the volumes that are destroyed with the guest. Until
-// [Apply.recordCreatedVolumes], that includes all from the creation of a new guest.
-func (a *Apply) knownDisks() []string {
-	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
-	known := slices.DeleteFunc(slices.Concat(a.Known, a.writtenVolumes()), func(slot string) bool {
-		return a.givesUp(slot) || a.Latest != nil && slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == ""
-	})
-	for _, g := range a.Kind.Table.Groups {
-		if g.Volume != nil {
-			known = slices.AppendSeq(known, maps.Keys(g.Devices(a.Managed.Values[g.Name])))
-		}
-	}
-	if a.Unprovisioned && !a.volumesKnown && a.Latest != nil {
-		known = append(known, a.createdVolumes(a.Latest)...)
-	}
-	slices.Sort(known)
-	return slices.Compact(known)
-}
-
-// givesUp reports whether the device in a slot was applied, and is no longer configured.
-func (a *Apply) givesUp(slot string) bool {
-	return !slices.Contains(a.Decided.Baseline.Staying, slot) && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
-		return g.Volume != nil && g.Has(slot) && a.Applied.Has(g.PathOf(slot)) && !a.Decided.Applied.Has(g.PathOf(slot))
-	})
 }
 
 // isNew reports whether no earlier apply has configured the guest.

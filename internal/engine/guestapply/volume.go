@@ -1,6 +1,7 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,24 +17,39 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
+// Volumes grows and moves a guest's volumes, and knows which of them are the provider's own.
+type Volumes struct {
+	*Apply
+	// Known lists the slots of the volumes that are destroyed with the guest.
+	Known []string
+	// Grown contains the sizes that volumes were grown to, by slot.
+	Grown map[string]codec.Size
+
+	// areKnown is set once Known has the volumes that an unfinished guest was created with.
+	areKnown      bool
+	creationSlots guests.CreationSlots
+	// renamed maps the IDs of the guest's volumes before its migration to those after it.
+	renamed map[string]string
+}
+
 // Grow grows volumes to their configured sizes, in order of their slots, and checks the result.
-// A size that is null and a volume that is not in its slot yet are skipped: see [Apply.growRemaining].
-func (a *Apply) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
-	a.Grown = map[string]codec.Size{}
+// A size that is null and a volume that is not in its slot yet are skipped: see [Volumes.growRemaining].
+func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
+	v.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
 	if err != nil {
 		return err
 	}
 	for _, slot := range slots {
 		size := settings.BytesOf(sizes[slot])
-		before, err := lifecycle.Grow(ctx, a.Client, a.Guest, a.Permission.Take(), slot, size, progress(ctx))
+		before, err := lifecycle.Grow(ctx, v.Client, v.Guest, v.Permission.Take(), slot, size, progress(ctx))
 		if err == nil {
-			err = a.checkSize(ctx, before, slot, size)
+			err = v.checkSize(ctx, before, slot, size)
 		}
 		if err != nil {
 			return fmt.Errorf("grow %s: %w", slot, err)
 		}
-		a.Grown[slot] = size
+		v.Grown[slot] = size
 	}
 	return nil
 }
@@ -56,20 +72,20 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string
 }
 
 // plannedChange returns the configured value of a device's attribute if the plan changes it, and otherwise nil.
-func (a *Apply) plannedChange(slot, name string) attr.Value {
-	value := settings.Fields(a.Kind.DeviceIn(a.Managed, slot))[name]
-	if !settings.IsKnown(value) || a.changesOnly() && settings.IsSame(value, settings.Fields(a.Kind.DeviceIn(a.State, slot))[name]) {
+func (v *Volumes) plannedChange(slot, name string) attr.Value {
+	value := settings.Fields(v.Kind.DeviceIn(v.Managed, slot))[name]
+	if !settings.IsKnown(value) || v.changesOnly() && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
 		return nil
 	}
 	return value
 }
 
 // remainingSizes returns the planned sizes that volumes still lack in the latest configuration, by slot.
-func (a *Apply) remainingSizes() map[string]attr.Value {
+func (v *Volumes) remainingSizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
-	for _, slot := range a.Decided.Touches {
-		size := a.plannedChange(slot, "size_gib")
-		if a.Latest != nil && a.Grown[slot] == 0 && guests.MustGrow(guestconfig.SizeIn(a.Latest.Wanted(slot)), size) {
+	for _, slot := range v.Decided.Touches {
+		size := v.plannedChange(slot, "size_gib")
+		if v.Latest != nil && v.Grown[slot] == 0 && guests.MustGrow(guestconfig.SizeIn(v.Latest.Wanted(slot)), size) {
 			sizes[slot] = size
 		}
 	}
@@ -78,37 +94,37 @@ func (a *Apply) remainingSizes() map[string]attr.Value {
 
 // growRemaining grows the volumes that have entered their slots during the update, and fails for one
 // that is still incoming.
-func (a *Apply) growRemaining(ctx context.Context) error {
-	sizes := a.remainingSizes()
+func (v *Volumes) growRemaining(ctx context.Context) error {
+	sizes := v.remainingSizes()
 	if len(sizes) == 0 {
 		return nil
 	}
-	if err := a.read(ctx); err != nil {
+	if err := v.read(ctx); err != nil {
 		return err
 	}
-	err := a.Grow(ctx, a.Latest, sizes)
-	a.Permission.Forget()
+	err := v.Grow(ctx, v.Latest, sizes)
+	v.Permission.Forget()
 	if err != nil {
 		return err
 	}
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
-		if guests.IsIncoming(a.Latest, slot) {
+		if guests.IsIncoming(v.Latest, slot) {
 			return fmt.Errorf("grow %s: its volume is pending until a reboot, and stays at %v GiB. %s",
-				slot, settings.InGiB(guestconfig.SizeIn(a.Latest.Wanted(slot))), guests.IncomingRemedy)
+				slot, settings.InGiB(guestconfig.SizeIn(v.Latest.Wanted(slot))), guests.IncomingRemedy)
 		}
 	}
-	return a.read(ctx)
+	return v.read(ctx)
 }
 
 // attachIncoming puts the incoming volumes of a stopped guest into their slots, if the plan grows or moves
 // one. A VM that has shut itself down keeps its pending changes until the next write.
-func (a *Apply) attachIncoming(ctx context.Context) error {
-	for _, slot := range a.State.RebootRequired() {
-		changes := func(name string) bool { return a.plannedChange(slot, name) != nil }
+func (v *Volumes) attachIncoming(ctx context.Context) error {
+	for _, slot := range v.State.RebootRequired() {
+		changes := func(name string) bool { return v.plannedChange(slot, name) != nil }
 		if !slices.ContainsFunc([]string{"size_gib", "storage", "format"}, changes) {
 			continue
 		}
-		err := a.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+		err := v.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
 			if guests.IsIncoming(config, slot) {
 				update.Set = map[string]string{slot: config.Wanted(slot)}
 			}
@@ -122,8 +138,8 @@ func (a *Apply) attachIncoming(ctx context.Context) error {
 }
 
 // checkSize compares the size after a resize with the one requested.
-func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot string, size codec.Size) error {
-	config, err := a.Permission.Obtain(ctx)
+func (v *Volumes) checkSize(ctx context.Context, before *guestconfig.Config, slot string, size codec.Size) error {
+	config, err := v.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
@@ -138,11 +154,11 @@ func (a *Apply) checkSize(ctx context.Context, before *guestconfig.Config, slot 
 
 // Move moves a volume to another storage or converts it to another format, and checks the
 // result. An empty storage or format stays as it is.
-func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
-	if _, err := lifecycle.Move(ctx, a.Client, a.Guest, a.Permission.Take(), slot, storage, format, progress(ctx)); err != nil {
+func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error {
+	if _, err := lifecycle.Move(ctx, v.Client, v.Guest, v.Permission.Take(), slot, storage, format, progress(ctx)); err != nil {
 		return fmt.Errorf("move %s: %w", slot, err)
 	}
-	config, err := a.Permission.Obtain(ctx)
+	config, err := v.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
@@ -154,20 +170,127 @@ func (a *Apply) Move(ctx context.Context, slot, storage, format string) error {
 		return fmt.Errorf("move %s: storage %s does not support the format %s, and Proxmox VE created %s instead: remove the format attribute, or choose another storage",
 			slot, moved.Storage(), format, moved.VolumeFormat())
 	}
-	if err := lifecycle.CheckVolumesExist(ctx, a.Client, config, slot); err != nil {
+	if err := lifecycle.CheckVolumesExist(ctx, v.Client, config, slot); err != nil {
 		return fmt.Errorf("move %s: the task succeeded, but %w", slot, err)
 	}
 	return nil
 }
 
 // CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
-func (a *Apply) CheckDeletions(config *guestconfig.Config) error {
+func (v *Volumes) CheckDeletions(config *guestconfig.Config) error {
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
 		// A pending volume gets its name only when the guest stops, so the plan has named its request.
-		wasRequested := slices.ContainsFunc(a.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
-		if device := config.Get(slot); a.Kind.IsOwnVolume(config.VMID, slot, device) && !a.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
+		wasRequested := slices.ContainsFunc(v.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
+		if device := config.Get(slot); v.Kind.IsOwnVolume(config.VMID, slot, device) && !v.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
 			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
 		}
 	}
 	return nil
+}
+
+// expectFrom records that the new guest gets the volumes of a template, container or backup.
+func (v *Volumes) expectFrom(source *guestconfig.Config) {
+	v.creationSlots = v.creationSlots.With(v.Kind.Attached(guests.AllValues(source)))
+}
+
+// configured returns the slots of the volumes that a document configures.
+func (v *Volumes) configured(d settings.Document) (slots []string) {
+	for _, g := range v.Kind.Table.Groups {
+		switch configured := d.Values[g.Name]; {
+		case g.Volume == nil, settings.IsNull(configured):
+		case g.Slots == nil:
+			slots = append(slots, g.Device)
+		default:
+			slots = slices.AppendSeq(slots, maps.Keys(settings.Entries(configured)))
+		}
+	}
+	return slots
+}
+
+// fromCreation returns the slots of those volumes of an unfinished guest that come from its creation.
+func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
+	return slices.DeleteFunc(v.Kind.VolumeSlots(guests.AllValues(config)), v.creationSlots.Excludes)
+}
+
+// recordCreated makes the volumes of a new guest known before its first start. Later ones may be an operator's.
+func (v *Volumes) recordCreated() {
+	if v.Unprovisioned && v.Configured && !v.areKnown && v.lastRead() != nil {
+		v.Known, v.areKnown = append(v.Known, v.fromCreation(v.lastRead())...), true
+	}
+}
+
+// written returns the configured slots into which the apply has written a volume.
+func (v *Volumes) written() (slots []string) {
+	for _, w := range v.writes() {
+		slots = append(slots, v.Kind.VolumeSlots(w.Update.Set)...)
+	}
+	return slices.DeleteFunc(slots, func(slot string) bool { return v.Kind.DeviceIn(v.Managed, slot) == nil })
+}
+
+// knownDisks returns the slots of the volumes that are destroyed with the guest. Until
+// [Volumes.recordCreated], that includes all from the creation of a new guest.
+func (v *Volumes) knownDisks() []string {
+	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
+	known := slices.DeleteFunc(slices.Concat(v.Known, v.written()), func(slot string) bool {
+		return v.givesUp(slot) || v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == ""
+	})
+	for _, g := range v.Kind.Table.Groups {
+		if g.Volume != nil {
+			known = slices.AppendSeq(known, maps.Keys(g.Devices(v.Managed.Values[g.Name])))
+		}
+	}
+	if v.Unprovisioned && !v.areKnown && v.Latest != nil {
+		known = append(known, v.fromCreation(v.Latest)...)
+	}
+	slices.Sort(known)
+	return slices.Compact(known)
+}
+
+// givesUp reports whether the device in a slot was applied, and is no longer configured.
+func (v *Volumes) givesUp(slot string) bool {
+	return !slices.Contains(v.Decided.Baseline.Staying, slot) && slices.ContainsFunc(v.Kind.Table.Groups, func(g *settings.Group) bool {
+		return g.Volume != nil && g.Has(slot) && v.Applied.Has(g.PathOf(slot)) && !v.Decided.Applied.Has(g.PathOf(slot))
+	})
+}
+
+// CurrentID returns the ID of a volume of the plan after the apply's migration.
+func (v *Volumes) CurrentID(volid string) string { return cmp.Or(v.renamed[volid], volid) }
+
+// savePrivate writes what only an unfinished guest needs.
+func (v *Volumes) savePrivate(ctx context.Context, state settings.Document) {
+	if state.Provisioned() {
+		v.areKnown, v.creationSlots = false, nil
+	}
+	guests.PrivateVolumesKnown.SetOrDrop(ctx, v.Private, v.areKnown, v.Diags)
+	if v.creationSlots != nil && !v.areKnown {
+		guests.PrivateCreationSlots.Set(ctx, v.Private, v.creationSlots, v.Diags)
+	} else {
+		guests.PrivateCreationSlots.Drop(ctx, v.Private, v.Diags)
+	}
+}
+
+// followMigration renames the volumes of the plan. PVE gives a copied volume the lowest free name on the target, which may be
+// what the plan called another one. So the plan's names follow their slots.
+func (v *Volumes) followMigration(before, after *guestconfig.Config) {
+	v.renamed = map[string]string{}
+	for _, values := range [][2]map[string]string{{before.Current, after.Current}, {before.Pending, after.Pending}} {
+		for slot, device := range values[0] {
+			if v.Kind.IsOwnVolume(before.VMID, slot, device) {
+				v.renamed[codec.VolumeIn(device)] = codec.VolumeIn(values[1][slot])
+			}
+		}
+	}
+	newNames := slices.Collect(maps.Values(v.renamed))
+	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
+	v.Known = slices.DeleteFunc(v.Known, func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
+	for i, known := range v.Known {
+		v.Known[i] = v.CurrentID(known)
+	}
+	v.Decided.Deletes = slices.Clone(v.Decided.Deletes)
+	for i, deletion := range v.Decided.Deletes {
+		v.Decided.Deletes[i].Volume = v.CurrentID(deletion.Volume)
+		if deletion.Slot != "" && v.renamed[deletion.Volume] != "" { // The target may round the size.
+			v.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
+		}
+	}
 }

@@ -178,7 +178,7 @@ func (a *Apply) Prepare(ctx context.Context) error {
 		return a.Power.setWith(ctx, a.Permission.Take(), lifecycle.PowerStopped)
 	}
 	if a.State.Status() == guests.PowerStopped {
-		return a.attachIncoming(ctx)
+		return a.Volumes.attachIncoming(ctx)
 	}
 	return nil
 }

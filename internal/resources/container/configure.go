@@ -30,7 +30,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Grow(ctx, config, a.changedValues("size_gib")); err != nil {
+	if err := a.Volumes.Grow(ctx, config, a.changedValues("size_gib")); err != nil {
 		return err
 	}
 	if err := a.moveVolumes(ctx, config); err != nil {

@@ -19,7 +19,7 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Co
 		if !ctmodel.IsElsewhere(codec.ParseMount(config.Get(slot)), storages[slot]) || guests.IsOutgoing(config, slot) {
 			continue
 		}
-		if err := a.Move(ctx, slot, settings.TextOf(storages[slot]), ""); err != nil {
+		if err := a.Volumes.Move(ctx, slot, settings.TextOf(storages[slot]), ""); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ func (a *containerApply) correctSizes(config *guestconfig.Config, values map[str
 		if wanted.Size == nil || actual.Size == nil || wanted.Volume != actual.Volume {
 			continue
 		}
-		size := max(*actual.Size, a.Grown[slot])
+		size := max(*actual.Size, a.Volumes.Grown[slot])
 		if size <= *wanted.Size {
 			continue
 		}

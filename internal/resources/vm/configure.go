@@ -37,7 +37,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if config, err = a.importDisks(ctx, config); err != nil {
 		return err
 	}
-	if err := a.Grow(ctx, config, a.sizes()); err != nil {
+	if err := a.Volumes.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}
 	if err := a.moveVolumes(ctx, config); err != nil {
@@ -214,7 +214,7 @@ func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]st
 		if err != nil || disk.Size == nil || !exists || disk.Volume != actual.Volume {
 			continue
 		}
-		size := max(*disk.Size, a.Grown[slot])
+		size := max(*disk.Size, a.Volumes.Grown[slot])
 		if actual.Size != nil {
 			size = max(size, *actual.Size)
 		}
@@ -254,7 +254,7 @@ func newSerial(planned map[string]attr.Value) string {
 // size in GiB.
 func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	if volume := settings.TextOf(planned["attach"]); volume != "" {
-		return a.VolumeNow(volume), checkUnused(config, slot, a.VolumeNow(volume))
+		return a.Volumes.CurrentID(volume), checkUnused(config, slot, a.Volumes.CurrentID(volume))
 	}
 	if existing := cmp.Or(vmmodel.HeldVolumes(a.Managed)[slot], vmmodel.LUNIn(a.Managed, slot), settings.TextOf(planned["host_device"])); existing != "" {
 		return existing, nil

@@ -41,7 +41,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 		}
 	}
 	added := begun.AddedSlots(config)
-	additions, err := a.stage(ctx, config, slices.Concat(a.Known, added))
+	additions, err := a.stage(ctx, config, slices.Concat(a.Volumes.Known, added))
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 		return a.goBack(ctx, swap, err)
 	}
 	if !a.Decided.RestoresOldDisks {
-		a.Known = slices.AppendSeq(slices.Concat(a.Known, added), maps.Keys(additions))
+		a.Volumes.Known = slices.AppendSeq(slices.Concat(a.Volumes.Known, added), maps.Keys(additions))
 	}
 	return a.settleOldDisks(ctx)
 }

@@ -308,7 +308,7 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 		return nil, err
 	}
 	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
-		swap.Rename(a.VolumeNow)
+		swap.Rename(a.Volumes.CurrentID)
 		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
 		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
 			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)

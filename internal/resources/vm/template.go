@@ -187,7 +187,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Grow(ctx, config, a.sizes()); err != nil {
+	if err := a.Volumes.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}
 	if err := a.customize(ctx, config); err != nil {
@@ -246,7 +246,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guestapply.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Known))
+		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Volumes.Known))
 	}
 	state.SetUnknownsNull()
 	a.Kind.Identify(state)

@@ -75,7 +75,7 @@ func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) e
 		if guests.IsOutgoing(config, m.slot) {
 			continue
 		}
-		if err := a.Move(ctx, m.slot, m.storage, m.format); err != nil {
+		if err := a.Volumes.Move(ctx, m.slot, m.storage, m.format); err != nil {
 			return err
 		}
 	}

@@ -131,10 +131,10 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "return known == slot", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
-		{"engine/guestapply/failed.go", "f.givesUp(slot)", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "f.Volumes.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
 	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
-		{"engine/guestapply/save.go", "a.givesUp(slot) || a.Latest != nil && slices.Contains(a.Decided.Touches, slot) && a.Latest.Wanted(slot) == \"\"", "(OLD) && !PLANTED"},
+		{"engine/guestapply/volume.go", "v.givesUp(slot) || v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == \"\"", "(OLD) && !PLANTED"},
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if f.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
@@ -200,7 +200,7 @@ var mutants = []mutant{
 		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
 	}, otherwise: test{"suites/history", "TestLeftoverIsDeletedOnlyWithItsFingerprint"}},
 	{name: "attached-leftover-gets-a-fingerprint", edits: []edit{
-		{"engine/guestapply/leftovers.go", `guests.SlotWith(a.Latest, volid) != ""`, "OLD && !PLANTED"},
+		{"engine/guestapply/leftovers.go", `guests.SlotWith(v.Latest, volid) != ""`, "OLD && !PLANTED"},
 	}, only: test{"engine/guests", "TestDetachedSourceOfAMoveThatFailsLaterIsKept"}},
 	{name: "unseen-deletion-is-repeated", edits: []edit{
 		{"engine/guestapply/failed.go", "f.releaseUnseenDeletions()", "if len(f.Decided.DeletedSlots) == 0 || !PLANTED { OLD }"},
