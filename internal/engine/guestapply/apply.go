@@ -14,14 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/placement"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -41,6 +39,7 @@ type Apply struct {
 	Permission Permission
 	Power      Power
 	Volumes    Volumes
+	Location   Location
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -51,8 +50,6 @@ type Apply struct {
 	// result and identity point into the response.
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
-	// placements is shared by the whole run. It is nil in an update.
-	placements *placement.Run
 	// facts are those of the run.
 	facts *runfacts.Store
 	// interrupted is closed if the user interrupts the run.
@@ -94,8 +91,6 @@ type Outcome struct {
 	found *guestnet.FoundAddresses
 	// staged are the new disks of a VM's reinstall, which it may delete again.
 	staged []string
-	// hadMoved is set if the guest was found on another node than planned, and left there.
-	hadMoved bool
 	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
 	// cloudInit contains the cloud-init changes that wait for the next boot.
@@ -118,7 +113,7 @@ type Outcome struct {
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
-	a.Power.Apply, a.Volumes.Apply = a, a
+	a.Power.Apply, a.Volumes.Apply, a.Location.Apply = a, a, a
 	return a
 }
 
@@ -129,7 +124,7 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 	if a == nil {
 		return nil
 	}
-	a.result, a.identity, a.placements = &resp.State, resp.Identity, runfacts.Of[placement.Run](r.Data.Facts)
+	a.result, a.identity = &resp.State, resp.Identity
 	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Volumes.configured(a.Managed))
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
@@ -212,7 +207,7 @@ func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
-	err := a.withPlacement(bounded, func(ctx context.Context) error {
+	err := a.Location.withPlacement(bounded, func(ctx context.Context) error {
 		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.Volumes.withLeftovers(work)))
 	})
 	if err != nil {
@@ -293,8 +288,8 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	if created.Own != nil && !a.State.Exists() {
 		a.recordCopy(created.Own.Config())
 	}
-	if a.placements != nil {
-		a.placements.RecordCreated(a.Guest.VMID)
+	if !a.State.Exists() {
+		a.Location.placements().RecordCreated(a.Guest.VMID)
 	}
 	var interrupted *apierrors.InterruptedError
 	switch {
@@ -346,53 +341,6 @@ func (a *Apply) mark(ctx context.Context) error {
 	}
 	a.marked = true
 	return nil
-}
-
-// Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
-// or was planned to move. A guest that has moved since the plan stays where it is.
-func (a *Apply) Moves() bool {
-	isNew := a.Unprovisioned && len(a.Applied) == 0 && a.State.Devices() == nil // Its state, if any, has the planned node.
-	return a.isElsewhere() && (isNew || a.Plan.Node() != a.State.Node())
-}
-
-// isElsewhere reports whether the guest is on another node than planned.
-func (a *Apply) isElsewhere() bool {
-	target := a.Plan.Node()
-	return target != "" && a.Guest.Node != "" && target != a.Guest.Node
-}
-
-// Relocate moves the guest to the planned pool and node, a new one without the devices that it drops.
-// It then ends a replication that the plan removes.
-// It obtains a permission for the next change, and returns the configuration that the gate read.
-// storage is the target for volumes that must be copied; "" means the storage of the same name.
-func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
-	a.Turn.join(ctx)
-	if err := a.dropInherited(ctx); err != nil {
-		return nil, err
-	}
-	if err := a.movePool(ctx); err != nil {
-		return nil, err
-	}
-	if a.Moves() {
-		if err := a.migrate(ctx, storage); err != nil {
-			return nil, err
-		}
-	}
-	if err := awaitMoveByHA(ctx, a); err != nil {
-		return nil, err
-	}
-	if err := a.Replicas.end(ctx); err != nil {
-		return nil, err
-	}
-	config, err := a.Permission.Obtain(ctx)
-	if err != nil {
-		return nil, err
-	}
-	a.hadMoved = a.isElsewhere()
-	marker, _ := config.Marker()
-	a.Power.staysStopped = marker.Stopped
-	a.Unprovisioned = a.Unprovisioned && marker.Progress != records.Reopened
-	return config, a.Volumes.checkRestored(ctx, config)
 }
 
 // writes returns the calls with which the apply has changed the guest, or may have.

@@ -111,7 +111,7 @@ func (d *drift) checkPower(ctx context.Context) error {
 // would be restarted for a migration, and can neither move nor give up a volume. A stopped guest would be
 // started after the move of a volume.
 func (d *drift) neededPower() string {
-	movesOrDeletes := d.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
+	movesOrDeletes := d.Location.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
 	case guests.Stops(d.Plan, d.State), d.Unprovisioned && !d.Decided.UndoesReinstall:
 		return ""

@@ -60,7 +60,7 @@ func (p *Power) startWithServices(ctx context.Context) error {
 	if err := p.Services.apply(ctx); err != nil {
 		return err
 	}
-	return p.returnToNode(ctx)
+	return p.Location.returnToNode(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped; one left by an
@@ -180,7 +180,7 @@ func (p *Power) BringUp(ctx context.Context) (restarted bool, err error) {
 	if err := p.Services.apply(ctx); err != nil {
 		return false, err
 	}
-	if err := p.returnToNode(ctx); err != nil {
+	if err := p.Location.returnToNode(ctx); err != nil {
 		return false, err
 	}
 	if restarted, err = p.rebootIfPending(ctx); err != nil {

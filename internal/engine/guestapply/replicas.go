@@ -230,7 +230,7 @@ func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
 // volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
 func (r *Replicas) end(ctx context.Context) error {
 	removed := r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
-	if len(removed) == 0 || len(guests.ReplicaTargets(r.Plan)) > 0 || r.Services.released || r.Moves() || r.hasEnded() {
+	if len(removed) == 0 || len(guests.ReplicaTargets(r.Plan)) > 0 || r.Services.released || r.Location.Moves() || r.hasEnded() {
 		return nil
 	}
 	return r.Permission.Wait(func() error { return r.apply(ctx) })

@@ -118,7 +118,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 	}
 	a.CopyFrom(backup)
 	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
-		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Pool(),
+		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Location.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}))

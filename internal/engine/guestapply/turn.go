@@ -152,7 +152,7 @@ func (t *Turn) join(ctx context.Context) {
 		return t.Kind.Awaited(ctx, t.Client, config, own, policy.Checks.WaitFor)
 	}
 	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = t.Plan.Text(t.Kind.NameAttribute), t.timeout, guests.ClientKeyOf(t.Managed)
-	goesDown := t.Decided.ReplacesVolumes || t.Decided.NeedsRestart || t.Decided.Disconnects || t.Decided.StopsToMove || t.restartsToMigrate()
+	goesDown := t.Decided.ReplacesVolumes || t.Decided.NeedsRestart || t.Decided.Disconnects || t.Decided.StopsToMove || t.Location.restartsToMigrate()
 	policy.NeedsTurn = goesDown && !t.Unprovisioned
 	t.member = runfacts.Of[rolling.Run](t.facts).Join(t.Client, policy, t.Guest, t.deadline, func(line string) { tfbase.LogInfo(ctx, line) })
 	t.member.Source, t.member.Former = t.Decided.SourceDigest, guests.PolicyOf(t.State).Group

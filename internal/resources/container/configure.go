@@ -26,7 +26,7 @@ import (
 // configure moves the container to its node, grows and moves its volumes, and then writes the
 // configuration. The order matters, because a volume's size is part of what is written.
 func (a *containerApply) configure(ctx context.Context) error {
-	config, err := a.Relocate(ctx, "")
+	config, err := a.Location.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}

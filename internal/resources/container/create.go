@@ -77,7 +77,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	delete(values, "hostname")
 	delete(values, "description")
 	return lifecycle.ContainerSpec{
-		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
+		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Location.Pool(),
 		Name: name, Description: description, Source: ctmodel.SourceDigest(a.Plan),
 		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
 		Privileged: !ctmodel.IsUnprivileged(a.Plan), Progress: a.Progress(ctx),

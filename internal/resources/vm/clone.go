@@ -38,7 +38,7 @@ func (a *vmApply) migrationStorage() string {
 func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way vmmodel.CloneRoute) lifecycle.CloneSpec {
 	return lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID,
-		Node: way.Node, Storage: way.Storage, Format: way.Format, Pool: a.Pool(), Linked: vmmodel.IsLinked(a.Plan),
+		Node: way.Node, Storage: way.Storage, Format: way.Format, Pool: a.Location.Pool(), Linked: vmmodel.IsLinked(a.Plan),
 		Name: a.Plan.Name(), Description: a.DescriptionFrom(template),
 		UID: records.NewUID(), VMID: a.Plan.VMID(),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), Progress: a.Progress(ctx),

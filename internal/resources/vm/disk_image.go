@@ -30,7 +30,7 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 	if err != nil {
 		return nil, fmt.Errorf("import disks: %w", err)
 	}
-	return a.Relocate(ctx, "")
+	return a.Location.Relocate(ctx, "")
 }
 
 func (a *vmApply) missingImports(config *guestconfig.Config) []string {

@@ -51,7 +51,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 		}
 	}
 	return lifecycle.VMSpec{
-		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
+		Node: node, Settings: values, Pool: a.Location.Pool(), Name: name, Description: description,
 		UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}, nil
 }

@@ -296,7 +296,7 @@ const restoreTimeout = 20 * time.Second
 // that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
 	var swap vmreinstall.Swap
-	if !a.Unprovisioned && a.Moves() {
+	if !a.Unprovisioned && a.Location.Moves() {
 		config, err := a.dropOutdatedNames(ctx)
 		if err != nil {
 			return nil, err
@@ -319,8 +319,8 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 
 // relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.
 func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
-	if !a.Moves() {
-		return a.Relocate(ctx, a.migrationStorage())
+	if !a.Location.Moves() {
+		return a.Location.Relocate(ctx, a.migrationStorage())
 	}
 	if err := a.releaseForMigration(ctx); err != nil {
 		return nil, err
@@ -329,7 +329,7 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	fromNode := a.Guest.Node
 	var config *guestconfig.Config
 	if err == nil {
-		config, err = a.Relocate(ctx, a.migrationStorage())
+		config, err = a.Location.Relocate(ctx, a.migrationStorage())
 	}
 	if err != nil && len(ejected) > 0 {
 		a.restoreSeed(ctx, fromNode, ejected)

@@ -183,7 +183,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := a.releaseForMigration(ctx); err != nil {
 		return err
 	}
-	config, err := a.Relocate(ctx, "")
+	config, err := a.Location.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}
