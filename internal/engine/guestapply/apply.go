@@ -32,14 +32,15 @@ type Apply struct {
 	Outcome
 
 	// Each part owns the fields and steps of one subject.
-	Turn       Turn
-	Replicas   Replicas
-	Services   Services
-	drift      drift
-	Permission Permission
-	Power      Power
-	Volumes    Volumes
-	Location   Location
+	Turn         Turn
+	Replicas     Replicas
+	Services     Services
+	drift        drift
+	Permission   Permission
+	Power        Power
+	Volumes      Volumes
+	Location     Location
+	createdGuest createdGuest
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -95,10 +96,6 @@ type Outcome struct {
 	marked bool
 	// cloudInit contains the cloud-init changes that wait for the next boot.
 	cloudInit guests.PendingCloudInit
-	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
-	hasNamesake bool
-	// namesakes is their number, in the run that creates it.
-	namesakes int
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
@@ -113,7 +110,7 @@ type Outcome struct {
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
-	a.Power.Apply, a.Volumes.Apply, a.Location.Apply = a, a, a
+	a.Power.Apply, a.Volumes.Apply, a.Location.Apply, a.createdGuest.Apply = a, a, a, a
 	return a
 }
 
@@ -157,7 +154,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
 		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Volumes.configured(a.Managed))
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
-		a.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
+		a.createdGuest.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
 }
@@ -213,9 +210,9 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.Power.warnIfLeftStopped(bounded)
-		a.releaseName(bounded, err)
+		a.createdGuest.releaseName(bounded, err)
 	}
-	defer a.recordCandidate(err)
+	defer a.createdGuest.recordCandidate(err)
 	haltCause, haltDetail := rolling.Explain(err)
 	var rolledBack *RolledBackError
 	var waited *WaitError
@@ -264,7 +261,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
-		explain.AddError(a.Diags, a.action, err, slices.Concat(a.lostNICAdvice(), a.untaintAdvice(), a.predecessorAdvice())...)
+		explain.AddError(a.Diags, a.action, err, slices.Concat(a.lostNICAdvice(), a.untaintAdvice(), a.createdGuest.predecessorAdvice())...)
 	}
 	return false
 }
@@ -303,10 +300,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		summary, heading = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", a.Kind), "While trying to "+a.action
 	}
 	warn(a.Diags, summary, heading, created.Warnings)
-	if len(created.SameName) > 0 {
-		a.hasNamesake, a.namesakes = !a.State.Exists(), len(created.SameName)
-		a.warnOfOtherNamesakes(created.SameName)
-	}
+	a.createdGuest.recordNamesakes(created.SameName)
 	return err
 }
 

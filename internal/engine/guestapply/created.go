@@ -3,11 +3,30 @@ package guestapply
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/successor"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
+
+// createdGuest is a new guest as a possible successor: see package successor.
+type createdGuest struct {
+	*Apply
+	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
+	hasNamesake bool
+	// namesakes is their number, in the run that creates it.
+	namesakes int
+}
 
 // privateNamesake marks an unfinished guest that was created beside a managed guest of the same name. The
 // apply that creates it writes the key for the one that finishes it.
@@ -16,38 +35,77 @@ const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 // releaseName completes the marker of a new guest that only failed its wait. The state keeps it as not provisioned. With
 // create_before_destroy, its successor would otherwise mistake it for the leftover of a killed run. An interrupted run
 // may be just that.
-func (a *Apply) releaseName(expired context.Context, err error) {
-	reachesState := a.created && !a.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
-	if errors.As(err, new(*WaitError)) && (a.hasNamesake || reachesState) {
+func (c *createdGuest) releaseName(expired context.Context, err error) {
+	reachesState := c.created && !c.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
+	if errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 		defer cancel()
-		_, _ = a.Client.Complete(ctx, a.Guest, nil) // If it fails, the error of that create has a remedy.
+		_, _ = c.Client.Complete(ctx, c.Guest, nil) // If it fails, the error of that create has a remedy.
 	}
 }
 
 // recordCandidate tells the destroys of the run how the provisioning of a guest has ended, since it may replace theirs.
-func (a *Apply) recordCandidate(err error) {
-	if a.State.Provisioned() && (!a.Turn.hasRecovered() || a.Diags.HasError()) {
+func (c *createdGuest) recordCandidate(err error) {
+	if c.State.Provisioned() && (!c.Turn.hasRecovered() || c.Diags.HasError()) {
 		return
 	}
-	c := &successor.Candidate{
-		Guest: successor.Guest{VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Plan.WaitFor()},
-		Kind:  a.Kind, Group: guests.PolicyOf(a.Plan).Group, Unfinished: describeFailure(err), HasFailed: a.Diags.HasError(), Namesakes: a.namesakes,
-		IsStopped: err == nil && a.Power.Status() != guests.PowerRunning && !a.Kind.IsTemplate(a.Plan), WasToRun: a.State.Exists() && guests.ShouldRun(a.State),
+	candidate := &successor.Candidate{
+		Guest: successor.Guest{VMID: c.Guest.VMID, UID: c.Guest.UID, Name: c.Plan.Text(c.Kind.NameAttribute), WaitFor: c.Plan.WaitFor()},
+		Kind:  c.Kind, Group: guests.PolicyOf(c.Plan).Group, Unfinished: describeFailure(err), HasFailed: c.Diags.HasError(), Namesakes: c.namesakes,
+		IsStopped: err == nil && c.Power.Status() != guests.PowerRunning && !c.Kind.IsTemplate(c.Plan), WasToRun: c.State.Exists() && guests.ShouldRun(c.State),
 	}
 	if err == nil {
-		c.Check = a.Turn.lateCheck()
+		candidate.Check = c.Turn.lateCheck()
 	}
-	successor.RecordCreated(a.facts, c)
+	successor.RecordCreated(c.facts, candidate)
 }
 
 // predecessorAdvice returns advice for the error of a new guest that may replace another.
-func (a *Apply) predecessorAdvice() []string {
+func (c *createdGuest) predecessorAdvice() []string {
 	switch {
-	case a.hasNamesake:
+	case c.hasNamesake:
 		return []string{"If this guest replaces another with create_before_destroy, the old guest is kept. " + successor.DeposedRemedy("<old VMID>")}
-	case a.Turn.isLeftNotReady(): // A successor with another name looks like any member that was left not ready.
+	case c.Turn.isLeftNotReady(): // A successor with another name looks like any member that was left not ready.
 		return []string{"If the plan shows a deposed object of this resource, this guest replaces it. " + successor.KeepRemedy("<old VMID>")}
 	}
 	return nil
+}
+
+// recordNamesakes records the guests with the new one's name, and warns of them, except the one that the plan has warned of.
+// With create_before_destroy, any of them may be the guest that the new one replaces.
+func (c *createdGuest) recordNamesakes(found []string) {
+	if len(found) > 0 {
+		c.hasNamesake, c.namesakes = !c.State.Exists(), len(found)
+	}
+	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
+		return c.Decided.Namesake != "" && strings.HasPrefix(other, c.Decided.Namesake)
+	})
+	if len(others) == 0 {
+		return
+	}
+	c.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", c.Kind),
+		fmt.Sprintf("Another %s has the same name as %s %d. ", c.Kind, c.Kind, c.Guest.VMID)+
+			fmt.Sprintf("The other guest was also created by this provider: %s.\n\n"+
+				"This is expected if the new guest replaces it with create_before_destroy, or if another configuration or workspace manages it. "+
+				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(others, "; ")))
+}
+
+// DescriptionFrom returns the description of a guest that is cloned or restored from source: the
+// configured one, or else the source's without its marker.
+func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
+	if settings.IsNull(a.Managed.Values["description"]) {
+		return records.SplitDescription(source.Description())
+	}
+	return a.Plan.Text("description")
+}
+
+// loadTask returns the creation task, or zero if none is known.
+func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
+	text, ok := guests.PrivateTask.Lookup(ctx, from, diags)
+	if !ok {
+		return codec.UPID{}
+	}
+	upid, err := codec.ParseUPID(text)
+	explain.AddWarning(diags, "read the task that created the guest", err)
+	return upid
 }

@@ -382,12 +382,12 @@ func (t *Turn) reportNotReady(waited *WaitError) {
 	if !t.State.Exists() {
 		limit = "timeouts.create"
 	}
-	if t.hasNamesake {
+	if t.createdGuest.hasNamesake {
 		remedy = "" // A revert would replace it.
 	}
 	detail := fmt.Sprintf("The cause: %s.\n\nNo other member of the group %q is taken down until this one is ready. %sIf it only needs more time, raise %s.",
 		waited.cause(), guests.PolicyOf(t.Plan).Group, remedy, cmp.Or(waited.limit, limit))
-	paragraphs := slices.Concat([]string{detail + t.quorumRemedy()}, t.untaintAdvice(), t.predecessorAdvice())
+	paragraphs := slices.Concat([]string{detail + t.quorumRemedy()}, t.untaintAdvice(), t.createdGuest.predecessorAdvice())
 	t.Diags.AddError(fmt.Sprintf("Cannot %s: %s", t.action, waited.outcome()), strings.Join(paragraphs, "\n\n"))
 }
 
@@ -469,7 +469,7 @@ func (t *Turn) hasRecovered() bool { return t.served && !t.taken }
 // expectReady makes a started member pass its checks if it replaces one of the same name. Other new
 // members may get their service from a later step of the run.
 func (t *Turn) expectReady(ctx context.Context) error {
-	if !t.hasNamesake || t.member == nil {
+	if !t.createdGuest.hasNamesake || t.member == nil {
 		return nil
 	}
 	if replaces, err := t.member.HasNamesake(ctx); err != nil || !replaces {
