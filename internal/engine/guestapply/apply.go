@@ -41,6 +41,7 @@ type Apply struct {
 	Volumes      Volumes
 	Location     Location
 	createdGuest createdGuest
+	DiskSwap     DiskSwap
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -90,8 +91,6 @@ type Outcome struct {
 	created bool
 	// found caches the addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
-	// staged are the new disks of a VM's reinstall, which it may delete again.
-	staged []string
 	// marked is set once the apply has written the marker to a guest that had none.
 	marked bool
 	// cloudInit contains the cloud-init changes that wait for the next boot.
@@ -110,7 +109,7 @@ type Outcome struct {
 // WithParts connects the parts of an apply to it, and returns it.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
-	a.Power.Apply, a.Volumes.Apply, a.Location.Apply, a.createdGuest.Apply = a, a, a, a
+	a.Power.Apply, a.Volumes.Apply, a.Location.Apply, a.createdGuest.Apply, a.DiskSwap.Apply = a, a, a, a, a
 	return a
 }
 

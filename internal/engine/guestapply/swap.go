@@ -14,94 +14,101 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// SwapDisks stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
+// DiskSwap has the steps of a VM's reinstall that stop and start it.
+type DiskSwap struct {
+	*Apply
+	// staged are the new disks of the reinstall, which it may delete again.
+	staged []string
+}
+
+// SwapIn stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
 // the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
 // VM. The other arguments are those of [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
-func (a *Apply) SwapDisks(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
-	config, err := a.ReadStaged(ctx)
+func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
+	config, err := s.ReadStaged(ctx)
 	if err != nil {
 		return vmreinstall.Swap{}, err
 	}
 	swap, _ := vmreinstall.SwapOf(config)
-	if !vmreinstall.HasStaged(config) && !a.Decided.RestoresOldDisks {
+	if !vmreinstall.HasStaged(config) && !s.Decided.RestoresOldDisks {
 		return swap, nil
 	}
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return swap, err
 	}
-	if err := a.Turn.Take(ctx); err != nil {
+	if err := s.Turn.Take(ctx); err != nil {
 		return swap, err
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
 	// started.
-	wasUp, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, a.Permission.Take(), a.Power.Options(ctx))
+	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.Options(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
-	swap.Stopped, a.Power.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
-	if a.Decided.RestoresOldDisks {
-		if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, config, staying, swap.Stopped); err != nil {
+	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
+	if s.Decided.RestoresOldDisks {
+		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, config, staying, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
 		return swap, nil
 	}
-	if a.Decided.CopiesEFIDisk {
-		if err := vmreinstall.UnlinkEFIDisk(ctx, a.Client, a.Guest, config, swap.Stopped); err != nil {
+	if s.Decided.CopiesEFIDisk {
+		if err := vmreinstall.UnlinkEFIDisk(ctx, s.Client, s.Guest, config, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := vmreinstall.SwapDisks(ctx, a.Client, a.Guest, config, additions, swap.Stopped); err != nil {
+	if err := vmreinstall.SwapDisks(ctx, s.Client, s.Guest, config, additions, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
 }
 
-// StartAfterSwap brings a reinstalled VM to the planned power state, or else to its previous one.
-func (a *Apply) StartAfterSwap(ctx context.Context, swap vmreinstall.Swap) error {
-	want := a.Plan.Power()
+// Start brings a reinstalled VM to the planned power state, or else to its previous one.
+func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
+	want := s.Plan.Power()
 	switch {
-	case guests.ChangesPower(a.Plan, a.State):
+	case guests.ChangesPower(s.Plan, s.State):
 	case swap.Stopped:
-		want = a.Power.Status()
+		want = s.Power.Status()
 	case want != guests.PowerPaused:
 		want = guests.PowerRunning
 	}
 	switch {
 	case want == guests.PowerRunning:
-		if err := a.Power.bootWith(ctx, a.Permission.unspent); err != nil {
+		if err := s.Power.bootWith(ctx, s.Permission.unspent); err != nil {
 			return err
 		}
-	case want != a.Power.Status():
-		if err := a.Power.Set(ctx, lifecycle.PowerState(want)); err != nil {
+	case want != s.Power.Status():
+		if err := s.Power.Set(ctx, lifecycle.PowerState(want)); err != nil {
 			return err
 		}
 	}
-	return a.Services.apply(ctx)
+	return s.Services.apply(ctx)
 }
 
 // RollBack gives a VM its disks from before the reinstall back, and starts it.
-func (a *Apply) RollBack(ctx context.Context, staying []string) error {
-	options := a.Power.Options(ctx)
+func (s *DiskSwap) RollBack(ctx context.Context, staying []string) error {
+	options := s.Power.Options(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
-	a.Permission.Forget()
-	if _, err := vmreinstall.StopIfUp(ctx, a.Client, a.Guest, nil, options); err != nil {
+	s.Permission.Forget()
+	if _, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, nil, options); err != nil {
 		return fmt.Errorf("stop it: %w", err)
 	}
-	a.Power.reached = guests.PowerStopped
-	if err := vmreinstall.SwapBack(ctx, a.Client, a.Guest, a.lastRead(), staying, false); err != nil {
+	s.Power.reached = guests.PowerStopped
+	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, s.lastRead(), staying, false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
-	return a.Power.Set(ctx, lifecycle.PowerRunning)
+	return s.Power.Set(ctx, lifecycle.PowerRunning)
 }
 
-// FinishSwap deletes the disks that a reinstall has replaced. It is the last call of the apply.
-func (a *Apply) FinishSwap(ctx context.Context) error {
-	config, err := vmreinstall.FinishSwap(ctx, a.Client, a.Guest, a.Permission.completion, append(proxmox.AsUnused(a.staged...), a.Decided.Deletes...))
+// Finish deletes the disks that a reinstall has replaced. It is the last call of the apply.
+func (s *DiskSwap) Finish(ctx context.Context) error {
+	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...))
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}
-	a.Latest = config
+	s.Latest = config
 	return nil
 }
 
@@ -132,11 +139,11 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 	}
 }
 
-// ReadStaged reads the VM, and permits [Apply.FinishSwap] to delete the new disks that it has staged.
-func (a *Apply) ReadStaged(ctx context.Context) (*guestconfig.Config, error) {
-	config, err := a.Permission.Obtain(ctx)
+// ReadStaged reads the VM, and permits [DiskSwap.Finish] to delete the new disks that it has staged.
+func (s *DiskSwap) ReadStaged(ctx context.Context) (*guestconfig.Config, error) {
+	config, err := s.Permission.Obtain(ctx)
 	if err == nil {
-		a.staged = vmreinstall.StagedVolumes(config)
+		s.staged = vmreinstall.StagedVolumes(config)
 	}
 	return config, err
 }

@@ -45,7 +45,7 @@ func (a *vmApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	swap, err := a.SwapDisks(ctx, resumed && begun.Phase != records.SwapKept, additions, a.listedDisks())
+	swap, err := a.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, a.listedDisks())
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
 		wasStoppedForSwap := a.Power.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
@@ -81,7 +81,7 @@ func (a *vmApply) serve(ctx context.Context, swap vmreinstall.Swap) error {
 }
 
 func (a *vmApply) finishSwap(ctx context.Context) error {
-	if err := a.FinishSwap(ctx); err != nil {
+	if err := a.DiskSwap.Finish(ctx); err != nil {
 		return err
 	}
 	vmmodel.PrivateReinstall.Drop(ctx, a.Private, a.Diags)
@@ -92,7 +92,7 @@ func (a *vmApply) finishSwap(ctx context.Context) error {
 // changes as in any update, and the VM is waited for again.
 func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
 	if a.Power.Status() == guests.PowerStopped {
-		return a.StartAfterSwap(ctx, swap)
+		return a.DiskSwap.Start(ctx, swap)
 	}
 	err := a.bringUp(ctx)
 	a.Power.Started = true

@@ -24,7 +24,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped, wasSt
 		return err
 	}
 	ctx = proxmox.Recovering(ctx)
-	if config, unread := a.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
+	if config, unread := a.DiskSwap.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
 		return errors.Join(err, unread)
 	}
 	a.Permission.Take()
@@ -37,7 +37,7 @@ func (a *vmApply) unstageIfHalted(ctx context.Context, err error, swapped, wasSt
 // unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A
 // restart would attach them beside the old ones.
 func (a *vmApply) unstageEarlier(ctx context.Context) error {
-	config, err := a.ReadStaged(ctx)
+	config, err := a.DiskSwap.ReadStaged(ctx)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error
 func (a *vmApply) rollBack(expired context.Context) (notBack, _ error) {
 	ctx, cancel := a.Afterwards(expired)
 	defer cancel()
-	if err := a.RollBack(ctx, a.listedDisks()); err != nil {
+	if err := a.DiskSwap.RollBack(ctx, a.listedDisks()); err != nil {
 		return nil, err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
