@@ -42,7 +42,7 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Config) {
 	changes := a.cloudInitWritten
 	if a.seed.wanted != nil {
-		changes, a.seed.isRecorded = a.seedUpdate(), true
+		changes, a.seed.isRecorded = a.seed.changes(), true
 	} else if vmmodel.DriveLocationOf(before).Slot == "" && settings.IsNull(a.Plan.Values[vmsettings.CloudInitGroup.Name]) {
 		changes = guests.CloudInitChanges{}
 	}
@@ -58,17 +58,17 @@ func (a *vmApply) recordCloudInit(ctx context.Context, before *guestconfig.Confi
 	a.RecordCloudInit(ctx, changes)
 }
 
-// seedUpdate returns what the update changes in the seed.
-func (a *vmApply) seedUpdate() guests.CloudInitChanges {
-	planned, prior := a.Plan.Seed(), a.State.Seed()
-	image := guests.CloudInitChange{Before: seedconfig.Identity(settings.TextOf(prior["sha256"])), After: seedconfig.Identity(a.seed.wanted.SHA256.ValueString())}
-	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(a.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
+// changes returns what the update changes in the seed.
+func (s *seedWork) changes() guests.CloudInitChanges {
+	planned, prior := s.Plan.Seed(), s.State.Seed()
+	image := guests.CloudInitChange{Before: seedconfig.Identity(settings.TextOf(prior["sha256"])), After: seedconfig.Identity(s.wanted.SHA256.ValueString())}
+	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(s.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
 		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
 	})
-	if (restored || a.seed.isRepeated) && !a.seed.wasDisplaced {
+	if (restored || s.isRepeated) && !s.wasDisplaced {
 		image.Before = image.After
 	}
-	image = a.withFallbackMAC(image)
+	image = s.withFallbackMAC(image)
 	if image.Before == image.After {
 		return guests.CloudInitChanges{}
 	}

@@ -31,7 +31,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.placeSeed(ctx, config); err != nil {
+	if err := a.seed.place(ctx, config); err != nil {
 		return err
 	}
 	if config, err = a.importDisks(ctx, config); err != nil {
@@ -49,7 +49,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.removeMisplacedDrive(ctx, config); err != nil {
 		return err
 	}
-	if err := a.removeDisplacedDrive(ctx, config); err != nil {
+	if err := a.seed.removeDisplacedDrive(ctx, config); err != nil {
 		return err
 	}
 	if err := a.write(ctx); err != nil {
@@ -99,7 +99,7 @@ func (a *vmApply) write(ctx context.Context) error {
 	case err != nil || !a.writesDrive && len(a.Decided.Ejects) == 0:
 		return err
 	case settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order):
-		return a.keepBootOrder(ctx)
+		return a.seed.keepBootOrder(ctx)
 	}
 	a.Rewrite(order)
 	return a.Configure(ctx, a.compare)
@@ -123,7 +123,7 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.attachSeed(w.Actual, w.Desired)); err != nil {
+	if err := errors.Join(a.syncDiskSizes(config, w.Desired), a.seed.attach(w.Actual, w.Desired)); err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
 	marker := records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
@@ -318,4 +318,49 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 	case settings.IsNull(password) && a.Decided.Removed.Has(here):
 		update.Delete = append(update.Delete, vmmodel.PasswordKey)
 	}
+}
+
+// moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
+// that creates a volume, as a migration does too.
+func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
+	var swap vmreinstall.Swap
+	if !a.Unprovisioned && a.Location.Moves() {
+		config, err := a.dropOutdatedNames(ctx)
+		if err != nil {
+			return nil, err
+		}
+		swap, _ = vmreinstall.SwapOf(config)
+	}
+	moved, err := a.relocateWithSeed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
+		swap.Rename(a.Volumes.CurrentID)
+		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
+		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
+			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
+		}
+	}
+	return a.dropOutdatedNames(ctx)
+}
+
+// relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.
+func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
+	if !a.Location.Moves() {
+		return a.Location.Relocate(ctx, a.migrationStorage())
+	}
+	if err := a.releaseForMigration(ctx); err != nil {
+		return nil, err
+	}
+	ejected, err := a.seed.eject(ctx)
+	fromNode := a.Guest.Node
+	var config *guestconfig.Config
+	if err == nil {
+		config, err = a.Location.Relocate(ctx, a.migrationStorage())
+	}
+	if err != nil && len(ejected) > 0 {
+		a.seed.reinsert(ctx, fromNode, ejected)
+	}
+	return config, err
 }

@@ -13,7 +13,9 @@ import (
 // vmApply carries the state of one create or update of a VM.
 type vmApply struct {
 	*guestapply.Apply
+	// Each part owns the fields and steps of one subject.
 	seed seedWork
+
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
 	// postponesPassword is set if the last write has left out the password.
@@ -36,6 +38,12 @@ type vmApply struct {
 	createsEFIDisk bool
 }
 
+func newApply(begun *guestapply.Apply) *vmApply {
+	a := &vmApply{Apply: begun}
+	a.seed.vmApply = a
+	return a
+}
+
 // Create creates the VM from a backup, from a template or from scratch. It then configures and
 // starts the VM, and waits as wait_for specifies. A VM that was created is saved to the state even
 // if a later step fails.
@@ -44,8 +52,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun}
-	a.takeOverLeftSeeds()
+	a := newApply(begun)
+	a.seed.takeOverLeft()
 	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.createVM(ctx); err != nil {

@@ -28,5 +28,5 @@ func (a *vmApply) releaseForMigration(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot eject or remove %s to migrate the VM: %w", strings.Join(slots, ", "), err)
 	}
-	return a.undoBootAppends(ctx, a.Decided.Ejects)
+	return a.seed.undoBootAppends(ctx, a.Decided.Ejects)
 }

@@ -5,15 +5,16 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -23,8 +24,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// seedWork tracks the VM's seed during an apply.
+// seedWork uploads, inserts and deletes the VM's seed during an apply.
 type seedWork struct {
+	*vmApply
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *vmmodel.SeedModel
 	saved  vmmodel.SeedPrivate
@@ -46,24 +48,24 @@ type seedWork struct {
 	bootOrder []string
 }
 
-// placeSeed uploads the planned image before the guest's configuration refers to it.
-func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (err error) {
-	prior, _ := vmmodel.SeedOf(ctx, a.State.Values["seed"], a.Diags)
-	a.seed.stateSlot = prior.Slot.ValueString()
-	a.seed.rememberBootOrder(config)
-	wanted, ok := vmmodel.SeedOf(ctx, a.Plan.Values["seed"], a.Diags)
-	if a.seed.obsolete, err = a.findObsoleteSeeds(ctx, config, ok || vmmodel.HasOwnCloudInitData(a.Plan, a.Managed)); err != nil {
+// place uploads the planned image before the guest's configuration refers to it.
+func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err error) {
+	prior, _ := vmmodel.SeedOf(ctx, s.State.Values["seed"], s.Diags)
+	s.stateSlot = prior.Slot.ValueString()
+	s.rememberBootOrder(config)
+	wanted, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags)
+	if s.obsolete, err = s.findObsolete(ctx, config, ok || vmmodel.HasOwnCloudInitData(s.Plan, s.Managed)); err != nil {
 		return err
 	}
-	if !ok || !vmmodel.HasSeedImage(a.Plan) {
-		a.seed.saved.Outdated = seedsOf(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
+	if !ok || !vmmodel.HasSeedImage(s.Plan) {
+		s.saved.Outdated = seedsOf(ctx, s.State, s.Guest.Node, s.saved, s.Diags)
 		return nil
 	}
-	given, _ := vmmodel.SeedOf(ctx, a.Managed.Values["seed"], a.Diags)
-	a.seed.wanted, a.seed.wasDisplaced = &wanted, a.seed.saved.IsDisplaced(a.State)
-	a.seed.saved.Given = !given.InstanceID.IsNull()
+	given, _ := vmmodel.SeedOf(ctx, s.Managed.Values["seed"], s.Diags)
+	s.wanted, s.wasDisplaced = &wanted, s.saved.IsDisplaced(s.State)
+	s.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
-		slot := vmmodel.SlotForSeed(config.WantedValues(), a.Guest.UID, a.seed.obsolete, a.Managed)
+		slot := vmmodel.SlotForSeed(config.WantedValues(), s.Guest.UID, s.obsolete, s.Managed)
 		if slot == "" {
 			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots, ", "))
 		}
@@ -75,43 +77,43 @@ func (a *vmApply) placeSeed(ctx context.Context, config *guestconfig.Config) (er
 	if !wanted.InstanceID.IsUnknown() {
 		given.InstanceID = wanted.InstanceID // A write-only value may have changed without its version.
 	}
-	made, err := a.buildSeed(ctx, config, given, prior)
+	made, err := s.buildImage(ctx, config, given, prior)
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
-	name := records.Seed{Storage: wanted.Storage.ValueString(), UID: a.Guest.UID, Digest: made.Digest}
+	name := records.Seed{Storage: wanted.Storage.ValueString(), UID: s.Guest.UID, Digest: made.Digest}
 	wanted.SetImage(name, made.InstanceID, made.Size())
-	a.retireSeed(ctx, vmmodel.SeedImage{Node: a.Guest.Node, VolID: name.String()})
-	a.seed.saved.CTime = 0
-	stored, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, made)
+	s.retire(ctx, vmmodel.SeedImage{Node: s.Guest.Node, VolID: name.String()})
+	s.saved.CTime = 0
+	stored, err := seedconfig.Put(ctx, s.Client, s.Guest.Node, name, made)
 	if err != nil {
 		return fmt.Errorf("cannot upload the seed: %w", err)
 	}
-	a.seed.saved.CTime = int64(stored.CTime)
+	s.saved.CTime = int64(stored.CTime)
 	return nil
 }
 
-// buildSeed builds the image for the VM's node and network devices.
-func (a *vmApply) buildSeed(ctx context.Context, config *guestconfig.Config, given, prior vmmodel.SeedModel) (seedconfig.Image, error) {
-	resolver, err := given.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At("seed"), a.Diags)
+// buildImage builds the image for the VM's node and network devices.
+func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, given, prior vmmodel.SeedModel) (seedconfig.Image, error) {
+	resolver, err := given.NodeResolver(ctx, s.Client, s.Guest.Node, settings.At("seed"), s.Diags)
 	if err != nil {
 		return seedconfig.Image{}, err
 	}
-	macs := a.seedMACs(config, given)
+	macs := s.chooseMACs(config, given)
 	c := seedconfig.Context{
-		Owner: a.Guest.UID, Scope: a.Guest.UID, HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver, Former: a.seed.saved.Former(a.State, prior),
+		Owner: s.Guest.UID, Scope: s.Guest.UID, HostName: s.Plan.Name(), MACs: macs, NodeResolver: resolver, Former: s.saved.Former(s.State, prior),
 	}
-	repeats, builtFor := a.seed.wanted.Repeats(prior.Model), given.BuiltFor(c)
-	c.RepeatsSecrets = repeats && a.seed.wanted.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: a.State.Name(), MACs: guestnet.MACs(a.State)})
-	a.seed.isRepeated = c.RepeatsSecrets || repeats && builtFor == a.seed.saved.WasBuiltFor(a.State, prior)
+	repeats, builtFor := s.wanted.Repeats(prior.Model), given.BuiltFor(c)
+	c.RepeatsSecrets = repeats && s.wanted.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
+	s.isRepeated = c.RepeatsSecrets || repeats && builtFor == s.saved.WasBuiltFor(s.State, prior)
 	return given.Image(c)
 }
 
-// retireSeed records that a new image replaces the one in the state. The new image is listed for
+// retire records that a new image replaces the one in the state. The new image is listed for
 // deletion too, because a failure before the state is written would leave it behind.
-func (a *vmApply) retireSeed(ctx context.Context, fresh vmmodel.SeedImage) {
-	old, exists := seedInState(ctx, a.State, a.Guest.Node, a.seed.saved, a.Diags)
-	saved := &a.seed.saved
+func (s *seedWork) retire(ctx context.Context, fresh vmmodel.SeedImage) {
+	old, exists := seedInState(ctx, s.State, s.Guest.Node, s.saved, s.Diags)
+	saved := &s.saved
 	saved.Outdated = slices.DeleteFunc(saved.Outdated, func(each vmmodel.SeedImage) bool { return each == fresh || each == old })
 	if exists && old != fresh {
 		saved.Outdated = append(saved.Outdated, old)
@@ -120,15 +122,15 @@ func (a *vmApply) retireSeed(ctx context.Context, fresh vmmodel.SeedImage) {
 	saved.Node = fresh.Node
 }
 
-// seedMACs returns the MAC addresses that the network devices will have.
-func (a *vmApply) seedMACs(config *guestconfig.Config, given vmmodel.SeedModel) map[string]string {
+// chooseMACs returns the MAC addresses that the network devices will have.
+func (s *seedWork) chooseMACs(config *guestconfig.Config, given vmmodel.SeedModel) map[string]string {
 	macs := map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {
 			macs[slot] = *nic.MAC
 		}
 	}
-	for slot, device := range a.Plan.Network() {
+	for slot, device := range s.Plan.Network() {
 		if mac := settings.Fields(device)["mac_address"]; settings.IsKnown(mac) {
 			macs[slot] = settings.TextOf(mac)
 		}
@@ -136,7 +138,7 @@ func (a *vmApply) seedMACs(config *guestconfig.Config, given vmmodel.SeedModel) 
 			macs[slot] = newMAC()
 		}
 	}
-	a.seed.macs = macs
+	s.macs = macs
 	return macs
 }
 
@@ -147,31 +149,31 @@ func newMAC() string {
 	return fmt.Sprintf("BC:24:11:%02X:%02X:%02X", tail[0], tail[1], tail[2])
 }
 
-// attachSeed inserts the seed into its drive, and ejects one that is no longer wanted. actual
+// attach inserts the seed into its drive, and ejects one that is no longer wanted. actual
 // contains the current values, and now the desired ones.
-func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
-	for _, slot := range a.seed.obsolete {
+func (s *seedWork) attach(actual, now map[string]string) (err error) {
+	for _, slot := range s.obsolete {
 		now[slot] = vmsettings.EmptyDrive
 	}
-	if a.LeavesAttribute("seed") {
+	if s.LeavesAttribute("seed") {
 		return nil
 	}
-	slot := a.seed.stateSlot
-	if now[slot] == actual[slot] && a.isOwnSeed(vmmodel.MediumIn(actual[slot])) {
+	slot := s.stateSlot
+	if now[slot] == actual[slot] && s.isOwn(vmmodel.MediumIn(actual[slot])) {
 		now[slot] = vmsettings.EmptyDrive
 	}
-	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
-		for _, other := range vmmodel.SeedDrives(now, a.Guest.UID, a.Managed) {
-			now[other], a.seed.emptied = vmsettings.EmptyDrive, append(a.seed.emptied, other)
-			if image := (vmmodel.SeedImage{Node: a.Guest.Node, VolID: vmmodel.MediumIn(actual[other])}); a.isOwnSeed(image.VolID) && !slices.Contains(a.seed.saved.Outdated, image) {
-				a.seed.saved.Outdated = append(a.seed.saved.Outdated, image)
+	if !s.Plan.Values["seed"].Equal(s.State.Values["seed"]) {
+		for _, other := range vmmodel.SeedDrives(now, s.Guest.UID, s.Managed) {
+			now[other], s.emptied = vmsettings.EmptyDrive, append(s.emptied, other)
+			if image := (vmmodel.SeedImage{Node: s.Guest.Node, VolID: vmmodel.MediumIn(actual[other])}); s.isOwn(image.VolID) && !slices.Contains(s.saved.Outdated, image) {
+				s.saved.Outdated = append(s.saved.Outdated, image)
 			}
 		}
 	}
-	if a.seed.wanted == nil {
+	if s.wanted == nil {
 		return nil
 	}
-	slot, volid := a.seed.wanted.Slot.ValueString(), a.seed.wanted.VolumeID.ValueString()
+	slot, volid := s.wanted.Slot.ValueString(), s.wanted.VolumeID.ValueString()
 	if vmmodel.MediumIn(actual[slot]) == volid {
 		now[slot] = actual[slot]
 		return nil
@@ -180,86 +182,86 @@ func (a *vmApply) attachSeed(actual, now map[string]string) (err error) {
 	return err
 }
 
-// isOwnSeed reports whether a volume is one of this guest's seeds.
-func (a *vmApply) isOwnSeed(volid string) bool {
+// isOwn reports whether a volume is one of this guest's seeds.
+func (s *seedWork) isOwn(volid string) bool {
 	name, ok := records.ParseSeed(volid)
-	return ok && name.UID == a.Guest.UID
+	return ok && name.UID == s.Guest.UID
 }
 
-// dropSeeds deletes the images that are no longer in use, once the guest's configuration has been
+// dropOutdated deletes the images that are no longer in use, once the guest's configuration has been
 // read after the change. An image is kept until the next update if one of the guest's snapshots
 // refers to it. It is deferred if another VM uses it, such as a copy of the guest, or if its node is offline.
-func (a *vmApply) dropSeeds(ctx context.Context) {
-	a.keepSeed()
-	if a.Latest == nil || len(a.seed.saved.Outdated) == 0 {
+func (s *seedWork) dropOutdated(ctx context.Context) {
+	s.spareWanted()
+	if s.Latest == nil || len(s.saved.Outdated) == 0 {
 		return
 	}
-	a.seed.saved.Deferred = nil
-	snapshots, err := a.Client.VMs.SnapshotsByVolume(ctx, a.Latest.Node, a.Latest.VMID)
+	s.saved.Deferred = nil
+	snapshots, err := s.Client.VMs.SnapshotsByVolume(ctx, s.Latest.Node, s.Latest.VMID)
 	if err != nil {
-		explain.AddWarning(a.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
+		explain.AddWarning(s.Diags, "read the VM's snapshots, so its outdated seeds stay until its next update", err)
 		return
 	}
-	a.seed.saved.Outdated = slices.DeleteFunc(a.seed.saved.Outdated, func(each vmmodel.SeedImage) bool {
-		named := a.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0
-		if named && a.canAccessSeed(ctx, each) {
+	s.saved.Outdated = slices.DeleteFunc(s.saved.Outdated, func(each vmmodel.SeedImage) bool {
+		named := s.Latest.SlotOf(each.VolID) != "" || len(snapshots[each.VolID]) > 0
+		if named && s.canAccess(ctx, each) {
 			return false
 		}
-		users, err := deleteIfUnused(ctx, a.Client, each)
+		users, err := deleteIfUnused(ctx, s.Client, each)
 		switch {
 		case len(users) > 0:
-			a.seed.saved.Deferred = append(a.seed.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each, User: users[0].VMID})
+			s.saved.Deferred = append(s.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each, User: users[0].VMID})
 		case apierrors.OfflineNode(err) != "":
-			a.seed.saved.Deferred = append(a.seed.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each})
-			seedconfig.WarnDeferred(a.Diags, each.Node, each.VolID)
+			s.saved.Deferred = append(s.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each})
+			seedconfig.WarnDeferred(s.Diags, each.Node, each.VolID)
 		default:
-			explain.AddWarningAs(a.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
+			explain.AddWarningAs(s.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
 		}
 		return err == nil && len(users) == 0
 	})
 }
 
-// canAccessSeed reports whether an image is accessible on the guest's node. The same volume ID on the
+// canAccess reports whether an image is accessible on the guest's node. The same volume ID on the
 // guest's previous node is a different file, unless the storage is shared.
-func (a *vmApply) canAccessSeed(ctx context.Context, prior vmmodel.SeedImage) bool {
-	if prior.Node == a.Latest.Node {
+func (s *seedWork) canAccess(ctx context.Context, prior vmmodel.SeedImage) bool {
+	if prior.Node == s.Latest.Node {
 		return true
 	}
 	name, _ := records.ParseSeed(prior.VolID)
-	shared, err := a.Client.View.IsShared(ctx, prior.Node, name.Storage)
+	shared, err := s.Client.View.IsShared(ctx, prior.Node, name.Storage)
 	return shared || err != nil
 }
 
-// keepSeed removes the wanted image from the list of images to delete.
-func (a *vmApply) keepSeed() {
-	if a.seed.wanted == nil {
+// spareWanted removes the wanted image from the list of images to delete.
+func (s *seedWork) spareWanted() {
+	if s.wanted == nil {
 		return
 	}
-	a.seed.saved.Forget(vmmodel.SeedImage{Node: a.seed.saved.Node, VolID: a.seed.wanted.VolumeID.ValueString()})
+	s.saved.Forget(vmmodel.SeedImage{Node: s.saved.Node, VolID: s.wanted.VolumeID.ValueString()})
 }
 
-// saveSeedPrivate writes the seed's private state, which a VM without a seed does not have.
-func (a *vmApply) saveSeedPrivate(ctx context.Context) {
-	if a.seed.saved.IsEmpty() {
-		vmmodel.PrivateSeed.Drop(ctx, a.Private, a.Diags)
+// savePrivate writes the seed's private state, which a VM without a seed does not have.
+func (s *seedWork) savePrivate(ctx context.Context) {
+	if s.saved.IsEmpty() {
+		vmmodel.PrivateSeed.Drop(ctx, s.Private, s.Diags)
 		return
 	}
-	vmmodel.PrivateSeed.Set(ctx, a.Private, a.seed.saved, a.Diags)
+	vmmodel.PrivateSeed.Set(ctx, s.Private, s.saved, s.Diags)
 }
 
-// saveSeed writes the seed to a state. If no image was built, its unknown attributes become null.
-func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
-	a.keepSeed()
-	a.seed.saved.LostDigest = ""
-	if !a.Plan.Values["seed"].Equal(a.State.Values["seed"]) {
-		a.seed.saved.BuiltFor = ""
+// saveTo writes the seed to a state. If no image was built, its unknown attributes become null.
+func (s *seedWork) saveTo(ctx context.Context, state settings.Document) {
+	s.spareWanted()
+	s.saved.LostDigest = ""
+	if !s.Plan.Values["seed"].Equal(s.State.Values["seed"]) {
+		s.saved.BuiltFor = ""
 	}
-	a.saveSeedPrivate(ctx)
-	if a.seed.wanted != nil {
-		state.Values["seed"] = vmmodel.SeedValue(ctx, state, *a.seed.wanted, a.Diags)
+	s.savePrivate(ctx)
+	if s.wanted != nil {
+		state.Values["seed"] = vmmodel.SeedValue(ctx, state, *s.wanted, s.Diags)
 		return
 	}
-	planned, ok := vmmodel.SeedOf(ctx, state.Values["seed"], a.Diags)
+	planned, ok := vmmodel.SeedOf(ctx, state.Values["seed"], s.Diags)
 	if !ok {
 		return
 	}
@@ -269,91 +271,46 @@ func (a *vmApply) saveSeed(ctx context.Context, state settings.Document) {
 			*each = types.StringNull()
 		}
 	}
-	state.Values["seed"] = vmmodel.SeedValue(ctx, state, planned, a.Diags)
+	state.Values["seed"] = vmmodel.SeedValue(ctx, state, planned, s.Diags)
 }
 
-// saveSwappedSeed records the seed that a failed update has put in place of another. A revert is then a change
+// saveSwapped records the seed that a failed update has put in place of another. A revert is then a change
 // of the seed like any other, whose plan tells that the user data runs again.
-func (a *vmApply) saveSwappedSeed(ctx context.Context, state settings.Document, config *guestconfig.Config) {
-	wanted, prior := a.seed.wanted, a.State.Seed()
-	if wanted == nil || prior == nil || !a.State.Provisioned() || a.Decided.RunsReinstall {
+func (s *seedWork) saveSwapped(ctx context.Context, state settings.Document, config *guestconfig.Config) {
+	wanted, prior := s.wanted, s.State.Seed()
+	if wanted == nil || prior == nil || !s.State.Provisioned() || s.Decided.RunsReinstall {
 		return
 	}
 	isOther := settings.IsKnown(wanted.VolumeID) && !wanted.VolumeID.Equal(prior["volume_id"])
 	if !isOther || vmmodel.MediumIn(config.Get(wanted.Slot.ValueString())) != wanted.VolumeID.ValueString() {
 		return
 	}
-	if !a.seed.isRecorded {
-		a.RecordCloudInit(ctx, a.seedUpdate())
+	if !s.isRecorded {
+		s.RecordCloudInit(ctx, s.changes())
 	}
-	a.saveSeed(ctx, state)
+	s.saveTo(ctx, state)
 }
 
 // restoreTimeout limits reinserting a seed, which is done even after the update has timed out.
 const restoreTimeout = 20 * time.Second
 
-// moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
-// that creates a volume, as a migration does too.
-func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
-	var swap vmreinstall.Swap
-	if !a.Unprovisioned && a.Location.Moves() {
-		config, err := a.dropOutdatedNames(ctx)
-		if err != nil {
-			return nil, err
-		}
-		swap, _ = vmreinstall.SwapOf(config)
-	}
-	moved, err := a.relocateWithSeed(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
-		swap.Rename(a.Volumes.CurrentID)
-		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
-		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
-			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
-		}
-	}
-	return a.dropOutdatedNames(ctx)
-}
-
-// relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.
-func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
-	if !a.Location.Moves() {
-		return a.Location.Relocate(ctx, a.migrationStorage())
-	}
-	if err := a.releaseForMigration(ctx); err != nil {
-		return nil, err
-	}
-	ejected, err := a.ejectSeed(ctx)
-	fromNode := a.Guest.Node
-	var config *guestconfig.Config
-	if err == nil {
-		config, err = a.Location.Relocate(ctx, a.migrationStorage())
-	}
-	if err != nil && len(ejected) > 0 {
-		a.restoreSeed(ctx, fromNode, ejected)
-	}
-	return config, err
-}
-
-// ejectSeed ejects the VM's seed if it will be uploaded again on the target node, because PVE does
+// eject ejects the VM's seed if it will be uploaded again on the target node, because PVE does
 // not migrate a VM with a local ISO image. It returns the drives' previous values, by slot.
-func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
-	if planned, ok := vmmodel.SeedOf(ctx, a.Plan.Values["seed"], a.Diags); ok && !planned.VolumeID.IsUnknown() {
+func (s *seedWork) eject(ctx context.Context) (map[string]string, error) {
+	if planned, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags); ok && !planned.VolumeID.IsUnknown() {
 		return nil, nil
 	}
 	ejected := map[string]string{}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		a.seed.rememberBootOrder(config)
+	err := s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		s.rememberBootOrder(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
-			if guestconfig.DiskSlots.Has(slot) && a.isOwnSeed(vmmodel.MediumIn(value)) {
+			if guestconfig.DiskSlots.Has(slot) && s.isOwn(vmmodel.MediumIn(value)) {
 				update.Set[slot], ejected[slot] = vmsettings.EmptyDrive, value
 			}
 		}
 		for slot, value := range config.Pending {
-			if update.Set[slot] == "" && a.isOwnSeed(vmmodel.MediumIn(value)) {
+			if update.Set[slot] == "" && s.isOwn(vmmodel.MediumIn(value)) {
 				update.Revert, ejected[slot] = append(update.Revert, slot), value
 			}
 		}
@@ -365,12 +322,12 @@ func (a *vmApply) ejectSeed(ctx context.Context) (map[string]string, error) {
 	return ejected, err
 }
 
-// restoreSeed reinserts the seed into the drives that are still empty, if the VM is still on the
+// reinsert reinserts the seed into the drives that are still empty, if the VM is still on the
 // node that has the seed.
-func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[string]string) {
+func (s *seedWork) reinsert(ctx context.Context, fromNode string, ejected map[string]string) {
 	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
 	defer cancel()
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
 			if config.Node == fromNode && vmmodel.HasNoMedium(config.Wanted(slot)) {
@@ -379,5 +336,102 @@ func (a *vmApply) restoreSeed(ctx context.Context, fromNode string, ejected map[
 		}
 		return update, nil
 	})
-	explain.AddWarning(a.Diags, "reinsert the seed after the failed migration; the next apply reinserts it", err)
+	explain.AddWarning(s.Diags, "reinsert the seed after the failed migration; the next apply reinserts it", err)
+}
+
+// rememberBootOrder records the boot order from before the apply's first write.
+func (s *seedWork) rememberBootOrder(config *guestconfig.Config) {
+	if s.bootOrder == nil {
+		s.bootOrder = bootDevices(config)
+	}
+}
+
+// bootDevices returns the devices in a VM's boot order, with pending changes, or nil if it has none.
+func bootDevices(config *guestconfig.Config) []string {
+	order, found := strings.CutPrefix(config.Wanted("boot"), "order=")
+	if !found {
+		return nil
+	}
+	return strings.Split(order, ";")
+}
+
+// keepBootOrder takes the seed's drive out of an existing VM's boot order again, where PVE has
+// appended it. A seed does not boot, and the new order would be pending until a reboot.
+func (s *seedWork) keepBootOrder(ctx context.Context) error {
+	slots := append([]string{s.stateSlot}, s.emptied...)
+	if s.wanted != nil {
+		slots = append(slots, s.wanted.Slot.ValueString())
+	}
+	slots = slices.DeleteFunc(slots, func(slot string) bool {
+		_, configured := s.Managed.CDROMs()[slot]
+		return slot == "" || configured
+	})
+	return s.undoBootAppends(ctx, slots)
+}
+
+// undoBootAppends takes drives out of the boot order, unless they were in it before the apply. PVE
+// appends every CD-ROM drive that is written, even to eject its image.
+func (s *seedWork) undoBootAppends(ctx context.Context, drives []string) error {
+	slots := slices.DeleteFunc(slices.Clone(drives), func(slot string) bool { return slices.Contains(s.bootOrder, slot) })
+	if s.Unprovisioned || s.bootOrder == nil || len(slots) == 0 {
+		return nil
+	}
+	return s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		order := bootDevices(config)
+		remaining := slices.DeleteFunc(slices.Clone(order), func(slot string) bool { return slices.Contains(slots, slot) })
+		if len(remaining) == len(order) || len(remaining) == 0 {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{"boot": "order=" + strings.Join(remaining, ";")}}, nil
+	})
+}
+
+// A backup or a template keeps the drive that had its VM's seed, although the image is deleted with
+// that VM. PVE does not start a VM whose image is missing, and cloud-init reads only one of two seeds.
+
+// findObsolete returns the drives of a new VM that have another VM's seed, if that image is gone
+// or the new VM gets cloud-init data of its own.
+func (s *seedWork) findObsolete(ctx context.Context, config *guestconfig.Config, hasOwn bool) (slots []string, _ error) {
+	if !s.Unprovisioned {
+		return nil, nil
+	}
+	values := guests.EffectiveValues(config)
+	for slot, name := range vmmodel.InheritedSeeds(values, s.Guest.UID, s.Managed) {
+		if !hasOwn || name.OtherLabel {
+			size, err := seedconfig.Size(ctx, s.Client, config.Node, vmmodel.MediumIn(values[slot]))
+			if err != nil {
+				return nil, fmt.Errorf("cannot read the seed in %s: %w", slot, err)
+			}
+			if size > 0 {
+				continue
+			}
+		}
+		slots = append(slots, slot)
+	}
+	return slots, nil
+}
+
+// removeDisplacedDrive removes the inherited cloud-init drive of a new VM that has a seed in another slot. A token
+// that may not do so keeps the drive, of which the plan warns.
+func (s *seedWork) removeDisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
+	if !s.IsAsCopied() || s.Kind.OnlyTemplates || !vmmodel.HasSeed(s.Plan) {
+		return nil
+	}
+	var seedSlot string
+	if s.wanted != nil {
+		seedSlot = s.wanted.Slot.ValueString()
+	}
+	drive := vmmodel.DisplacedDrive(config.Current, seedSlot, s.Managed)
+	if drive == "" {
+		return nil
+	}
+	path := "/vms/" + strconv.Itoa(config.VMID)
+	granted, err := s.Client.Access.Permissions(ctx, path)
+	if err != nil {
+		return fmt.Errorf("read the privileges to remove the cloud-init drive: %w", err)
+	}
+	if slices.ContainsFunc(vmmodel.DrivePrivileges, func(privilege string) bool { return !granted.Has(path, privilege) }) {
+		return nil
+	}
+	return s.RemoveInherited(ctx, config, drive)
 }

@@ -45,11 +45,11 @@ func deleteSeeds(ctx context.Context, d *guestapply.Deletion, saved vmmodel.Seed
 	}
 }
 
-// takeOverLeftSeeds makes a new VM remember the images that the VM it replaces has left.
-func (a *vmApply) takeOverLeftSeeds() {
-	left, _ := leftSeeds.Get(a.Client.Facts, a.Plan.Name())
+// takeOverLeft makes a new VM remember the images that the VM it replaces has left.
+func (s *seedWork) takeOverLeft() {
+	left, _ := leftSeeds.Get(s.Client.Facts, s.Plan.Name())
 	for _, each := range left {
-		a.seed.saved.Defer(each)
+		s.saved.Defer(each)
 	}
 }
 

@@ -52,7 +52,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun}
+	a := newApply(begun)
 	wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
 	if customizes {
 		a.Extend(wanted.Limit() + powerOffTimeout)
@@ -154,7 +154,7 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun}
+	a := newApply(begun)
 	if wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags); customizes && a.Unprovisioned {
 		a.Extend(wanted.Limit() + powerOffTimeout)
 	}

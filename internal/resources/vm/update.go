@@ -19,7 +19,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &vmApply{Apply: begun, seed: seedWork{saved: saved}}
+	a := newApply(begun)
+	a.seed.saved = saved
 	if a.Decided.RunsReinstall {
 		a.Turn.OnHalt = a.unstageEarlier
 	}
@@ -55,11 +56,11 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)
 		defer cancel()
-		a.dropSeeds(cleanUp)
+		a.seed.dropOutdated(cleanUp)
 	}
 	if a.Diags.HasError() {
-		a.SaveFailed(ctx, a.saveSwappedSeed)
-		a.saveSeedPrivate(ctx)
+		a.SaveFailed(ctx, a.seed.saveSwapped)
+		a.seed.savePrivate(ctx)
 		return
 	}
 	if a.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
@@ -116,7 +117,7 @@ func (a *vmApply) wait(ctx context.Context) error {
 // save writes the planned and the computed values to the state.
 func (a *vmApply) save(ctx context.Context, finished bool) {
 	state := a.Result(ctx, finished)
-	a.saveSeed(ctx, state)
+	a.seed.saveTo(ctx, state)
 	a.saveInherited(state)
 	guestapply.SetIfUnknown(state, "status", shownStatus(a.Power.Status(), state))
 	a.Save(ctx, state)
