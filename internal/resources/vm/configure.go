@@ -325,7 +325,7 @@ func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
 	var swap vmreinstall.Swap
 	if !a.Unprovisioned && a.Location.Moves() {
-		config, err := a.dropOutdatedNames(ctx)
+		config, err := a.reinstall.dropOutdatedNames(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -338,11 +338,11 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
 		swap.Rename(a.Volumes.CurrentID)
 		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
-		if err := a.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
+		if err := a.reinstall.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
 			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 		}
 	}
-	return a.dropOutdatedNames(ctx)
+	return a.reinstall.dropOutdatedNames(ctx)
 }
 
 // relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.

@@ -14,7 +14,8 @@ import (
 type vmApply struct {
 	*guestapply.Apply
 	// Each part owns the fields and steps of one subject.
-	seed seedWork
+	seed      seedWork
+	reinstall reinstallWork
 
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
@@ -22,10 +23,6 @@ type vmApply struct {
 	postponesPassword bool
 	// postponesProtection is set if a write has left out protection.
 	postponesProtection bool
-	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
-	keepsOldDisks bool
-	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
-	hasProvenOldDisks bool
 	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
 	writesDrive bool
 	// movedDrive is where the cloud-init drive was, if the apply has removed it.
@@ -40,7 +37,7 @@ type vmApply struct {
 
 func newApply(begun *guestapply.Apply) *vmApply {
 	a := &vmApply{Apply: begun}
-	a.seed.vmApply = a
+	a.seed.vmApply, a.reinstall.vmApply = a, a
 	return a
 }
 

@@ -3,12 +3,17 @@ package vm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -17,134 +22,144 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// reinstall replaces the VM's disks in place, or finishes a reinstall that an earlier run started.
+// reinstallWork replaces a VM's disks in place, and looks after the old ones.
+type reinstallWork struct {
+	*vmApply
+	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
+	keepsOldDisks bool
+	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
+	hasProvenOldDisks bool
+}
+
+// run replaces the VM's disks in place, or finishes a reinstall that an earlier run started.
 // The VM is down only from the swap until its start. All other planned changes are written in
 // between.
-func (a *vmApply) reinstall(ctx context.Context) error {
-	if err := a.Prepare(ctx); err != nil {
+func (r *reinstallWork) run(ctx context.Context) error {
+	if err := r.Prepare(ctx); err != nil {
 		return err
 	}
-	if err := a.Unprotect(ctx); err != nil {
+	if err := r.Unprotect(ctx); err != nil {
 		return err
 	}
-	config, err := a.moveToTarget(ctx)
+	config, err := r.moveToTarget(ctx)
 	if err != nil {
 		return err
 	}
 	begun, resumed := vmreinstall.SwapOf(config)
 	if begun.Copies {
-		if err := destroyLeftCopies(ctx, a.Client, a.Guest, begun.Swapped(config), a.Diags); err != nil {
+		if err := destroyLeftCopies(ctx, r.Client, r.Guest, begun.Swapped(config), r.Diags); err != nil {
 			return err
 		}
 	}
 	added := begun.AddedSlots(config)
-	additions, err := a.stage(ctx, config, slices.Concat(a.Volumes.Known, added))
+	additions, err := r.stage(ctx, config, slices.Concat(r.Volumes.Known, added))
 	if err != nil {
 		return err
 	}
-	swap, err := a.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, a.listedDisks())
+	swap, err := r.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, r.listedDisks())
 	if err != nil {
 		wasSwapped := begun.Again || begun.Swapped(config)
-		wasStoppedForSwap := a.Power.Status() == guests.PowerStopped && a.State.Status() == guests.PowerRunning && !swap.Stopped && a.Plan.Power() != guests.PowerStopped
-		return a.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
+		wasStoppedForSwap := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
+		return r.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
 	}
-	if err := a.serve(ctx, swap); err != nil {
-		return a.goBack(ctx, swap, err)
+	if err := r.serve(ctx, swap); err != nil {
+		return r.goBack(ctx, swap, err)
 	}
-	if !a.Decided.RestoresOldDisks {
-		a.Volumes.Known = slices.AppendSeq(slices.Concat(a.Volumes.Known, added), maps.Keys(additions))
+	if !r.Decided.RestoresOldDisks {
+		r.Volumes.Known = slices.AppendSeq(slices.Concat(r.Volumes.Known, added), maps.Keys(additions))
 	}
-	return a.settleOldDisks(ctx)
+	return r.settleOldDisks(ctx)
 }
 
 // listedDisks returns the slots that keep an added disk if the VM gets its old disks back.
-func (a *vmApply) listedDisks() []string { return vmmodel.ListedDisks(a.Managed, a.Applied) }
+func (r *reinstallWork) listedDisks() []string { return vmmodel.ListedDisks(r.Managed, r.Applied) }
 
 // serve configures and starts the VM with its new disks, and waits until it is ready.
-func (a *vmApply) serve(ctx context.Context, swap vmreinstall.Swap) error {
-	if err := a.configure(ctx); err != nil {
+func (r *reinstallWork) serve(ctx context.Context, swap vmreinstall.Swap) error {
+	if err := r.configure(ctx); err != nil {
 		return err
 	}
-	if err := a.boot(ctx, swap); err != nil {
+	if err := r.boot(ctx, swap); err != nil {
 		return err
 	}
-	if err := a.wait(ctx); err != nil {
+	if err := r.wait(ctx); err != nil {
 		return err
 	}
-	if a.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
-		return a.Turn.ProveReady(ctx)
+	if r.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
+		return r.Turn.ProveReady(ctx)
 	}
-	return a.Turn.AwaitReady(ctx)
+	return r.Turn.AwaitReady(ctx)
 }
 
-func (a *vmApply) finishSwap(ctx context.Context) error {
-	if err := a.DiskSwap.Finish(ctx); err != nil {
+func (r *reinstallWork) finishSwap(ctx context.Context) error {
+	if err := r.DiskSwap.Finish(ctx); err != nil {
 		return err
 	}
-	vmmodel.PrivateReinstall.Drop(ctx, a.Private, a.Diags)
+	vmmodel.PrivateReinstall.Drop(ctx, r.Private, r.Diags)
 	return nil
 }
 
 // boot starts the VM with its new disks. If an earlier run already started it, boot applies the
 // changes as in any update, and the VM is waited for again.
-func (a *vmApply) boot(ctx context.Context, swap vmreinstall.Swap) error {
-	if a.Power.Status() == guests.PowerStopped {
-		return a.DiskSwap.Start(ctx, swap)
+func (r *reinstallWork) boot(ctx context.Context, swap vmreinstall.Swap) error {
+	if r.Power.Status() == guests.PowerStopped {
+		return r.DiskSwap.Start(ctx, swap)
 	}
-	err := a.bringUp(ctx)
-	a.Power.Started = true
+	err := r.bringUp(ctx)
+	r.Power.Started = true
 	return err
 }
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
 // known is as in [vmmodel.DiskSources].
-func (a *vmApply) stage(ctx context.Context, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
-	fresh := vmreinstall.Swap{Swap: records.Swap{Source: a.Decided.SourceDigest, From: vmmodel.SourceDigest(a.State)}, Stopped: a.State.Status() == string(lifecycle.PowerStopped)}
-	own, err := vmreinstall.DiscardStaged(ctx, a.Client, a.Guest, a.Permission.Take(), fresh.Source, a.slotsOfNewDisks()...)
+func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
+	fresh := vmreinstall.Swap{Swap: records.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}, Stopped: r.State.Status() == string(lifecycle.PowerStopped)}
+	own, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), fresh.Source, r.slotsOfNewDisks()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
-	if !a.Decided.ReplacesVolumes || a.Decided.RestoresOldDisks {
+	if !r.Decided.ReplacesVolumes || r.Decided.RestoresOldDisks {
 		return nil, nil
 	}
-	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", a.Guest.VMID))
-	additions, err := a.stageFromSource(ctx, own, fresh, config, known)
+	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", r.Guest.VMID))
+	additions, err := r.stageFromSource(ctx, own, fresh, config, known)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the new disks: %w", err)
 	}
 	return additions, nil
 }
 
-func (a *vmApply) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
-	template, err := vmmodel.ReinstallTemplate(ctx, a.Client, a.Managed, a.Plan)
+func (r *reinstallWork) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
+	template, err := vmmodel.ReinstallTemplate(ctx, r.Client, r.Managed, r.Plan)
 	if err != nil {
 		return nil, err
 	}
-	disks, additions, err := a.newDisks(config, template, known)
+	disks, additions, err := r.newDisks(config, template, known)
 	switch {
 	case err != nil:
 		return nil, err
 	case template != nil && template.Node != config.Node:
-		return additions, a.stageFromElsewhere(ctx, own, fresh, disks, config, template, known)
+		return additions, r.stageFromElsewhere(ctx, own, fresh, disks, config, template, known)
 	}
-	return additions, vmreinstall.StageDisks(ctx, a.Client, a.Guest, own, fresh, disks, a.configuredSlots())
+	return additions, vmreinstall.StageDisks(ctx, r.Client, r.Guest, own, fresh, disks, r.configuredSlots())
 }
 
 // configuredSlots returns the slots of the configured drives. If the apply fails with a staged disk in one of
 // them, the next plan finds that slot in use.
-func (a *vmApply) configuredSlots() []string {
-	slots := []string{vmmodel.DriveLocationIn(a.Managed).Slot, settings.TextOf(a.Plan.Seed()["slot"])}
-	slots = slices.AppendSeq(slots, maps.Keys(a.Managed.Disks()))
-	return slices.AppendSeq(slots, maps.Keys(a.Managed.CDROMs()))
+func (r *reinstallWork) configuredSlots() []string {
+	slots := []string{vmmodel.DriveLocationIn(r.Managed).Slot, settings.TextOf(r.Plan.Seed()["slot"])}
+	slots = slices.AppendSeq(slots, maps.Keys(r.Managed.Disks()))
+	return slices.AppendSeq(slots, maps.Keys(r.Managed.CDROMs()))
 }
 
 // slotsOfNewDisks returns the slots whose disks the plan replaces or adds.
-func (a *vmApply) slotsOfNewDisks() (slots []string) {
-	for slot, effect := range settings.Entries(a.Plan.Values[vmmodel.ReinstallationName]) {
-		if text := settings.TextOf(effect); a.Decided.ReplacesVolumes && (text == vmmodel.DiskReplaced || text == vmmodel.DiskAdded) {
+func (r *reinstallWork) slotsOfNewDisks() (slots []string) {
+	for slot, effect := range settings.Entries(r.Plan.Values[vmmodel.ReinstallationName]) {
+		if text := settings.TextOf(effect); r.Decided.ReplacesVolumes && (text == vmmodel.DiskReplaced || text == vmmodel.DiskAdded) {
 			slots = append(slots, slot)
 		}
 	}
@@ -153,9 +168,9 @@ func (a *vmApply) slotsOfNewDisks() (slots []string) {
 
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces or adds, and the
 // template's disks for the latter. Storage and format default to those of the old disk.
-func (a *vmApply) newDisks(config, template *guestconfig.Config, known []string) (map[string]string, vmreinstall.Additions, error) {
-	sources, disks, slots := vmmodel.DiskSources(a.Managed, a.Plan, known, config, template), map[string]string{}, a.slotsOfNewDisks()
-	additions, _ := vmmodel.ExtraDisks(a.Managed, a.Plan, sources, config, template)
+func (r *reinstallWork) newDisks(config, template *guestconfig.Config, known []string) (map[string]string, vmreinstall.Additions, error) {
+	sources, disks, slots := vmmodel.DiskSources(r.Managed, r.Plan, known, config, template), map[string]string{}, r.slotsOfNewDisks()
+	additions, _ := vmmodel.ExtraDisks(r.Managed, r.Plan, sources, config, template)
 	maps.DeleteFunc(additions, func(slot string, _ codec.Disk) bool { return !slices.Contains(slots, slot) })
 	for slot, disk := range additions {
 		sources[slot] = disk.Volume
@@ -165,8 +180,8 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config, known []string)
 		if !found {
 			return nil, nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
 		}
-		given, old := settings.Fields(a.Managed.Disks()[slot]), config.Disks()[slot]
-		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage(), a.storage(config)), settings.TextOf(given["format"])
+		given, old := settings.Fields(r.Managed.Disks()[slot]), config.Disks()[slot]
+		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage(), r.storage(config)), settings.TextOf(given["format"])
 		if format == "" && storage == old.Storage() {
 			format = old.VolumeFormat()
 		}
@@ -181,4 +196,140 @@ func (a *vmApply) newDisks(config, template *guestconfig.Config, known []string)
 		disks[slot] = disk
 	}
 	return disks, additions, nil
+}
+
+// stageFromElsewhere stages the disks from a temporary clone of the template on the VM's node. disks
+// are those that would be staged from the template itself.
+func (r *reinstallWork) stageFromElsewhere(
+	ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config, known []string,
+) (err error) {
+	way, err := vmmodel.FindCopyRoute(ctx, r.Client, template, config, config.Node)
+	if err != nil {
+		return err
+	}
+	if needed, err := vmreinstall.RecordCopy(ctx, r.Client, r.Guest, own, fresh, disks); err != nil || !needed {
+		return err
+	}
+	listed, _, _ := r.Client.View.Guest(ctx, r.Guest.VMID) // Without it, the clone goes into the default pool.
+	clone, copied, err := vmreinstall.CopyTemplate(ctx, r.Client, r.Guest, lifecycle.CloneSpec{
+		TemplateNode: template.Node, Template: template.VMID, Node: way.Node, Storage: way.Storage, Format: way.Format, Linked: way.Linked,
+		Pool: cmp.Or(listed.Pool, r.Defaults.Pool), Progress: r.Progress(ctx),
+	}, way.Landing)
+	if clone.VMID != 0 {
+		defer func() {
+			ctx, cancel := r.Afterwards(ctx)
+			defer cancel()
+			err = errors.Join(err, vmreinstall.DestroyCopy(ctx, r.Client, clone))
+		}()
+	}
+	if err != nil {
+		return fmt.Errorf("clone template %d to %s: %w", template.VMID, config.Node, err)
+	}
+	if disks, _, err = r.newDisks(config, copied, known); err != nil {
+		return err
+	}
+	return vmreinstall.StageDisks(ctx, r.Client, r.Guest, nil, fresh, disks, r.configuredSlots())
+}
+
+// destroyLeftCopies destroys the temporary clones of earlier runs, and warns if a silent node may have one. A reinstall
+// that has swapped its disks in has destroyed its clone before.
+func destroyLeftCopies(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, isSwapped bool, diags *diag.Diagnostics) error {
+	unknown, err := vmreinstall.DestroyLeftCopies(ctx, client, guest)
+	if len(unknown) == 0 || isSwapped {
+		return err
+	}
+	var names []string
+	for _, each := range unknown {
+		names = append(names, each.Describe())
+	}
+	diags.AddWarning("The temporary clone of a reinstall may be left",
+		fmt.Sprintf("An unfinished reinstall of VM %d may have left a temporary clone on a node that does not respond. "+
+			"When the node is back, delete the VM named %s in Proxmox VE, if it is one of these:\n%s",
+			guest.VMID, records.TemplateCopyName(guest.VMID), losses.Bullets(names)))
+	return err
+}
+
+// unstageIfHalted deletes the new disks of a VM that gets no turn, or has changed since the plan, so
+// that it is as it was. It returns err.
+// swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
+func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped, wasStoppedForSwap bool) error {
+	changed := new(guests.ChangedError)
+	isRefused := rolling.Halts(err) || errors.As(err, &changed)
+	if !isRefused || swapped {
+		return err
+	}
+	ctx = proxmox.Recovering(ctx)
+	if config, unread := r.DiskSwap.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
+		return errors.Join(err, unread)
+	}
+	r.Permission.Take()
+	if left := r.unstage(ctx); left != nil || !wasStoppedForSwap {
+		return errors.Join(err, left)
+	}
+	return errors.Join(err, r.Power.Set(ctx, lifecycle.PowerRunning))
+}
+
+// unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A
+// restart would attach them beside the old ones.
+func (r *reinstallWork) unstageEarlier(ctx context.Context) error {
+	config, err := r.DiskSwap.ReadStaged(ctx)
+	if err != nil {
+		return err
+	}
+	begun, _ := vmreinstall.SwapOf(config)
+	if !vmreinstall.HasStaged(config) || begun.Again || begun.Swapped(config) {
+		return nil
+	}
+	if begun.Copies {
+		if err := destroyLeftCopies(ctx, r.Client, r.Guest, false, r.Diags); err != nil {
+			return err
+		}
+	}
+	return r.unstage(ctx)
+}
+
+func (r *reinstallWork) unstage(ctx context.Context) error {
+	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, nil, ""); err != nil {
+		return err
+	}
+	return r.finishSwap(ctx)
+}
+
+// goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
+// configured, and otherwise tells that the old disks are kept. It returns the apply's error.
+func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
+	r.keepsOldDisks = true
+	switch {
+	case r.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
+		r.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
+			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
+		return cause
+	case !vmmodel.RollsBack(r.Plan), !r.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
+		r.Diags.AddWarning("The VM's old disks are kept as unused disks",
+			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
+		return cause
+	}
+	r.Turn.HaltGroup("it did not become ready, and was rolled back")
+	notBack, err := r.rollBack(ctx)
+	return &guestapply.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
+}
+
+// rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
+// apply has timed out, and the wait may time out too, so each part gets a timeout of its own.
+func (r *reinstallWork) rollBack(expired context.Context) (notBack, _ error) {
+	ctx, cancel := r.Afterwards(expired)
+	defer cancel()
+	if err := r.DiskSwap.RollBack(ctx, r.listedDisks()); err != nil {
+		return nil, err
+	}
+	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
+	patience, cancel := context.WithTimeout(ctx, r.Turn.RollbackTimeout())
+	defer cancel()
+	waited := r.wait(patience)
+	if waited == nil {
+		waited = r.Turn.AwaitReady(patience)
+	}
+	ctx, cancel = r.Afterwards(expired)
+	defer cancel()
+	return waited, errors.Join(r.finishSwap(ctx), r.Turn.TagReady(ctx, r.Decided.SourceDigest))
 }

@@ -13,59 +13,59 @@ import (
 )
 
 // settleOldDisks deletes or keeps the old disks, as the plan decided.
-func (a *vmApply) settleOldDisks(ctx context.Context) error {
-	unseen := a.Decided.OldDisks == guests.DeleteOldDisksOnceReady && a.Power.Status() != guests.PowerRunning
-	if a.Decided.OldDisks != guests.KeepOldDisks && !unseen {
-		return a.finishSwap(ctx)
+func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
+	unseen := r.Decided.OldDisks == guests.DeleteOldDisksOnceReady && r.Power.Status() != guests.PowerRunning
+	if r.Decided.OldDisks != guests.KeepOldDisks && !unseen {
+		return r.finishSwap(ctx)
 	}
-	err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = records.SwapKept })
+	err := r.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = records.SwapKept })
 	if err != nil {
 		return fmt.Errorf("record that the old disks are kept: %w", err)
 	}
-	config, err := a.Permission.Obtain(ctx)
+	config, err := r.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
-	a.Latest = config
-	saveReinstallPrivate(ctx, a.Private, config, a.State, a.Diags)
+	r.Latest = config
+	saveReinstallPrivate(ctx, r.Private, config, r.State, r.Diags)
 	return nil
 }
 
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
 // longer an old disk, because PVE gives that name to the next volume. It returns the configuration.
-func (a *vmApply) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, error) {
-	config, err := a.Permission.Obtain(ctx)
+func (r *reinstallWork) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, error) {
+	config, err := r.Permission.Obtain(ctx)
 	if err != nil {
 		return nil, err
 	}
 	first, _ := vmreinstall.SwapOf(config)
-	if err := a.proveOldDisks(ctx, &first, config); err != nil {
+	if err := r.proveOldDisks(ctx, &first, config); err != nil {
 		return nil, err
 	}
 	if !first.Outdated() {
-		a.hasProvenOldDisks = true
+		r.hasProvenOldDisks = true
 		return config, nil
 	}
-	if err := a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.LimitTo(first, config) }); err != nil {
+	if err := r.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.LimitTo(first, config) }); err != nil {
 		return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 	}
-	a.hasProvenOldDisks = true
-	return a.Permission.Obtain(ctx)
+	r.hasProvenOldDisks = true
+	return r.Permission.Obtain(ctx)
 }
 
 // proveOldDisks drops the unused disks from a record that are not proven to be the old ones, and fails if the plan
 // relies on one. It does so once: the apply needs no proof of the disks that it detaches itself.
-func (a *vmApply) proveOldDisks(ctx context.Context, swap *vmreinstall.Swap, config *guestconfig.Config) error {
-	if a.hasProvenOldDisks {
+func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swap, config *guestconfig.Config) error {
+	if r.hasProvenOldDisks {
 		return nil
 	}
-	unproven, err := vmreinstall.Unproven(ctx, a.Client, config)
+	unproven, err := vmreinstall.Unproven(ctx, r.Client, config)
 	if err != nil {
 		return err
 	}
 	swap.Forget(config, unproven...)
 	for _, volid := range unproven {
-		if a.Decided.Deletes.Has(volid) || a.Decided.RestoresOldDisks && !swap.CanReturn(config) {
+		if r.Decided.Deletes.Has(volid) || r.Decided.RestoresOldDisks && !swap.CanReturn(config) {
 			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
 		}
 	}
@@ -74,21 +74,21 @@ func (a *vmApply) proveOldDisks(ctx context.Context, swap *vmreinstall.Swap, con
 
 // renewFingerprints updates the record of a reinstall that stays unfinished. ZFS accounts for the last writes
 // of a VM only some seconds after its stop. If this fails, the next run keeps the old disks.
-func (a *vmApply) renewFingerprints(ctx context.Context) {
-	if !a.hasProvenOldDisks {
+func (r *reinstallWork) renewFingerprints(ctx context.Context) {
+	if !r.hasProvenOldDisks {
 		return
 	}
 	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
 	defer cancel()
-	a.Permission.Take()
-	config, err := a.Permission.Obtain(ctx)
+	r.Permission.Take()
+	config, err := r.Permission.Obtain(ctx)
 	if err != nil {
 		return
 	}
 	swap, _ := vmreinstall.SwapOf(config)
-	recorded, fingerprints := swap.Encode(), vmreinstall.Fingerprints(ctx, a.Client, config, swap.Detached(config)...)
+	recorded, fingerprints := swap.Encode(), vmreinstall.Fingerprints(ctx, r.Client, config, swap.Detached(config)...)
 	if swap.AddFingerprints(fingerprints); swap.Encode() != recorded {
-		_ = a.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.AddFingerprints(fingerprints) })
+		_ = r.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.AddFingerprints(fingerprints) })
 	}
 }
 
@@ -106,13 +106,13 @@ func warnOfUnprovenOldDisks(ctx context.Context, f *guests.Refresh) []string {
 }
 
 // rewriteSwap writes the record of an unfinished reinstall with a change.
-func (a *vmApply) rewriteSwap(ctx context.Context, change func(*vmreinstall.Swap)) error {
-	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+func (r *reinstallWork) rewriteSwap(ctx context.Context, change func(*vmreinstall.Swap)) error {
+	return r.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, inProgress := vmreinstall.SwapOf(config)
 		if !inProgress {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		change(&swap)
-		return swap.Update(a.Guest, config)
+		return swap.Update(r.Guest, config)
 	})
 }

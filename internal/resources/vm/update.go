@@ -22,7 +22,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a := newApply(begun)
 	a.seed.saved = saved
 	if a.Decided.RunsReinstall {
-		a.Turn.OnHalt = a.unstageEarlier
+		a.Turn.OnHalt = a.reinstall.unstageEarlier
 	}
 	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
@@ -33,7 +33,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 			return err
 		}
 		if !a.Unprovisioned && a.Decided.RunsReinstall {
-			return a.reinstall(ctx)
+			return a.reinstall.run(ctx)
 		}
 		if !a.Unprovisioned {
 			return a.change(ctx)
@@ -49,8 +49,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		}
 		return a.finish(ctx)
 	})
-	if a.Decided.RunsReinstall && (!finished || a.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
-		a.renewFingerprints(ctx)
+	if a.Decided.RunsReinstall && (!finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
+		a.reinstall.renewFingerprints(ctx)
 	}
 	a.Replicas.Sync(ctx)
 	if finished {
@@ -63,7 +63,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		a.seed.savePrivate(ctx)
 		return
 	}
-	if a.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
+	if a.reinstall.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
 		saveReinstallPrivate(ctx, a.Private, a.Latest, a.State, a.Diags)
 	}
 	a.save(ctx, finished)

@@ -160,10 +160,10 @@ var mutants = []mutant{
 
 	// Reinstalls.
 	{name: "old-disks-go-without-readiness", edits: []edit{
-		{"resources/vm/reinstall.go", "return a.goBack(ctx, swap, err)", `if PLANTED {
-				later, cancel := a.Afterwards(ctx)
+		{"resources/vm/reinstall.go", "return r.goBack(ctx, swap, err)", `if PLANTED {
+				later, cancel := r.Afterwards(ctx)
 				defer cancel()
-				return cmp.Or(a.finishSwap(later), err)
+				return cmp.Or(r.finishSwap(later), err)
 			}
 			OLD`},
 	}},
@@ -194,7 +194,7 @@ var mutants = []mutant{
 		{"engine/guests/fingerprints.go", "swap.Forget(config, unproven...)", "if len(unproven) == 0 || !PLANTED { OLD }"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
 	{name: "fingerprints-are-not-renewed", edits: []edit{
-		{"resources/vm/reinstall_old_disks.go", "if !a.hasProvenOldDisks", "OLD || PLANTED"},
+		{"resources/vm/reinstall_old_disks.go", "if !r.hasProvenOldDisks", "OLD || PLANTED"},
 	}, only: test{"resources/vm", "TestOldDiskOnZFSIsRecognizedAfterItsLastWrites"}},
 	{name: "leftover-needs-no-fingerprint", edits: []edit{
 		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
