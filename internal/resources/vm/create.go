@@ -14,8 +14,9 @@ import (
 type vmApply struct {
 	*guestapply.Apply
 	// Each part owns the fields and steps of one subject.
-	seed      seedWork
-	reinstall reinstallWork
+	seed          seedWork
+	reinstall     reinstallWork
+	customization customization
 
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
@@ -37,7 +38,7 @@ type vmApply struct {
 
 func newApply(begun *guestapply.Apply) *vmApply {
 	a := &vmApply{Apply: begun}
-	a.seed.vmApply, a.reinstall.vmApply = a, a
+	a.seed.vmApply, a.reinstall.vmApply, a.customization.vmApply = a, a, a
 	return a
 }
 

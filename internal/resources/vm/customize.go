@@ -1,12 +1,17 @@
 package vm
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -19,69 +24,72 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
+// customization boots a VM once before it becomes a template. Its progress is in the VM's marker.
+type customization struct{ *vmApply }
+
 // powerOffTimeout is how long a customized guest may take to power off. Ubuntu first lets its
 // unattended upgrades finish.
 const powerOffTimeout = 10 * time.Minute
 
-// customize boots a VM once with the seed of customize, and leaves it stopped and without the seed.
+// run boots a VM once with the seed of customize, and leaves it stopped and without the seed.
 // It continues at the stage that the marker records, and does nothing if there is no record.
-func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) error {
+func (c *customization) run(ctx context.Context, config *guestconfig.Config) error {
 	record, recorded := lifecycle.CustomizationOf(config)
 	if !recorded {
 		return nil
 	}
-	wanted, ok := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
+	wanted, ok := vmmodel.CustomizeOf(ctx, c.Plan, c.Diags)
 	if !ok || record.Stage == records.CustomizeFailed || record.Recipe != wanted.Recipe(ctx) {
 		return errors.New("its customization has failed, or differs from the configured one; the next plan replaces it")
 	}
 	var err error
 	if record.Stage == records.Customizing {
-		err = a.bootWithSeed(ctx, config, record, wanted)
+		err = c.bootWithSeed(ctx, config, record, wanted)
 	} else {
-		err = a.checkBootedOnce(ctx)
+		err = c.checkBootedOnce(ctx)
 	}
 	if err == nil {
-		err = a.ejectCustomizeSeed(ctx, record, records.Customized)
+		err = c.ejectSeed(ctx, record, records.Customized)
 	}
 	if err == nil {
-		err = a.awaitPowerOff(ctx)
+		err = c.awaitPowerOff(ctx)
 	}
 	if failure, failed := errors.AsType[customizeFailure](err); failed {
-		return a.failCustomize(ctx, config, record, failure)
+		return c.fail(ctx, config, record, failure)
 	}
 	if err != nil {
 		return fmt.Errorf("customize it: %w", err)
 	}
-	if err := a.restoreDevices(ctx, record.Slot); err != nil {
+	if err := c.restoreDevices(ctx, record.Slot); err != nil {
 		return err
 	}
-	return deleteCustomizeSeeds(ctx, a.Client, a.Guest, record.Storage)
+	return deleteCustomizeSeeds(ctx, c.Client, c.Guest, record.Storage)
 }
 
 // bootWithSeed starts the VM with the seed, and waits until the guest signals success.
-func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, record records.Customization, wanted seedconfig.Customize) error {
-	owner, macs := records.SeedOwner(a.Guest.UID), map[string]string{}
+func (c *customization) bootWithSeed(ctx context.Context, config *guestconfig.Config, record records.Customization, wanted seedconfig.Customize) error {
+	owner, macs := records.SeedOwner(c.Guest.UID), map[string]string{}
 	for slot, nic := range config.NICs() {
 		if nic.MAC != nil {
 			macs[slot] = *nic.MAC
 		}
 	}
 	model := wanted.Model(owner)
-	resolver, err := model.NodeResolver(ctx, a.Client, a.Guest.Node, settings.At(vmmodel.CustomizeName), a.Diags)
+	resolver, err := model.NodeResolver(ctx, c.Client, c.Guest.Node, settings.At(vmmodel.CustomizeName), c.Diags)
 	if err != nil {
 		return err
 	}
-	image, err := model.Image(seedconfig.Context{HostName: a.Plan.Name(), MACs: macs, NodeResolver: resolver, ForTemplate: true})
+	image, err := model.Image(seedconfig.Context{HostName: c.Plan.Name(), MACs: macs, NodeResolver: resolver, ForTemplate: true})
 	if err != nil {
 		return fmt.Errorf("cannot build the seed: %w", err)
 	}
 	if name, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); !inserted || name.UID != owner {
 		name = records.Seed{Storage: record.Storage, UID: owner, Digest: image.Digest}
-		upload := func() error { _, err := seedconfig.Put(ctx, a.Client, a.Guest.Node, name, image); return err }
-		if err := a.Permission.Wait(upload); err != nil {
+		upload := func() error { _, err := seedconfig.Put(ctx, c.Client, c.Guest.Node, name, image); return err }
+		if err := c.Permission.Wait(upload); err != nil {
 			return fmt.Errorf("cannot upload the seed: %w", err)
 		}
-		err := a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		err := c.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			drive, err := vmsettings.Medium{}.Put("", name.String())
 			return proxmox.ConfigUpdate{Set: map[string]string{record.Slot: drive}}, err
 		})
@@ -89,18 +97,18 @@ func (a *vmApply) bootWithSeed(ctx context.Context, config *guestconfig.Config, 
 			return fmt.Errorf("cannot insert the seed: %w", err)
 		}
 	}
-	if _, err := lifecycle.Power(ctx, a.Client, a.Guest, a.Permission.Take(), lifecycle.PowerRunning, a.Power.Options(ctx)); err != nil {
+	if _, err := lifecycle.Power(ctx, c.Client, c.Guest, c.Permission.Take(), lifecycle.PowerRunning, c.Power.Options(ctx)); err != nil {
 		return fmt.Errorf("cannot start the VM: %w", err)
 	}
-	return a.awaitSuccess(ctx, config, record.Slot, wanted.Limit())
+	return c.awaitSuccess(ctx, config, record.Slot, wanted.Limit())
 }
 
 // awaitSuccess waits for the guest's signal; see [seed.Listener].
-func (a *vmApply) awaitSuccess(ctx context.Context, config *guestconfig.Config, slot string, limit time.Duration) error {
+func (c *customization) awaitSuccess(ctx context.Context, config *guestconfig.Config, slot string, limit time.Duration) error {
 	var listener seed.Listener
 	var outcome seed.Outcome
 	reported, read := false, false
-	ended, err := a.watch(ctx, "cloud-init to customize the template", limit, func(status proxmox.GuestStatus) bool {
+	ended, err := c.watch(ctx, "cloud-init to customize the template", limit, func(status proxmox.GuestStatus) bool {
 		if drive, ok := status.Drives[slot]; ok {
 			reads := seed.Reads{Operations: int64(drive.Reads), Bytes: int64(drive.ReadBytes)}
 			reported, read, outcome = true, read || reads.BySystem(), listener.Observe(reads)
@@ -137,8 +145,8 @@ func (a *vmApply) awaitSuccess(ctx context.Context, config *guestconfig.Config, 
 
 // checkBootedOnce fails if someone has started the VM since an earlier run customized it. The tasks
 // of other users are listed only with Sys.Audit on the node.
-func (a *vmApply) checkBootedOnce(ctx context.Context) error {
-	newestFirst, err := a.Client.Tasks.List(ctx, a.Guest.Node, proxmox.TaskFilter{VMID: a.Guest.VMID})
+func (c *customization) checkBootedOnce(ctx context.Context) error {
+	newestFirst, err := c.Client.Tasks.List(ctx, c.Guest.Node, proxmox.TaskFilter{VMID: c.Guest.VMID})
 	starts := 0
 	for _, task := range newestFirst {
 		if task.UPID.Type == "qmcreate" { // Earlier tasks are those of another VM with this VMID.
@@ -156,8 +164,8 @@ func (a *vmApply) checkBootedOnce(ctx context.Context) error {
 
 // awaitPowerOff waits for the guest to power itself off. It is never stopped from outside: a guest
 // that keeps running has booted again, and has a new machine id.
-func (a *vmApply) awaitPowerOff(ctx context.Context) error {
-	stopped, err := a.watch(ctx, "the customized VM to power off", powerOffTimeout, func(status proxmox.GuestStatus) bool { return !status.Running() })
+func (c *customization) awaitPowerOff(ctx context.Context) error {
+	stopped, err := c.watch(ctx, "the customized VM to power off", powerOffTimeout, func(status proxmox.GuestStatus) bool { return !status.Running() })
 	if err == nil && !stopped {
 		return customizeFailure{cause: fmt.Sprintf("timed out after %s waiting for the guest to power off", powerOffTimeout), console: showsBoot}
 	}
@@ -165,12 +173,12 @@ func (a *vmApply) awaitPowerOff(ctx context.Context) error {
 }
 
 // watch polls the VM's status until done accepts it, and returns false if that takes longer than limit.
-func (a *vmApply) watch(ctx context.Context, what string, limit time.Duration, done func(proxmox.GuestStatus) bool) (bool, error) {
+func (c *customization) watch(ctx context.Context, what string, limit time.Duration, done func(proxmox.GuestStatus) bool) (bool, error) {
 	const shortest, longest, logEvery = 20 * time.Millisecond, 2 * time.Second, 30 * time.Second
-	clock, progress := a.Client.Clock, a.Progress(ctx)
+	clock, progress := c.Client.Clock, c.Progress(ctx)
 	var logged time.Time
 	for began := clock.Now(); ; {
-		status, err := a.Client.VMs.Status(ctx, a.Guest.Node, a.Guest.VMID)
+		status, err := c.Client.VMs.Status(ctx, c.Guest.Node, c.Guest.VMID)
 		waited := clock.Now().Sub(began)
 		switch {
 		case err == nil && done(status):
@@ -179,7 +187,7 @@ func (a *vmApply) watch(ctx context.Context, what string, limit time.Duration, d
 			return false, err
 		case clock.Now().Sub(logged) >= logEvery:
 			logged = clock.Now()
-			progress(fmt.Sprintf("VM %d: waiting for %s", a.Guest.VMID, what))
+			progress(fmt.Sprintf("VM %d: waiting for %s", c.Guest.VMID, what))
 		}
 		if err := clock.Sleep(ctx, min(max(waited/2, shortest), longest)); err != nil {
 			return false, err
@@ -187,17 +195,17 @@ func (a *vmApply) watch(ctx context.Context, what string, limit time.Duration, d
 	}
 }
 
-// ejectCustomizeSeed ejects the seed and records the stage, in one write.
-func (a *vmApply) ejectCustomizeSeed(ctx context.Context, record records.Customization, stage records.Stage) error {
+// ejectSeed ejects the seed and records the stage, in one write.
+func (c *customization) ejectSeed(ctx context.Context, record records.Customization, stage records.Stage) error {
 	record.Stage = stage
-	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return c.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		if _, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); inserted {
 			update.Set[record.Slot] = vmsettings.EmptyDrive
 		}
 		var err error
 		if current, _ := lifecycle.CustomizationOf(config); current != record {
-			update.Set["description"], err = lifecycle.WithCustomization(config, a.Guest, record)
+			update.Set["description"], err = lifecycle.WithCustomization(config, c.Guest, record)
 		}
 		return update, err
 	})
@@ -205,10 +213,10 @@ func (a *vmApply) ejectCustomizeSeed(ctx context.Context, record records.Customi
 
 // restoreDevices removes the seed's drive, and adds the volumes that the boot was without: the
 // cloud-init drive and the TPM's state.
-func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+func (c *customization) restoreDevices(ctx context.Context, slot string) error {
+	err := c.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
-		w, err := a.wantedSettings(config)
+		w, err := c.wantedSettings(config)
 		if tpm := vmsettings.TPMGroup.Device; err == nil && config.Get(tpm) == "" && w.Desired[tpm] != "" {
 			update.Set[tpm] = w.Desired[tpm]
 		}
@@ -217,7 +225,7 @@ func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
 		}
 		values := maps.Clone(config.Current)
 		delete(values, slot)
-		if err = a.addCloudInitDrive(config, values); values[slot] == "" {
+		if err = c.addCloudInitDrive(config, values); values[slot] == "" {
 			update.Delete = []string{slot}
 		} else {
 			update.Set[slot] = values[slot]
@@ -228,4 +236,126 @@ func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
 		return fmt.Errorf("cannot set the drives after the customization: %w", err)
 	}
 	return nil
+}
+
+// buildDigest identifies the planned template, apart from its timeouts.
+func buildDigest(plan settings.Document, recipe string) string {
+	digest := sha256.New()
+	_, _ = fmt.Fprintln(digest, recipe)
+	for _, name := range slices.Sorted(maps.Keys(plan.Values)) {
+		if value := plan.Values[name]; name != "timeouts" && name != vmmodel.CustomizeName && settings.IsKnown(value) {
+			_, _ = fmt.Fprintln(digest, name, value)
+		}
+	}
+	return fmt.Sprintf("%.6x", digest.Sum(nil))
+}
+
+// createOrTakeOver creates the VM that becomes a customized template, or continues with the one of
+// an earlier run that was killed.
+func (c *customization) createOrTakeOver(ctx context.Context, spec lifecycle.VMSpec, wanted seedconfig.Customize) error {
+	recipe := wanted.Recipe(ctx)
+	record := records.Customization{
+		Stage: records.Customizing, Slot: vmmodel.CustomizeSlot(c.Managed), Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(c.Plan, recipe),
+	}
+	if record.Slot == "" {
+		return vmmodel.ErrNoCustomizeSlot
+	}
+	spec.Source = record.Encode()
+	// The guest would prefer PVE's cloud-init drive to the seed. An empty drive keeps its place in
+	// the boot order.
+	if slot := vmmodel.DriveLocationOf(&guestconfig.Config{Current: spec.Settings}).Slot; slot != "" {
+		spec.Settings[slot] = vmsettings.EmptyDrive
+	}
+	delete(spec.Settings, "protection")               // It would keep the drive from being removed, and a failed VM from being destroyed.
+	delete(spec.Settings, vmsettings.TPMGroup.Device) // A TPM creates its keys at the first start, and clones would share them.
+
+	// Each round takes one VM of an earlier run out of the way.
+	for {
+		created, err := lifecycle.CreateVM(ctx, c.Client, spec)
+		left, found, same := lifecycle.SameBuild(err, record)
+		if !same {
+			return c.RecordCreated(created, err)
+		}
+		if created, err = lifecycle.TakeOver(ctx, c.Client, left); err != nil {
+			return fmt.Errorf("resume the build of an earlier run in %s: %w", left, err)
+		}
+		switch {
+		case created.Guest.VMID == 0:
+		case found.Stage != records.CustomizeFailed:
+			return c.RecordCreated(created, nil)
+		default:
+			if err := destroyFailedBuild(ctx, c.Client, created, found, c.Progress(ctx)); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// customizeFailure is why a guest did not become a template. Other errors, such as those of the API,
+// leave a build that can be resumed.
+type customizeFailure struct {
+	cause, remedy string
+	// console tells what the VM's console shows. It is "" if there is nothing to see.
+	console string
+}
+
+func (f customizeFailure) Error() string { return f.cause }
+
+const (
+	showsErrors = "Press Enter there: cloud-init's errors are shown above the login prompt, and its whole output is in /var/log/cloud-init-output.log."
+	showsBoot   = "It shows how far the VM has come."
+)
+
+// cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
+func cpuAdvice(config *guestconfig.Config) string {
+	model, _ := vmsettings.CPUType.Get(config.Get("cpu"))
+	model = cmp.Or(model, vmsettings.DefaultCPU)
+	switch {
+	case model == "kvm64", model == "qemu64":
+		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. ", model)
+	case strings.HasPrefix(model, "x86-64-v2"):
+		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL 10 do not boot on the CPU type %s: set cpu.type to x86-64-v3 for them. ", model)
+	}
+	return ""
+}
+
+// fail records a failure and deletes the seed. The VM is left as it is.
+func (c *customization) fail(ctx context.Context, config *guestconfig.Config, record records.Customization, failure customizeFailure) error {
+	err := c.ejectSeed(ctx, record, records.CustomizeFailed)
+	if err == nil {
+		err = deleteCustomizeSeeds(ctx, c.Client, c.Guest, record.Storage)
+	}
+	remedy := failure.remedy + fmt.Sprintf("No template was created. VM %d is kept for you to look at", c.Guest.VMID)
+	if failure.console == "" {
+		remedy += "."
+	} else {
+		remedy += fmt.Sprintf(": in Proxmox VE, select it on node %s and open Console", c.Guest.Node)
+		if config.Get("serial0") != "" {
+			remedy += fmt.Sprintf(", or run `qm terminal %d` on that node", c.Guest.VMID)
+		}
+		remedy += ". " + failure.console
+	}
+	remedy += " The next apply destroys the VM and builds the template again."
+	if err != nil {
+		remedy += "\n\nThe seed could not be removed yet: " + err.Error()
+	}
+	return &guestapply.DiscardedError{Cause: failure.cause, Remedy: remedy}
+}
+
+// recordTaintedBuild notes in the marker of an interrupted build that it is saved to the state, so that
+// its replacement can be created before it is destroyed. If that fails, the next create treats the VM
+// as that of a killed run, and its error names the ways out.
+func (c *customization) recordTaintedBuild(ctx context.Context) {
+	const limit = 10 * time.Second // The user is waiting for the run to end.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	_, _ = lifecycle.Configure(ctx, c.Client, c.Guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		record, unfinished := lifecycle.CustomizationOf(config)
+		if !unfinished || record.Stage == records.CustomizeFailed {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		record.InState = true
+		description, err := lifecycle.WithCustomization(config, c.Guest, record)
+		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
+	})
 }

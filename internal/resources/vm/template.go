@@ -62,7 +62,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		switch {
 		case err != nil:
 		case customizes:
-			err = a.createToCustomize(ctx, spec, wanted)
+			err = a.customization.createOrTakeOver(ctx, spec, wanted)
 		default:
 			err = a.RecordCreated(lifecycle.CreateVM(ctx, a.Client, spec))
 		}
@@ -75,7 +75,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	if customizes && !finished {
-		a.recordTaintedBuild(ctx)
+		a.customization.recordTaintedBuild(ctx)
 	}
 	a.saveTemplate(ctx, &resp.State.Raw, resp.Identity, finished)
 }
@@ -190,7 +190,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := a.Volumes.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}
-	if err := a.customize(ctx, config); err != nil {
+	if err := a.customization.run(ctx, config); err != nil {
 		return err
 	}
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Permission.Take(), a.Progress(ctx)); err != nil {
