@@ -8,19 +8,34 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
+
+// cloudInitDrive places and regenerates the drive through which PVE passes cloud-init data.
+type cloudInitDrive struct {
+	*vmApply
+	// moved is where the cloud-init drive was, if the apply has removed it.
+	moved vmmodel.DriveLocation
+	// isOutdated is set once a setting contained in the cloud-init image has been written.
+	isOutdated bool
+	// written contains the settings of the cloud-init drive that were written.
+	written guests.CloudInitChanges
+}
 
 // readCloudInitDrive refreshes the drive's slot and storage, if they are configured.
 func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
@@ -37,22 +52,22 @@ func readCloudInitDrive(state settings.Document, config *guestconfig.Config) {
 	state.Values[vmsettings.CloudInitGroup.Name] = vmsettings.CloudInitGroup.Object(cloudInit)
 }
 
-// leavesCloudInitDrive reports whether the plan found the drive where it belongs, and changes nothing
+// isLeftAlone reports whether the plan found the drive where it belongs, and changes nothing
 // that the drive carries. If someone has removed or moved it since, that stays for the next plan.
-func (a *vmApply) leavesCloudInitDrive() bool {
-	inPlace := vmmodel.DriveInState(a.State).Slot != "" && !vmmodel.MovesCloudInitDrive(a.Managed, a.State)
-	return inPlace && a.LeavesAttribute(vmsettings.CloudInitGroup.Name)
+func (d *cloudInitDrive) isLeftAlone() bool {
+	inPlace := vmmodel.DriveInState(d.State).Slot != "" && !vmmodel.MovesCloudInitDrive(d.Managed, d.State)
+	return inPlace && d.LeavesAttribute(vmsettings.CloudInitGroup.Name)
 }
 
-// removeMisplacedDrive deletes a cloud-init drive that is not where it is configured, so that the
+// removeMisplaced deletes a cloud-init drive that is not where it is configured, so that the
 // next write recreates it. The drive contains only what PVE generates from the configuration.
-func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
+func (d *cloudInitDrive) removeMisplaced(ctx context.Context, config *guestconfig.Config) error {
 	actual := vmmodel.DriveLocationOf(config)
-	if actual.Slot == "" || !vmmodel.DriveLocationIn(a.Managed).DiffersFrom(actual) || a.leavesCloudInitDrive() {
+	if actual.Slot == "" || !vmmodel.DriveLocationIn(d.Managed).DiffersFrom(actual) || d.isLeftAlone() {
 		return nil
 	}
-	a.movedDrive = actual
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	d.moved = actual
+	err := d.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if vmmodel.DriveLocationOf(config) != actual {
 			return proxmox.ConfigUpdate{}, nil
 		}
@@ -64,19 +79,19 @@ func (a *vmApply) removeMisplacedDrive(ctx context.Context, config *guestconfig.
 	return nil
 }
 
-// restoreDriveInBootOrder gives a moved cloud-init drive the place in the boot order that it had in before. Proxmox VE
+// restoreInBootOrder gives a moved cloud-init drive the place in the boot order that it had in before. Proxmox VE
 // has taken it out when the drive was deleted.
-func (a *vmApply) restoreDriveInBootOrder(ctx context.Context, before *guestconfig.Config) error {
+func (d *cloudInitDrive) restoreInBootOrder(ctx context.Context, before *guestconfig.Config) error {
 	former, attribute := bootDevices(before), settings.At("boot_order")
-	place := slices.Index(former, a.movedDrive.Slot)
-	if a.movedDrive.Slot == "" || place < 0 {
+	place := slices.Index(former, d.moved.Slot)
+	if d.moved.Slot == "" || place < 0 {
 		return nil
 	}
-	if !settings.IsNull(a.Managed.Values["boot_order"]) || a.Decided.Removed.Has(attribute) {
-		a.Rewrite(attribute)
-		return a.Configure(ctx, a.compare)
+	if !settings.IsNull(d.Managed.Values["boot_order"]) || d.Decided.Removed.Has(attribute) {
+		d.Rewrite(attribute)
+		return d.Configure(ctx, d.compare)
 	}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := d.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		order, slot := bootDevices(config), vmmodel.DriveLocationOf(config).Slot
 		if slot == "" || slices.Contains(order, slot) {
 			return proxmox.ConfigUpdate{}, nil
@@ -85,23 +100,23 @@ func (a *vmApply) restoreDriveInBootOrder(ctx context.Context, before *guestconf
 		return proxmox.ConfigUpdate{Set: map[string]string{bootKey: "order=" + strings.Join(slices.Insert(order, len(earlier), slot), ";")}}, nil
 	})
 	if apierrors.IsPermission(err) { // The VM boots without it.
-		explain.AddWarning(a.Diags, "put the cloud-init drive back into the boot order", err)
+		explain.AddWarning(d.Diags, "put the cloud-init drive back into the boot order", err)
 		return nil
 	}
 	return err
 }
 
-// addCloudInitDrive adds the drive through which PVE passes cloud-init data, if cloud_init is
+// add adds the drive through which PVE passes cloud-init data, if cloud_init is
 // configured and the VM has no such drive.
-func (a *vmApply) addCloudInitDrive(config *guestconfig.Config, values map[string]string) (err error) {
-	if settings.IsNull(a.Managed.Values[vmsettings.CloudInitGroup.Name]) || vmmodel.DriveLocationOf(config).Slot != "" || a.leavesCloudInitDrive() {
+func (d *cloudInitDrive) add(config *guestconfig.Config, values map[string]string) (err error) {
+	if settings.IsNull(d.Managed.Values[vmsettings.CloudInitGroup.Name]) || vmmodel.DriveLocationOf(config).Slot != "" || d.isLeftAlone() {
 		return nil
 	}
-	slot, err := vmmodel.SlotForDrive(a.Managed, a.movedDrive.Slot, values)
+	slot, err := vmmodel.SlotForDrive(d.Managed, d.moved.Slot, values)
 	if err != nil {
 		return err
 	}
-	values[slot], err = codec.NewVolume(cmp.Or(vmmodel.DriveLocationIn(a.Managed).Storage, a.movedDrive.Storage, a.storage(config)), "cloudinit")
+	values[slot], err = codec.NewVolume(cmp.Or(vmmodel.DriveLocationIn(d.Managed).Storage, d.moved.Storage, d.storage(config)), "cloudinit")
 	return err
 }
 
@@ -119,19 +134,98 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 	})
 }
 
-// regenerateImage regenerates the cloud-init image of a guest that kept running. PVE otherwise does
+// regenerate regenerates the cloud-init image of a guest that kept running. PVE otherwise does
 // so only when it starts the guest, so a guest that reboots itself would read the old image.
 // Nothing is restarted. If the run is killed before this call, the image is regenerated at the next
 // start.
-func (a *vmApply) regenerateImage(ctx context.Context) error {
-	before := a.State.Status()
-	if !a.outdatesImage || before == "" || before == guests.PowerStopped || a.Power.Status() == guests.PowerStopped {
+func (d *cloudInitDrive) regenerate(ctx context.Context) error {
+	before := d.State.Status()
+	if !d.isOutdated || before == "" || before == guests.PowerStopped || d.Power.Status() == guests.PowerStopped {
 		return nil
 	}
-	err := lifecycle.RegenerateCloudInit(ctx, a.Client, a.Guest, nil)
+	err := lifecycle.RegenerateCloudInit(ctx, d.Client, d.Guest, nil)
 	if apierrors.IsPermission(err) {
-		explain.AddWarning(a.Diags, "regenerate the cloud-init drive, which keeps its old content until the VM's next start", err)
+		explain.AddWarning(d.Diags, "regenerate the cloud-init drive, which keeps its old content until the VM's next start", err)
 		return nil
 	}
 	return err
+}
+
+// cloudInitUpdate returns what an update changes in the settings of PVE's cloud-init drive.
+func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) guests.CloudInitChanges {
+	changes := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{}, Addresses: map[string]guests.CloudInitChange{}}
+	for _, key := range slices.AppendSeq(slices.Clone(update.Delete), maps.Keys(update.Set)) {
+		if !guests.CloudInitKey.MatchString(key) {
+			continue
+		}
+		before, after := config.Wanted(key), update.Set[key]
+		changes.Keys[key] = guests.CloudInitChange{Before: before, After: after}
+		if number, ok := strings.CutPrefix(key, vmsettings.InterfaceSlots.Key); ok {
+			changes.Addresses["net"+number] = guests.CloudInitChange{Before: fmt.Sprint(guestnet.AddressingOf(before)), After: fmt.Sprint(guestnet.AddressingOf(after))}
+		}
+	}
+	return changes
+}
+
+// recordPending records what the update has changed for cloud-init. before is the VM's configuration
+// before the update.
+func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.Config) {
+	changes := d.written
+	if d.seed.wanted != nil {
+		changes, d.seed.isRecorded = d.seed.changes(), true
+	} else if vmmodel.DriveLocationOf(before).Slot == "" && settings.IsNull(d.Plan.Values[vmsettings.CloudInitGroup.Name]) {
+		changes = guests.CloudInitChanges{}
+	}
+	for _, slot := range vmmodel.SharedSeedSlots(d.Plan) {
+		// A proxmox_seed_iso that is replaced has ejected its former image by now.
+		former := cmp.Or(records.SeedDigest(vmmodel.MediumIn(before.Wanted(slot))), records.SeedDigest(guests.Medium(d.State, slot)))
+		image := d.withFallbackMAC(guests.CloudInitChange{Before: former, After: records.SeedDigest(guests.Medium(d.Plan, slot))})
+		if image.Before != image.After {
+			changes.Keys = maps.Collect(maps.All(changes.Keys)) // It may be nil.
+			changes.Keys[guests.SeedKey] = image
+		}
+	}
+	d.RecordCloudInit(ctx, changes)
+}
+
+// changes returns what the update changes in the seed.
+func (s *seedWork) changes() guests.CloudInitChanges {
+	planned, prior := s.Plan.Seed(), s.State.Seed()
+	image := guests.CloudInitChange{Before: seedconfig.Identity(settings.TextOf(prior["sha256"])), After: seedconfig.Identity(s.wanted.SHA256.ValueString())}
+	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(s.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
+		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
+	})
+	if (restored || s.isRepeated) && !s.wasDisplaced {
+		image.Before = image.After
+	}
+	image = s.withFallbackMAC(image)
+	if image.Before == image.After {
+		return guests.CloudInitChanges{}
+	}
+	changes := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{guests.SeedKey: image}, Addresses: map[string]guests.CloudInitChange{}}
+	before, after := settings.Entries(prior["interfaces"]), settings.Entries(planned["interfaces"])
+	for _, interfaces := range []map[string]attr.Value{before, after} {
+		for slot := range interfaces {
+			changes.Addresses[slot] = guests.CloudInitChange{Before: fmt.Sprint(vmmodel.SeededAddressing(before[slot])), After: fmt.Sprint(vmmodel.SeededAddressing(after[slot]))}
+		}
+	}
+	return changes
+}
+
+// withFallbackMAC adds the MAC address of the [vmmodel.FallbackDevice] to the digests of a seed.
+func (a *vmApply) withFallbackMAC(image guests.CloudInitChange) guests.CloudInitChange {
+	if slot := vmmodel.FallbackDevice(a.Plan, a.State); slot != "" {
+		mac := guestnet.MACs(a.State)[slot]
+		image.Before += strings.ToUpper(mac)
+		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(a.Plan.Network()[slot])["mac_address"]), mac))
+	}
+	return image
+}
+
+// recordWrite records what an update changes in the drive.
+func (d *cloudInitDrive) recordWrite(config *guestconfig.Config, update proxmox.ConfigUpdate) {
+	if written := cloudInitUpdate(config, update); len(written.Keys) > 0 {
+		d.written = written
+	}
+	d.isOutdated = d.isOutdated || outdatesImage(config, update)
 }

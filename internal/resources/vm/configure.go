@@ -46,7 +46,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.removeVolumes(ctx); err != nil {
 		return err
 	}
-	if err := a.removeMisplacedDrive(ctx, config); err != nil {
+	if err := a.drive.removeMisplaced(ctx, config); err != nil {
 		return err
 	}
 	if err := a.seed.removeDisplacedDrive(ctx, config); err != nil {
@@ -55,11 +55,11 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.write(ctx); err != nil {
 		return err
 	}
-	if err := a.restoreDriveInBootOrder(ctx, config); err != nil {
+	if err := a.drive.restoreInBootOrder(ctx, config); err != nil {
 		return err
 	}
 	a.Configured = true
-	a.recordCloudInit(ctx, config)
+	a.drive.recordPending(ctx, config)
 	if err := a.writePostponedProtection(ctx); err != nil {
 		return err
 	}
@@ -142,16 +142,13 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	if a.withoutUpgrade {
 		delete(update.Set, upgradeKey)
 	}
-	if written := cloudInitUpdate(config, update); len(written.Keys) > 0 {
-		a.cloudInitWritten = written
-	}
+	a.drive.recordWrite(config, update)
 	if update.Set["protection"] == "1" && len(lifecycle.DeletedBy(config, update)) > 0 {
 		delete(update.Set, "protection")
 		a.postponesProtection = true
 	}
 	a.writesDrive = a.writesDrive || setsDrive(update)
 	a.createsEFIDisk = a.createsEFIDisk || codec.RequestsVolume(update.Set[vmsettings.EFIGroup.Device])
-	a.outdatesImage = a.outdatesImage || outdatesImage(config, update)
 	a.postponePassword(config, w.Desired[vmmodel.OsTypeKey], update)
 	return update, nil
 }
@@ -163,7 +160,7 @@ func (a *vmApply) wanted(config *guestconfig.Config) (*settings.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w, a.addCloudInitDrive(config, w.Desired)
+	return w, a.drive.add(config, w.Desired)
 }
 
 // wantedSettings is [vmApply.wanted] without the cloud-init drive.

@@ -17,6 +17,7 @@ type vmApply struct {
 	seed          seedWork
 	reinstall     reinstallWork
 	customization customization
+	drive         cloudInitDrive
 
 	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
 	withoutUpgrade bool
@@ -26,19 +27,13 @@ type vmApply struct {
 	postponesProtection bool
 	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
 	writesDrive bool
-	// movedDrive is where the cloud-init drive was, if the apply has removed it.
-	movedDrive vmmodel.DriveLocation
-	// outdatesImage is set once a setting contained in the cloud-init image has been written.
-	outdatesImage bool
-	// cloudInitWritten contains the settings of the cloud-init drive that were written.
-	cloudInitWritten guests.CloudInitChanges
 	// createsEFIDisk is set once a write has requested a new EFI disk.
 	createsEFIDisk bool
 }
 
 func newApply(begun *guestapply.Apply) *vmApply {
 	a := &vmApply{Apply: begun}
-	a.seed.vmApply, a.reinstall.vmApply, a.customization.vmApply = a, a, a
+	a.seed.vmApply, a.reinstall.vmApply, a.customization.vmApply, a.drive.vmApply = a, a, a, a
 	return a
 }
 
@@ -86,7 +81,7 @@ func (a *vmApply) finish(ctx context.Context) error {
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	if err := a.regenerateImage(ctx); err != nil {
+	if err := a.drive.regenerate(ctx); err != nil {
 		return err
 	}
 	if err := a.Power.StartNew(ctx); err != nil {

@@ -225,7 +225,7 @@ func (c *customization) restoreDevices(ctx context.Context, slot string) error {
 		}
 		values := maps.Clone(config.Current)
 		delete(values, slot)
-		if err = c.addCloudInitDrive(config, values); values[slot] == "" {
+		if err = c.drive.add(config, values); values[slot] == "" {
 			update.Delete = []string{slot}
 		} else {
 			update.Set[slot] = values[slot]

@@ -101,7 +101,7 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 	if err != nil || restarted {
 		return err
 	}
-	return a.regenerateImage(ctx)
+	return a.drive.regenerate(ctx)
 }
 
 // awaited names what each value of wait_for waits for.
