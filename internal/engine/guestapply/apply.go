@@ -42,6 +42,7 @@ type Apply struct {
 	Location     Location
 	createdGuest createdGuest
 	DiskSwap     DiskSwap
+	Inheritance  Inheritance
 
 	Kind     *guests.Kind
 	Client   *proxmox.Client
@@ -100,8 +101,7 @@ type Outcome struct {
 	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
 	stoppedWaiting bool
 	// journal has the calls with which the apply has changed the guest.
-	journal  proxmox.Journal
-	heritage heritage
+	journal proxmox.Journal
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
@@ -110,6 +110,7 @@ type Outcome struct {
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
 	a.Power.Apply, a.Volumes.Apply, a.Location.Apply, a.createdGuest.Apply, a.DiskSwap.Apply = a, a, a, a, a
+	a.Inheritance.Apply = a
 	return a
 }
 
@@ -146,9 +147,8 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
 	a.Unprovisioned = !a.State.Provisioned()
-	a.heritage.record = guests.PrivateInheritance.Get(ctx, req.Private, diags)
-	a.heritage.isImported = guests.PrivateImported.Get(ctx, req.Private, diags) || r.Kind.WasImported(a.State)
-	a.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
+	a.Inheritance.load(ctx, req.Private)
+	a.Inheritance.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
 		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Volumes.configured(a.Managed))
@@ -282,7 +282,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	a.Permission.held = created.Own
 	if created.Own != nil && !a.State.Exists() {
-		a.recordCopy(created.Own.Config())
+		a.Inheritance.recordCopy(created.Own.Config())
 	}
 	if !a.State.Exists() {
 		a.Location.placements().RecordCreated(a.Guest.VMID)

@@ -9,10 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// heritage is what an apply knows for the guest's [settings.Inheritance].
-type heritage struct {
+// Inheritance writes the guest's [settings.Inheritance].
+type Inheritance struct {
+	*Apply
 	// record is the one from before an update, or nil.
 	record *settings.Inheritance
 	// isImported is set if a guest without a record was imported.
@@ -24,79 +26,79 @@ type heritage struct {
 }
 
 // CopyFrom records that the new guest gets the volumes and settings of a template, container or backup.
-func (a *Apply) CopyFrom(source *guestconfig.Config) {
-	a.Volumes.expectFrom(source)
-	a.heritage.copied = guests.ValuesOfCopy(source)
+func (h *Inheritance) CopyFrom(source *guestconfig.Config) {
+	h.Volumes.expectFrom(source)
+	h.copied = guests.ValuesOfCopy(source)
 }
 
 // recordCopy takes the values from the new guest itself, because its source may have changed since it was read. The
 // name and the description remain the source's, since the call that copies a guest sets them.
-func (a *Apply) recordCopy(config *guestconfig.Config) {
-	a.Volumes.expectFrom(config)
-	source := a.heritage.copied
+func (h *Inheritance) recordCopy(config *guestconfig.Config) {
+	h.Volumes.expectFrom(config)
+	source := h.copied
 	if source == nil {
 		return
 	}
-	a.heritage.copied = guests.ValuesOfCopy(config)
-	for _, key := range []string{a.Kind.NameAttribute, "description"} {
-		a.heritage.copied[key] = source[key]
+	h.copied = guests.ValuesOfCopy(config)
+	for _, key := range []string{h.Kind.NameAttribute, "description"} {
+		h.copied[key] = source[key]
 	}
 }
 
 // Renew makes the guest's record forget keys that a reinstall takes from another image.
-func (a *Apply) Renew(keys []string) { a.heritage.renewed = keys }
+func (h *Inheritance) Renew(keys []string) { h.renewed = keys }
 
-// saveInheritance records what the lines of the plan replace.
-func (a *Apply) saveInheritance(ctx context.Context) {
-	table := a.Kind.Table
-	lines := table.Lines(a.Decided.Applied, a.Plan)
-	if !a.State.Exists() {
+// save records what the lines of the plan replace.
+func (h *Inheritance) save(ctx context.Context) {
+	table := h.Kind.Table
+	lines := table.Lines(h.Decided.Applied, h.Plan)
+	if !h.State.Exists() {
 		start := settings.AtCreation
-		if a.heritage.copied != nil {
+		if h.copied != nil {
 			start = settings.AtCopy
 		}
-		guests.PrivateInheritance.Set(ctx, a.Private, new(table.NewInheritance(start, a.heritage.copied, lines)), a.Diags)
+		guests.PrivateInheritance.Set(ctx, h.Private, new(table.NewInheritance(start, h.copied, lines)), h.Diags)
 		return
 	}
-	before := a.lastRead()
-	if writes := a.writes(); len(writes) > 0 {
+	before := h.lastRead()
+	if writes := h.writes(); len(writes) > 0 {
 		before = writes[0].Before
 	}
 	if before == nil || len(before.Current) == 0 {
 		return // The update has not come to read the guest.
 	}
-	edit := settings.Edit{Applied: a.Applied, State: a.State, Lines: lines, Guest: guests.EffectiveValues(before)}
-	if a.isNew() { // The creation may have written any line, and has recorded what it could.
-		edit.Applied, edit.State = a.Decided.Applied, a.Plan
+	edit := settings.Edit{Applied: h.Applied, State: h.State, Lines: lines, Guest: guests.EffectiveValues(before)}
+	if h.isNew() { // The creation may have written any line, and has recorded what it could.
+		edit.Applied, edit.State = h.Decided.Applied, h.Plan
 	}
 	var record settings.Inheritance
-	if a.heritage.record != nil {
-		record = a.heritage.record.Clone()
+	if h.record != nil {
+		record = h.record.Clone()
 	} else {
-		record = a.lateInheritance(ctx, edit, before)
+		record = h.startLate(ctx, edit, before)
 	}
 	record.Add(edit)
-	record.ForgetKeys(lines, a.heritage.renewed)
-	if a.Configured {
-		record.Settle(table, lines, table.Lines(a.Applied, a.State), a.Decided.Baseline)
+	record.ForgetKeys(lines, h.renewed)
+	if h.Configured {
+		record.Settle(table, lines, table.Lines(h.Applied, h.State), h.Decided.Baseline)
 	}
-	guests.PrivateInheritance.Set(ctx, a.Private, &record, a.Diags)
+	guests.PrivateInheritance.Set(ctx, h.Private, &record, h.Diags)
 }
 
-// lateInheritance starts the record of a guest that has lines already. What they have replaced is not known. The same
+// startLate starts the record of a guest that has lines already. What they have replaced is not known. The same
 // goes for an added line that the guest already follows, unless its source does too: a killed update may have written it.
-func (a *Apply) lateInheritance(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
+func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
 	start := settings.AtUpdate
-	if a.heritage.isImported && !a.isNew() {
+	if h.isImported && !h.isNew() {
 		start = settings.AtImport
 	}
-	record, earlier := a.Kind.Table.NewInheritance(start, edit.Guest, settings.Omissions{}), a.Kind.Table.Lines(edit.Applied, edit.State)
+	record, earlier := h.Kind.Table.NewInheritance(start, edit.Guest, settings.Omissions{}), h.Kind.Table.Lines(edit.Applied, edit.State)
 	unrecorded := slices.Concat(earlier.Devices, earlier.Settings)
 	if doubtful := slices.DeleteFunc(edit.AddedLines(), func(line settings.Omission) bool { return !edit.MayBeOwnWrite(line) }); len(doubtful) > 0 {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 		defer cancel()
-		name, guest := a.Kind.SourceName(a.Managed, a.State), a.Kind.Resembling(before, a.Plan, a.Decided.Applied)
-		source, _ := a.Kind.ReadSource(ctx, a.Client, a.State, name, a.Guest.Node, guest) // Without it, the lines stay unrecorded.
+		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.Resembling(before, h.Plan, h.Decided.Applied)
+		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest) // Without it, the lines stay unrecorded.
 		unrecorded = append(unrecorded, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)
 	}
 	for _, line := range unrecorded {
@@ -107,15 +109,21 @@ func (a *Apply) lateInheritance(ctx context.Context, edit settings.Edit, before 
 
 // forgetIgnored keeps the values that only ignore_changes has put into the plan's configuration from counting as
 // applied, so that deleting ignore_changes reverts none of them. written has the paths that the user has configured.
-func (a *Apply) forgetIgnored(written func() settings.Applied) {
-	added := a.Kind.ConfiguredPaths(a.State) // The CLI takes such values from the state.
-	maps.DeleteFunc(added, func(at string, _ bool) bool { return a.Applied[at] || !a.Decided.Applied[at] })
-	if len(added) == 0 || a.Unprovisioned && !a.heritage.isImported {
+func (h *Inheritance) forgetIgnored(written func() settings.Applied) {
+	added := h.Kind.ConfiguredPaths(h.State) // The CLI takes such values from the state.
+	maps.DeleteFunc(added, func(at string, _ bool) bool { return h.Applied[at] || !h.Decided.Applied[at] })
+	if len(added) == 0 || h.Unprovisioned && !h.isImported {
 		return
 	}
 	isWritten := written()
-	maps.DeleteFunc(a.Decided.Applied, func(at string, _ bool) bool {
+	maps.DeleteFunc(h.Decided.Applied, func(at string, _ bool) bool {
 		at = strings.TrimSuffix(at, settings.EmptyMark)
 		return added[at] && !isWritten[at]
 	})
+}
+
+// load reads the record of an update.
+func (h *Inheritance) load(ctx context.Context, private tfbase.PrivateReader) {
+	h.record = guests.PrivateInheritance.Get(ctx, private, h.Diags)
+	h.isImported = guests.PrivateImported.Get(ctx, private, h.Diags) || h.Kind.WasImported(h.State)
 }

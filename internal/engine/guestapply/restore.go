@@ -116,7 +116,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
-	a.CopyFrom(backup)
+	a.Inheritance.CopyFrom(backup)
 	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Location.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),

@@ -26,7 +26,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
 		a.Plan.SetNode(guests.NodeOfClone(a.Managed, source.Node))
 	}
-	a.CopyFrom(source)
+	a.Inheritance.CopyFrom(source)
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: ctmodel.IsLinked(a.Plan),
 		Storage: ctmodel.StorageOfClone(a.Managed, a.Defaults), Pool: a.Location.Pool(), LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name),

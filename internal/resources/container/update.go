@@ -19,7 +19,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := &containerApply{begun}
 	if a.Decided.ReplacesVolumes {
-		a.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
+		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		switch {

@@ -20,7 +20,7 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.CopyFrom(template)
+	a.Inheritance.CopyFrom(template)
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
 }
 
