@@ -1,6 +1,11 @@
 // Package guestapply has the steps with which VMs, containers and templates are created, updated and destroyed.
 // It carries out a plan's decision, and never sees the configuration.
 //
+// # Parts
+//
+// [Apply] has what all steps share. Each subject is a part with its own fields, such as [Turn], [Power] or [Volumes]. The parts
+// embed the apply, and are no packages, because they call each other: a reboot takes a turn, and a turn writes tags.
+//
 // # Changes since the plan
 //
 // A slot may contain another device than the plan showed. So before each permission, an update compares
@@ -10,6 +15,7 @@
 // # Adding a step
 //
 //   - Call [Turn.Take] before the step stops or disconnects the guest.
+//   - Run a step that waits in [Permission.Wait], so that the next change reads the guest again.
 //   - If the step brings the guest back or cleans up, use [proxmox.Recovering], so that a change since
 //     the plan does not block it.
 //   - Add the step's effect to package predict, or to the kind's predict.go. The contract test fails

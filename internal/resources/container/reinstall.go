@@ -23,7 +23,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	made, err := a.successor(ctx, had)
+	made, err := a.newContainer(ctx, had)
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	return a.finish(ctx)
 }
 
-// successor returns the container that replaces one with the configuration had.
-func (a *containerApply) successor(ctx context.Context, had map[string]string) (lifecycle.ContainerSpec, error) {
+// newContainer returns the container that replaces one with the configuration had.
+func (a *containerApply) newContainer(ctx context.Context, had map[string]string) (lifecycle.ContainerSpec, error) {
 	made, err := a.containerSpec(ctx, had)
 	if err != nil {
 		return made, err
@@ -79,7 +79,7 @@ func (a *containerApply) successor(ctx context.Context, had map[string]string) (
 	return made, nil
 }
 
-// renew gives the successor the settings that somebody has changed while the container waited for its turn
+// renew gives the new container the settings that somebody has changed while the container waited for its turn
 // or shut down. config is its last configuration, which lacks the kept volumes.
 func (a *containerApply) renew(ctx context.Context, had map[string]string, config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 	now := guests.EffectiveValues(config)
@@ -92,7 +92,7 @@ func (a *containerApply) renew(ctx context.Context, had map[string]string, confi
 	if maps.Equal(now, had) {
 		return nil
 	}
-	renewed, err := a.successor(ctx, now)
+	renewed, err := a.newContainer(ctx, now)
 	made.Name, made.Description, made.Settings = renewed.Name, renewed.Description, renewed.Settings
 	return err
 }
