@@ -12,7 +12,7 @@ import (
 
 // planPackages plan guests. What they decide reaches applyPackage only as a guests.Decision.
 var planPackages = []string{
-	"internal/engine/guestplan", "internal/engine/guestcheck", "internal/engine/startcheck", "internal/engine/successor",
+	"internal/engine/guestplan", "internal/engine/guestcheck", "internal/engine/startcheck",
 	"internal/resources/vm/vmplan", "internal/resources/container/ctplan",
 }
 
