@@ -17,7 +17,7 @@ func TestAccVM_import(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
-	config := lifecycleConfig(target, facts, "acc-import", settings{
+	config := lifecycleConfig(target, facts, "acc-import", lifecycleSettings{
 		cores: 1, memory: 128, size: facts.SizeGiB + 1, tags: `"a", "b"`, description: "imported", bridge: facts.Bridges[0],
 	})
 

@@ -20,8 +20,8 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 const address = "proxmox_vm.test"
 
-// settings are the values that the lifecycle test updates in place.
-type settings struct {
+// lifecycleSettings are the values that the lifecycle test updates in place.
+type lifecycleSettings struct {
 	cores, memory, size int
 	tags                string
 	description         string
@@ -30,7 +30,7 @@ type settings struct {
 	firewall            bool
 }
 
-func lifecycleConfig(target *acctest.Target, facts acctest.Facts, name string, s settings) string {
+func lifecycleConfig(target *acctest.Target, facts acctest.Facts, name string, s lifecycleSettings) string {
 	vlan := ""
 	if s.vlan > 0 {
 		vlan = fmt.Sprintf("vlan = %d", s.vlan)
@@ -68,11 +68,11 @@ func TestAccVM_lifecycle(t *testing.T) {
 	target := acctest.New(t)
 	facts := target.Facts(t)
 
-	before := settings{
+	before := lifecycleSettings{
 		cores: 1, memory: 128, size: facts.SizeGiB + 1, tags: `"web", "prod"`,
 		description: "first\nwith a second line", bridge: facts.Bridges[0],
 	}
-	after := settings{
+	after := lifecycleSettings{
 		cores: 2, memory: 192, size: facts.SizeGiB + 2, tags: `"web", "stage"`,
 		description: "changed", bridge: facts.Bridges[len(facts.Bridges)-1], vlan: 20, firewall: true,
 	}
@@ -114,7 +114,7 @@ func TestAccVM_lifecycle(t *testing.T) {
 }
 
 // lifecycleWants returns the expected settings in PVE's configuration syntax.
-func lifecycleWants(facts acctest.Facts, name string, s settings) map[string]acctest.Want {
+func lifecycleWants(facts acctest.Facts, name string, s lifecycleSettings) map[string]acctest.Want {
 	wants := map[string]acctest.Want{
 		"name":         acctest.Equal(name),
 		"cores":        acctest.Equal(strconv.Itoa(s.cores)),
