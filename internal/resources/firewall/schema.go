@@ -21,7 +21,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages the firewall of a guest, a node, a VNet or the cluster, or a security group: options, ordered rules, IP " +
 			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
-			"with the fewest calls, in an order that never allows traffic which neither the old nor the new list allows. " +
+			"with the fewest calls, in an order that allows no traffic which neither the old nor the new list allows, unless an alias moves to an unrelated address in the same apply. " +
 			"Restrictions come first and relaxations last. In between, the resource adds rules from first to last and removes them from last to " +
 			"first. The firewall is enabled last and disabled first. If someone else changes the firewall meanwhile, the provider " +
 			"detects that from Proxmox VE's digest, reads the firewall again and continues.\n\nA guest's firewall is changed only if the guest has this " +
