@@ -2,8 +2,10 @@ package protocol
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -13,6 +15,19 @@ import (
 
 // readsByPost matches the calls that change nothing, although their method is not GET.
 var readsByPost = regexp.MustCompile(`/access/ticket$|/agent/ping$`)
+
+// isRead reports whether a request changes nothing. That includes the dry run of a realm's synchronization.
+func isRead(req *http.Request) bool {
+	if !strings.HasSuffix(req.URL.Path, "/sync") || req.GetBody == nil {
+		return req.Method == http.MethodGet || readsByPost.MatchString(req.URL.Path)
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return false
+	}
+	form, err := io.ReadAll(body)
+	return err == nil && strings.Contains(string(form), "dry-run=1")
+}
 
 // writes are the calls that may have changed PVE.
 type writes struct {
@@ -40,7 +55,7 @@ type writeWatcher struct{ next http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
 func (w writeWatcher) RoundTrip(req *http.Request) (*http.Response, error) {
-	if found, isWatched := req.Context().Value(writesKey{}).(*writes); isWatched && req.Method != http.MethodGet && req.Method != http.MethodHead && !readsByPost.MatchString(req.URL.Path) {
+	if found, isWatched := req.Context().Value(writesKey{}).(*writes); isWatched && !isRead(req) {
 		found.mu.Lock()
 		found.calls = append(found.calls, req.Method+" "+req.URL.Path)
 		found.mu.Unlock()

@@ -158,7 +158,7 @@ func TestUnsetValuesGetTheHint(t *testing.T) {
 	for hint, config := range map[string]object{
 		"0 does not mean unset":  {"name": "web", "vmid": 0},
 		"-1 does not mean unset": {"name": "web", "network": object{"net0": object{"vlan": -1}}},
-		`"" does not mean unset`: {"name": "web", "pool": ""},
+		`"" does not mean unset`: {"name": "web", "storage": ""},
 	} {
 		_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, config)
 		diagnostics.Single(t, hint, "set it to null")
