@@ -131,7 +131,21 @@ func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestpla
 			landed = append(landed, proxmox.Arrival{Slot: slot, Storage: storage, Size: size, IsWanted: w.Stays(slot, storage)})
 		}
 	}
+	beside = w.withoutSparseCopies(storages, beside)
 	return cmp.Or(Shortage(ctx, c, f, w.Source.Node, beside), Shortage(ctx, c, f, c.Node, landed))
+}
+
+// withoutSparseCopies omits the copies on a storage that has all of their sources, and as much free space as it uses.
+// A clone writes no zeros to a thin storage, so it needs no more than its source does there.
+func (w CloneWay) withoutSparseCopies(storages proxmox.NodeStorages, copies []proxmox.Arrival) []proxmox.Arrival {
+	sources := w.Source.Volumes()
+	return slices.DeleteFunc(slices.Clone(copies), func(each proxmox.Arrival) bool {
+		getsOthers := slices.ContainsFunc(copies, func(other proxmox.Arrival) bool {
+			return other.Storage == each.Storage && codec.Disk{Volume: sources[other.Slot]}.Storage() != each.Storage
+		})
+		storage := storages.Named(each.Storage)
+		return !getsOthers && storage.Total > 0 && storage.Used <= storage.Avail
+	})
 }
 
 // RoomForClone rejects a new guest whose clone passes through a storage that has no room. attribute names the clone's storage.
