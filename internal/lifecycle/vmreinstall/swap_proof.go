@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -21,15 +22,25 @@ func Unproven(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 		return nil, nil
 	}
 	for _, volid := range swap.Detached(config) {
+		if swap.Fingerprints[volid] == "" { // What has kept the reinstall from reading it must not block every later apply.
+			volids = append(volids, volid)
+			continue
+		}
 		fingerprint, err := lifecycle.Fingerprint(ctx, c, config, volid)
 		if err != nil {
 			return nil, fmt.Errorf("check that %s is still the disk that a reinstall has replaced: %w", volid, err)
 		}
-		if fingerprint == "" || fingerprint != swap.Fingerprints[volid] {
+		if fingerprint != swap.Fingerprints[volid] {
 			volids = append(volids, volid)
 		}
 	}
 	return volids, nil
+}
+
+// LacksFingerprints reports whether a VM's record names an unused disk that no later run can prove.
+func LacksFingerprints(config *guestconfig.Config) bool {
+	swap, _ := SwapOf(config)
+	return !swap.ByName && slices.ContainsFunc(swap.Detached(config), func(volid string) bool { return swap.Fingerprints[volid] == "" })
 }
 
 // Fingerprints reads the fingerprints of idle volumes. It omits those that cannot be read: that is no reason to

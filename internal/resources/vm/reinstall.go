@@ -306,7 +306,7 @@ func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause
 		return cause
 	case !vmmodel.RollsBack(r.Plan), !r.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
 		r.Diags.AddWarning("The VM's old disks are kept as unused disks",
-			fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
+			describeKeptDisks(r.Guest.VMID, r.Latest))
 		return cause
 	}
 	r.Turn.HaltGroup("it did not become ready, and was rolled back")
