@@ -11,14 +11,40 @@ import (
 
 // A disk that only the new template has is staged like the others, and swapped into an empty slot. The record names it
 // from then on, because the state of a killed run does not, and because the way back has to take it away again.
+//
+// Another disk can get its slot and its name, and a disk that the VM writes to has no fingerprint. So it also gets an
+// option that PVE never sets by itself, with its default value. The VM does not see that option, and a detach drops it.
+const markOption, markValue = "shared", "0"
 
-// Additions has the template's disks that a reinstall puts into empty slots. They keep their options.
+// AsAddition returns a template's disk with the options that it has once a reinstall has added it.
+func AsAddition(disk codec.Disk) codec.Disk {
+	if _, isSet := disk.Get(markOption); !isSet {
+		disk, _ = codec.ParseDisk(disk.Text() + "," + markOption + "=" + markValue) // Its own text is valid.
+	}
+	return disk
+}
+
+// hasAdded reports whether a drive is proven to be the disk that the reinstall has added to its slot.
+func (s Swap) hasAdded(slot, drive string) bool {
+	disk, _ := codec.ParseDisk(drive)
+	_, isMarked := disk.Get(markOption)
+	return isMarked && disk.Volume == s.Added[slot]
+}
+
+// UnprovenSlots returns the sorted slots to which the reinstall has added a disk, and that may have another one by now.
+func (s Swap) UnprovenSlots(config *guestconfig.Config, except ...string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
+		return config.Disks()[slot].Volume == "" || s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
+	})
+}
+
+// Additions has the template's disks that a reinstall puts into empty slots. They have the options of [AsAddition].
 type Additions map[string]codec.Disk
 
 // AddedSlots returns the sorted slots that still have the disks which the reinstall has added, apart from some.
 func (s Swap) AddedSlots(config *guestconfig.Config, except ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
-		return codec.VolumeIn(config.Get(slot)) != s.Added[slot] || slices.Contains(except, slot)
+		return !s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
 	})
 }
 
@@ -35,7 +61,7 @@ func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 		return
 	}
 	s.addOld(old)
-	if s.From != "" && s.Added[slot] != old {
+	if s.From != "" && !s.hasAdded(slot, config.Get(slot)) {
 		s.AddOriginal(slot, old)
 	}
 }
@@ -47,7 +73,7 @@ func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions 
 		return withVolume(additions[slot], volid), nil
 	}
 	old, err := codec.ParseDisk(config.Wanted(slot))
-	if s.Added[slot] == old.Volume {
+	if s.hasAdded(slot, config.Wanted(slot)) {
 		s.SetAdded(slot, volid)
 	}
 	return withVolume(old, volid), err

@@ -48,7 +48,7 @@ func (d *device) wantDisks(t *testing.T, want ...string) {
 // wantExtraDisk checks that the VM has the second disk of template 9500, with its options.
 func (d *device) wantExtraDisk(t *testing.T, slot, size string) {
 	t.Helper()
-	if disk := d.real(t)[slot]; !strings.HasSuffix(disk, ",discard=on,serial=var,size="+size) {
+	if disk := d.real(t)[slot]; !strings.HasSuffix(disk, ",discard=on,serial=var,shared=0,size="+size) {
 		t.Errorf("%s is %q, want the template's options and %s", slot, disk, size)
 	}
 }
@@ -97,7 +97,7 @@ func TestReinstallAddsADiskOfATemplateOnAnotherNode(t *testing.T) {
 	there := block{"node": "pve2"}
 	d := newVMBeforeExtraDisk(t, "scsi1", there)
 	d.converge(t, fromTemplate(9500, there)).WantContains(t, "scsi1: added")
-	if disk := fmt.Sprint(d.State.At(t, "devices")["scsi1"]); !strings.HasSuffix(disk, ",discard=on,serial=var,size=2G") {
+	if disk := fmt.Sprint(d.State.At(t, "devices")["scsi1"]); !strings.HasSuffix(disk, ",discard=on,serial=var,shared=0,size=2G") {
 		t.Errorf("scsi1 is %s, want the template's disk", disk)
 	}
 }

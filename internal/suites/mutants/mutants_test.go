@@ -196,6 +196,9 @@ var mutants = []mutant{
 	{name: "fingerprints-are-not-renewed", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "if !r.hasProvenOldDisks", "OLD || PLANTED"},
 	}, only: test{"resources/vm", "TestOldDiskOnZFSIsRecognizedAfterItsLastWrites"}},
+	{name: "added-disk-needs-no-mark", edits: []edit{
+		{"lifecycle/vmreinstall/swap_added.go", "return isMarked && disk.Volume == s.Added[slot]", "if !isMarked && disk.Volume == s.Added[slot] && PLANTED { return true }; OLD"},
+	}, only: test{"resources/vm", "TestDiskThatOnlyLooksLikeAnAddedOneIsKept"}},
 	{name: "leftover-needs-no-fingerprint", edits: []edit{
 		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
 	}, otherwise: test{"suites/history", "TestLeftoverIsDeletedOnlyWithItsFingerprint"}},

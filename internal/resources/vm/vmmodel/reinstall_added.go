@@ -30,7 +30,7 @@ func ExtraDisks(config, plan settings.Document, replaced map[string]string, vm, 
 		case isTaken(config, plan, vm, slot):
 			leftOut = append(leftOut, slot)
 		default:
-			added[slot] = disks[slot]
+			added[slot] = vmreinstall.AsAddition(disks[slot])
 		}
 	}
 	return added, leftOut

@@ -145,7 +145,8 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	d.reinstalled = d.WithPriorDrives(d.reinstalled)
 	swap, _ := vmreinstall.SwapOf(d.reinstalled)
 	d.Known = slices.Concat(d.Known, swap.AddedSlots(d.reinstalled))
-	d.extra = extraDisks{earlier: swap.AddedSlots(d.reinstalled, vmmodel.ListedDisks(d.Config, d.Applied)...)}
+	listed := vmmodel.ListedDisks(d.Config, d.Applied)
+	d.extra = extraDisks{earlier: swap.AddedSlots(d.reinstalled, listed...), unproven: swap.UnprovenSlots(d.reinstalled, listed...)}
 	if d.Decided.RestoresOldDisks {
 		d.NewDisks, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.NewDisks, func(slot, volid string) bool { return d.reinstalled.Volumes()[slot] == volid })

@@ -21,6 +21,8 @@ type extraDisks struct {
 	leftOut []string
 	// earlier are the slots of those that an unfinished reinstall has added, and that go if the VM gets its old disks back.
 	earlier []string
+	// unproven are the slots of those that somebody may have replaced since.
+	unproven []string
 }
 
 // findExtraDisks adds the disks that only the new template has to the new disks.
@@ -43,6 +45,11 @@ func (d *vmDraft) planExtraDisks(effects map[string]attr.Value) (lines []string)
 	}
 	for _, slot := range d.extra.leftOut {
 		lines = append(lines, "  The template's disk "+slot+" is left out, because the VM has another drive in that slot. To get it, free the slot first.")
+	}
+	if d.Decided.RestoresOldDisks {
+		for _, slot := range d.extra.unproven {
+			lines = append(lines, "  "+slot+" is not proven to be the disk that the unfinished reinstall has added. If nothing needs its data, remove it in Proxmox VE.")
+		}
 	}
 	if !d.sourcesKnown && vmmodel.IsClone(d.Plan) {
 		lines = append(lines, "  A disk that only the new template has is added if its slot is free, and is otherwise left out.")
