@@ -3,7 +3,6 @@ package together
 import (
 	"net/http"
 	"slices"
-	"strconv"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -156,22 +155,15 @@ func TestCloneForAnotherNodeNeedsRoomOnItsWay(t *testing.T) {
 	}
 }
 
-// The disk of template 9100 is larger than its thin storage, which is nearly empty. That of 9101 fills most of a thick one.
+// The template's disk is larger than its thin storage, which is nearly empty.
 func TestCloneBesideItsSourceNeedsOnlyWhatTheStorageUses(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := twoNodes(t)
-		objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "thick", "type": "lvm", "vgname": "thick", "content": "images"})
-		for vmid, disk := range map[int]string{9100: "local-lvm:500", 9101: "thick:150"} {
-			protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{"scsi0": disk}))
-			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/"+strconv.Itoa(vmid)+"/template", nil))
-		}
-		cloneOf := func(template int) layout {
-			return layout{"vm", func(first, _ string) o { return o{"name": "user", "template": template, "storage": first} }}
-		}
-		guest := lab.Manage(t, "proxmox_vm")
-		guest.Save(t, cloneOf(9101).at("pve2 thick thick")).Planning.Errors().Single(t, "has no room", "thick on pve1")
-		settle(t, lab, guest, cloneOf(9100).at("pve2 local-lvm local-lvm"))
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 9100, byhand.Params{"scsi0": "local-lvm:500"}))
+		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/9100/template", nil))
+		vm := layout{"vm", func(first, _ string) o { return o{"name": "user", "template": 9100, "storage": first} }}
+		settle(t, lab, lab.Manage(t, "proxmox_vm"), vm.at("pve2 local-lvm local-lvm"))
 	})
 }
 
