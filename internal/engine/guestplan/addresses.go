@@ -18,6 +18,13 @@ import (
 // addressAttributes lists the attributes that report addresses.
 var addressAttributes = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
 
+// addressPlan finds the addresses that an update may change.
+type addressPlan struct {
+	*Change
+	// listed is the state without the imported slots that the plan drops.
+	listed settings.Document
+}
+
 // planAddresses marks the addresses that may change as unknown: those of all network devices if the
 // power state changes.
 func (d *Draft) planAddresses() {
@@ -30,17 +37,19 @@ func (d *Draft) planAddresses() {
 		delete(devices, slot)
 	}
 	starts := d.MayChangePower() || d.reinstallChangesPower()
-	state := d.listedState()
+	listed := d.Kind.ConfiguredPaths(d.Plan)
+	maps.Copy(listed, d.Applied)
+	a := addressPlan{d.Change, d.Kind.Table.WithoutUnlisted(listed, d.State)}
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
-		reconfigured := d.changesCloudInitOf(state, slot)
-		changesAtBoot := reconfigured || d.addressIsPending(slot) || d.changesNetworkConfig()
+		reconfigured := a.changesCloudInitOf(slot)
+		changesAtBoot := reconfigured || a.isPending(slot) || a.changesNetworkConfig()
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
-		case starts, d.addressesMayChange(state, slot), changesAtBoot && !d.isNotRestarted():
+		case starts, a.mayChange(slot), changesAtBoot && !a.isNotRestarted():
 		case d.RunsReinstall && d.State.Status() != guests.PowerStopped:
-			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return d.isOnlyStatic(slot, fields[family]) })
+			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return a.isOnlyStatic(slot, fields[family]) })
 		case reconfigured, d.RunsReinstall:
 			open = nil
 		default:
@@ -88,20 +97,20 @@ func (d *Draft) planUnfinishedAddresses() {
 	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, devices)
 }
 
-// addressesMayChange reports whether a network device's addresses may change without a boot.
-func (c *Change) addressesMayChange(state settings.Document, slot string) bool {
-	return !slices.EqualFunc(c.Kind.AddressInputs(c.Plan, slot), c.Kind.AddressInputs(state, slot), settings.IsSame)
+// mayChange reports whether a network device's addresses may change without a boot.
+func (a addressPlan) mayChange(slot string) bool {
+	return !slices.EqualFunc(a.Kind.AddressInputs(a.Plan, slot), a.Kind.AddressInputs(a.listed, slot), settings.IsSame)
 }
 
 // changesCloudInitOf reports whether cloud-init configures a network device differently at the next boot.
-func (c *Change) changesCloudInitOf(state settings.Document, slot string) bool {
-	return c.Changes() && !slices.EqualFunc(cloudInitInterfaces(c.Plan, slot), cloudInitInterfaces(state, slot), settings.IsSame)
+func (a addressPlan) changesCloudInitOf(slot string) bool {
+	return a.Changes() && !slices.EqualFunc(cloudInitInterfaces(a.Plan, slot), cloudInitInterfaces(a.listed, slot), settings.IsSame)
 }
 
 // changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
-func (c *Change) changesNetworkConfig() bool {
-	differs := func(name string) bool { return !settings.IsSame(c.Plan.Seed()[name], c.State.Seed()[name]) }
-	return c.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(c.Plan, c.State))
+func (a addressPlan) changesNetworkConfig() bool {
+	differs := func(name string) bool { return !settings.IsSame(a.Plan.Seed()[name], a.State.Seed()[name]) }
+	return a.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(a.Plan, a.State))
 }
 
 // cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
@@ -120,20 +129,20 @@ func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
 	return []attr.Value{of("cloud_init"), of("seed")}
 }
 
-// addressIsPending reports whether an earlier update may have changed the address that a network
+// isPending reports whether an earlier update may have changed the address that a network
 // device gets at the next boot.
-func (c *Change) addressIsPending(slot string) bool {
-	pending := c.State.RebootRequired()
-	return c.isStale(slot) || slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
+func (a addressPlan) isPending(slot string) bool {
+	pending := a.State.RebootRequired()
+	return a.isStale(slot) || slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
 }
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
-func (c *Change) isNotRestarted() bool {
-	return c.State.Status() != guests.PowerStopped && !c.RunsReinstall && !c.Decided.Restarts && !c.Decided.StopsToMove && !c.MayStopToMove
+func (a addressPlan) isNotRestarted() bool {
+	return a.State.Status() != guests.PowerStopped && !a.RunsReinstall && !a.Decided.Restarts && !a.Decided.StopsToMove && !a.MayStopToMove
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.
-func (c *Change) isOnlyStatic(slot string, list attr.Value) bool {
+func (a addressPlan) isOnlyStatic(slot string, list attr.Value) bool {
 	prior := settings.ItemsOf(list)
-	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(c.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
+	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(a.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })
 }

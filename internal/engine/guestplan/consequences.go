@@ -23,11 +23,11 @@ func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings
 	if !c.UpdatesInPlace() || c.Kind.OnlyTemplates || isSettled || f.HasError() {
 		return
 	}
-	statements := c.statements(ctx, f)
+	statements := announcement{c, f}.statements(ctx)
 	isOpen := slices.ContainsFunc(statements, func(s consequences.Statement) bool { return s.Holds == predict.Maybe })
 	if isOpen && c.Client != nil && !c.WasRead() && c.Config.IsFullyKnown() {
 		read, _ := c.Read(ctx) // After an error, the statements stay uncertain.
-		statements = read.statements(ctx, f)
+		statements = announcement{read, f}.statements(ctx)
 	}
 	for _, s := range statements {
 		s.Warn(d.Diags, c.Kind.Kind, c.who())
@@ -35,38 +35,45 @@ func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings
 	}
 }
 
-// statements returns one for each consequence, except the one about user data, which follows from a seed's contents.
-func (c *Change) statements(ctx context.Context, f *Findings) []consequences.Statement {
-	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: c.Reinstall.Happens, At: settings.At("reinstall"), Detail: c.Reinstall.How}}
-	var others []consequences.Statement
-	if guests.WasSeenUp(c.State) {
-		outages = append(outages, c.restart(), c.migrationWithDowntime(f), c.disconnection())
-		others = []consequences.Statement{c.shutdown(), c.liveMigration(f), c.pendingChanges(f)}
-	}
-	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
-		outages[i].Detail += c.describeTurn()
-	}
-	return slices.Concat(outages, others, []consequences.Statement{c.deletions(ctx)})
+// announcement words what an update does to its guest.
+type announcement struct {
+	*Change
+	// found has the details that the checks supply.
+	found *Findings
 }
 
-func (c *Change) restart() consequences.Statement {
-	after := c.After()
+// statements returns one for each consequence, except the one about user data, which follows from a seed's contents.
+func (a announcement) statements(ctx context.Context) []consequences.Statement {
+	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How}}
+	var others []consequences.Statement
+	if guests.WasSeenUp(a.State) {
+		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())
+		others = []consequences.Statement{a.shutdown(), a.liveMigration(), a.pendingChanges()}
+	}
+	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
+		outages[i].Detail += a.describeTurn()
+	}
+	return slices.Concat(outages, others, []consequences.Statement{a.deletions(ctx)})
+}
+
+func (a announcement) restart() consequences.Statement {
+	after := a.After()
 	s := consequences.Statement{Of: consequences.Restart, Holds: after.Restarts, At: settings.At("reboot")}
 	const allowed = "the reboot attribute allows the restart."
-	switch cause := c.describeCauseOfReboot(); {
+	switch cause := a.describeCauseOfReboot(); {
 	case s.Holds == predict.No:
-	case c.Decided.StopsToMove:
-		s.Detail = fmt.Sprintf("It is down while its volumes move. Proxmox VE cannot move them while the %s runs, and %s", c.Kind, allowed)
-	case c.MayStopToMove && after.Reboots != predict.Yes:
-		s.Detail = fmt.Sprintf("The place of a volume is unknown until apply. If it differs, the %s is down while that volume moves.", c.Kind)
+	case a.Decided.StopsToMove:
+		s.Detail = fmt.Sprintf("It is down while its volumes move. Proxmox VE cannot move them while the %s runs, and %s", a.Kind, allowed)
+	case a.MayStopToMove && after.Reboots != predict.Yes:
+		s.Detail = fmt.Sprintf("The place of a volume is unknown until apply. If it differs, the %s is down while that volume moves.", a.Kind)
 	case s.Holds == predict.Yes:
-		s.Detail = fmt.Sprintf("The running %s cannot take %s, and %s", c.Kind, cause, allowed)
-	case !c.Config.IsFullyKnown():
-		s.Detail = fmt.Sprintf("A value is unknown until apply. If the running %s cannot take %s, %s", c.Kind, cause, allowed)
+		s.Detail = fmt.Sprintf("The running %s cannot take %s, and %s", a.Kind, cause, allowed)
+	case !a.Config.IsFullyKnown():
+		s.Detail = fmt.Sprintf("A value is unknown until apply. If the running %s cannot take %s, %s", a.Kind, cause, allowed)
 	default:
-		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, c.Kind, allowed)
+		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, a.Kind, allowed)
 	}
-	s.Detail += c.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf))
+	s.Detail += a.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf))
 	return s
 }
 
@@ -74,12 +81,12 @@ const pendingChangeOf = "the pending change of "
 
 // describeEarlierChanges names the pending changes that a restart puts into effect although the diff does not show them.
 // areNamed is set if they are named as its cause.
-func (c *Change) describeEarlierChanges(areNamed bool) (detail string) {
+func (a announcement) describeEarlierChanges(areNamed bool) (detail string) {
 	var waiting, unread []string
-	for _, key := range c.State.RebootRequired() {
-		isInDiff := len(c.changedAttributes(func(other string) bool { return other == key })) > 0
-		switch isForCloudInit := c.Kind.IsCloudInitKey(key); {
-		case isForCloudInit && !guests.RebootsForCloudInit(c.Plan):
+	for _, key := range a.State.RebootRequired() {
+		isInDiff := len(a.changedAttributes(func(other string) bool { return other == key })) > 0
+		switch isForCloudInit := a.Kind.IsCloudInitKey(key); {
+		case isForCloudInit && !guests.RebootsForCloudInit(a.Plan):
 			unread = append(unread, key)
 		case !areNamed && !isInDiff:
 			waiting = append(waiting, key)
@@ -95,13 +102,13 @@ func (c *Change) describeEarlierChanges(areNamed bool) (detail string) {
 }
 
 // describeCauseOfReboot names what calls for the reboot at the end of the update.
-func (c *Change) describeCauseOfReboot() string {
-	after := c.After()
-	names := c.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
-	if guests.RebootsForCloudInit(c.Plan) {
-		names = slices.Compact(slices.Sorted(slices.Values(append(names, c.CloudInitInputs()...))))
+func (a announcement) describeCauseOfReboot() string {
+	after := a.After()
+	names := a.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
+	if guests.RebootsForCloudInit(a.Plan) {
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, a.CloudInitInputs()...))))
 	}
-	switch pending := c.State.RebootRequired(); {
+	switch pending := a.State.RebootRequired(); {
 	case len(names) > 0:
 		return "the change of " + strings.Join(names, ", ")
 	case len(pending) > 0:
@@ -110,14 +117,14 @@ func (c *Change) describeCauseOfReboot() string {
 	return "the change"
 }
 
-func (c *Change) shutdown() consequences.Statement {
-	s := consequences.Statement{Of: consequences.Shutdown, Holds: c.After().ShutsDown, At: settings.At("power")}
+func (a announcement) shutdown() consequences.Statement {
+	s := consequences.Statement{Of: consequences.Shutdown, Holds: a.After().ShutsDown, At: settings.At("power")}
 	switch {
 	case s.Holds == predict.Maybe:
 		s.Detail = "That depends on power, enforce_power or ha, whose value is unknown until apply."
-	case !guests.Stops(c.Plan, c.State):
+	case !guests.Stops(a.Plan, a.State):
 		s.At, s.Detail = settings.At(guestschema.HA.Name).AtName("state"), "The HA manager stops it because of ha.state, and the apply waits for that."
-	case c.Differs("power"):
+	case a.Differs("power"):
 		s.Detail = `It stays down until power is "running" again.`
 	default:
 		s.Detail = `It was started although power is "stopped". To keep it running, set power = "running".`
@@ -125,31 +132,31 @@ func (c *Change) shutdown() consequences.Statement {
 	return s
 }
 
-func (c *Change) liveMigration(f *Findings) consequences.Statement {
+func (a announcement) liveMigration() consequences.Statement {
 	return consequences.Statement{
-		Of: consequences.LiveMigration, Holds: c.After().MigratesLive, At: settings.At("node"),
-		Detail: fmt.Sprintf("%s keeps running while it moves %s.%s", c.who(), c.describeRoute(), f.Migration.How),
+		Of: consequences.LiveMigration, Holds: a.After().MigratesLive, At: settings.At("node"),
+		Detail: fmt.Sprintf("%s keeps running while it moves %s.%s", a.who(), a.describeRoute(), a.found.Migration.How),
 	}
 }
 
-func (c *Change) migrationWithDowntime(f *Findings) consequences.Statement {
+func (a announcement) migrationWithDowntime() consequences.Statement {
 	cause := "Proxmox VE cannot migrate a running container."
-	if c.Kind.Kind == guestconfig.KindVM {
+	if a.Kind.Kind == guestconfig.KindVM {
 		cause = "Proxmox VE cannot move some of its volumes while it runs."
 	}
 	return consequences.Statement{
-		Of: consequences.MigrationWithDowntime, Holds: c.After().MigratesWithDowntime, At: settings.At("node"),
-		Detail: fmt.Sprintf("It is shut down, moved %s, and started there. %s%s", c.describeRoute(), cause, f.Migration.How) + c.describeEarlierChanges(false),
+		Of: consequences.MigrationWithDowntime, Holds: a.After().MigratesWithDowntime, At: settings.At("node"),
+		Detail: fmt.Sprintf("It is shut down, moved %s, and started there. %s%s", a.describeRoute(), cause, a.found.Migration.How) + a.describeEarlierChanges(false),
 	}
 }
 
-func (c *Change) describeRoute() string {
-	return "from " + c.State.Node() + " to " + cmp.Or(c.Plan.Node(), strings.Join(c.Targets, " or "), "a node that is unknown until apply")
+func (a announcement) describeRoute() string {
+	return "from " + a.State.Node() + " to " + cmp.Or(a.Plan.Node(), strings.Join(a.Targets, " or "), "a node that is unknown until apply")
 }
 
 // disconnection is silent for a guest that goes down anyway.
-func (c *Change) disconnection() consequences.Statement {
-	after := c.After()
+func (a announcement) disconnection() consequences.Statement {
+	after := a.After()
 	s := consequences.Statement{Of: consequences.Disconnection, Holds: after.Disconnects(), At: settings.At("network")}
 	if after.GoesDown == predict.Yes {
 		s.Holds = predict.No
@@ -161,9 +168,9 @@ func (c *Change) disconnection() consequences.Statement {
 			s.Detail += fmt.Sprintf(" That depends on a value of %s that the plan does not know.", slot)
 		case after.Wanted.Get(slot).Exists() != predict.No && isDown == "1":
 			s.Detail += fmt.Sprintf(" The link of %s stays down.", slot)
-		case c.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp"):
+		case a.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp"):
 			s.Detail += fmt.Sprintf(" %s gets no address from DHCP until the container is restarted.", slot)
-		case c.Stays(slot):
+		case a.Stays(slot):
 			s.Detail += fmt.Sprintf(" %s is then connected with its inherited options.", slot)
 		case after.Wanted.Get(slot).Exists() != predict.No:
 			s.Detail += fmt.Sprintf(" The change of %s interrupts its traffic for a moment.", slot)
@@ -178,17 +185,17 @@ func (c *Change) disconnection() consequences.Statement {
 }
 
 // describeTurn returns a paragraph on when a running member of a rolling update group goes down, or "".
-func (c *Change) describeTurn() string {
-	policy := guests.PolicyOf(c.Plan)
-	if policy.Group == "" || !c.State.Provisioned() || c.State.Status() != guests.PowerRunning || !guests.ShouldRun(c.Plan) {
+func (a announcement) describeTurn() string {
+	policy := guests.PolicyOf(a.Plan)
+	if policy.Group == "" || !a.State.Provisioned() || a.State.Status() != guests.PowerRunning || !guests.ShouldRun(a.Plan) {
 		return ""
 	}
 	limit := fmt.Sprint(policy.MaxUnavailable)
-	if settings.IsUnknown(guests.RollingFields(c.Plan)["max_unavailable"]) {
+	if settings.IsUnknown(guests.RollingFields(a.Plan)["max_unavailable"]) {
 		limit = "max_unavailable"
 	}
 	turn := fmt.Sprintf("\n\nMembers of the group %q go down %s at a time.", policy.Group, limit)
-	if !ChecksReadiness(c.Plan) {
+	if !ChecksReadiness(a.Plan) {
 		turn += " The next one goes down as soon as this one runs. To check more, set wait_for, ready_command or ready_url."
 	}
 	return turn

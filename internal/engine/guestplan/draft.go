@@ -125,23 +125,18 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	if d.Plan.Equal(d.State) {
 		return
 	}
-	if d.read == nil && (d.configuresMore() || guests.RollingFields(d.Plan) != nil) {
+	configuresMore := false
+	if d.read == nil {
+		d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, prior attr.Value) {
+			configuresMore = configuresMore || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior)
+		})
+	}
+	if d.read == nil && (configuresMore || guests.RollingFields(d.Plan) != nil) {
 		d.read, _ = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid) // After an error, the prediction starts from the state.
 	}
 	if d.read != nil {
 		d.Actual = d.Kind.AllSettings(guests.EffectiveValues(d.read))
 	}
-}
-
-// configuresMore reports whether a setting is configured that the state does not have.
-func (c *Change) configuresMore() bool {
-	more := false
-	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.State.Object(), func(s *settings.Setting, _ path.Path, _, prior attr.Value) {
-		if s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior) {
-			more = true
-		}
-	})
-	return more
 }
 
 // writesMarker reports whether the update writes the marker to an unmarked guest.

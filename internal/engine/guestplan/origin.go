@@ -54,12 +54,12 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	// Deleting the entry of a device that stays is no request to unset its imported options.
 	if r == nil || r.Unrecorded[unit] || r.Repeated[unit] && !all.c.Stays(line.Key) {
 		if all.lookedUp == nil {
-			all.lookedUp = all.c.lookUpOrigin(ctx)
+			all.lookedUp = all.lookUp(ctx)
 		}
 		return all.lookedUp
 	}
 	if all.recorded == nil {
-		all.recorded = &Origin{IsNone: r.Start == settings.AtCreation, values: all.c.withoutDropped(r.Values)}
+		all.recorded = &Origin{IsNone: r.Start == settings.AtCreation, values: all.withoutDropped(r.Values)}
 	}
 	value, isReplaced := r.Replaced[unit]
 	if !isReplaced {
@@ -80,33 +80,33 @@ func (all *origins) require(ctx context.Context, line settings.Omission) *Origin
 	return origin
 }
 
-// lookUpOrigin reads the source of an existing guest.
-func (c *Change) lookUpOrigin(ctx context.Context) *Origin {
-	name := c.Kind.SourceName(c.Config, c.Plan)
-	planned := c.Plan.Values[name]
+// lookUp reads the source of an existing guest.
+func (all *origins) lookUp(ctx context.Context) *Origin {
+	name := all.c.Kind.SourceName(all.c.Config, all.c.Plan)
+	planned := all.c.Plan.Values[name]
 	switch {
 	case settings.IsNull(planned):
 		return &Origin{IsNone: true}
-	case c.Client == nil:
+	case all.c.Client == nil:
 		return &Origin{isOpen: true}
 	}
-	origin, named := &Origin{isOpen: planned.IsUnknown() || settings.IsUnknown(c.Config.Values[name])}, c.Plan
+	origin, named := &Origin{isOpen: planned.IsUnknown() || settings.IsUnknown(all.c.Config.Values[name])}, all.c.Plan
 	if planned.IsUnknown() {
-		named = c.State // Its successor most likely has the same devices.
+		named = all.c.State // Its successor most likely has the same devices.
 	}
-	origin.isOpen = origin.isOpen || c.Data.Run().Guest(named.Integer(name)).Template.AwaitsChange
+	origin.isOpen = origin.isOpen || all.c.Data.Run().Guest(named.Integer(name)).Template.AwaitsChange
 	var guest *guestconfig.Config
-	if mayReinstall := !settings.IsNull(c.Plan.Values["reinstall"]) && c.Differs(name, "reinstall"); named.Integer(name) != 0 && !mayReinstall {
-		guest, _ = c.peek(ctx) // The refresh or the apply reports a guest that cannot be read.
+	if mayReinstall := !settings.IsNull(all.c.Plan.Values["reinstall"]) && all.c.Differs(name, "reinstall"); named.Integer(name) != 0 && !mayReinstall {
+		guest, _ = all.peek(ctx) // The refresh or the apply reports a guest that cannot be read.
 	}
-	source, err := c.Kind.ReadSource(ctx, c.Client, named, name, c.State.Node(), c.Kind.Resembling(guest, c.State, c.Applied))
-	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, c.withoutDropped(source.Values), err
+	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.Resembling(guest, all.c.State, all.c.Applied))
+	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, all.withoutDropped(source.Values), err
 	return origin
 }
 
 // withoutDropped returns the values of a source without the devices in drop_inherited.
-func (c *Change) withoutDropped(source map[string]string) map[string]string {
-	dropped, values := c.Kind.Dropped(c.Config, source), map[string]string{}
+func (all *origins) withoutDropped(source map[string]string) map[string]string {
+	dropped, values := all.c.Kind.Dropped(all.c.Config, source), map[string]string{}
 	maps.Copy(values, source)
 	maps.DeleteFunc(values, func(key, _ string) bool { return slices.Contains(dropped, key) })
 	return values

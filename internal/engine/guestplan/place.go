@@ -95,23 +95,17 @@ func (c *Change) NeedsNode() bool {
 	return c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"]) && !c.isPlacedByApply() && !c.HasUnknownAllowedNodes()
 }
 
-// migrationTargets returns the nodes that an existing guest would migrate to, best first.
-func (c *Change) migrationTargets() []string {
-	node, allowed := c.Config.Node(), c.Config.AllowedNodes()
-	switch current := c.State.Node(); {
-	case c.Creates() || node == current || slices.Contains(allowed, current):
-		return nil
-	case node != "":
-		return []string{node}
-	}
-	return allowed
-}
-
 // planMigration plans the node that the guest migrates to. While that node is offline, as after an
 // HA failover, the guest stays where it is: an error here would block every other change, including
 // a destroy.
 func (d *Draft) planMigration() {
-	targets := d.migrationTargets()
+	targets := d.Config.AllowedNodes() // The best one is first.
+	if node := d.Config.Node(); node != "" {
+		targets = []string{node}
+	}
+	if current := d.State.Node(); d.Config.Node() == current || slices.Contains(d.Config.AllowedNodes(), current) {
+		return
+	}
 	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(d.offline, node) })
 	switch {
 	case len(online) > 0 && len(targets) > 1 && guests.Spreads(d.Config) && !d.Unfinished():

@@ -23,8 +23,8 @@ func (d *Draft) planPredicted() {
 		return
 	}
 	if changes {
-		before := d.lastKnown()
-		after := d.predictFrom(before, true)
+		before := startingPoint{d.Change}.lastKnown()
+		after := course{d.Change, before}.result(true)
 		d.planDevices(after)
 		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
 		d.Decided.Restarts = after.Reboots != predict.No || d.RunsReinstall && d.mayReboot()
@@ -54,7 +54,7 @@ func (c *Change) mayDisconnect() bool {
 	}
 	start := c.Before()
 	start.Up = predict.Yes
-	return predict.Apply(start, c.steps(start)).Disconnects() != predict.No
+	return predict.Apply(start, course{c, start}.steps()).Disconnects() != predict.No
 }
 
 // planPaths decides which paths the apply writes. It marks the record of applied settings as unknown if the set

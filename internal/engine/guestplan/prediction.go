@@ -75,7 +75,7 @@ func newPrediction(ctx context.Context) *prediction {
 // Before returns the guest before the apply or, for a new guest, its source. It must not be modified.
 func (c *Change) Before() predict.Guest {
 	if c.prediction.before == nil {
-		c.prediction.before = new(c.start())
+		c.prediction.before = new(startingPoint{c}.guest())
 	}
 	return *c.prediction.before
 }
@@ -83,7 +83,7 @@ func (c *Change) Before() predict.Guest {
 // After returns the guest after the apply, with what it inherits and what stays pending. It must not be modified.
 func (c *Change) After() predict.Result {
 	if c.prediction.after == nil {
-		c.prediction.after = new(c.predictFrom(c.Before(), false))
+		c.prediction.after = new(course{c, c.Before()}.result(false))
 	}
 	return *c.prediction.after
 }
@@ -112,20 +112,24 @@ func (c *Change) Read(ctx context.Context) (*Change, error) {
 	return &other, nil
 }
 
-func (c *Change) start() predict.Guest {
+// startingPoint finds the guest that a prediction starts with.
+type startingPoint struct{ *Change }
+
+func (p startingPoint) guest() predict.Guest {
 	switch {
-	case c.Creates() && c.predictor.Copy(c) == nil:
-		return predict.Empty(c.Kind.Kind)
-	case c.Creates() && (c.Source == nil || c.awaitsSource() || !settings.IsFullyKnown(c.Config.Values[guestschema.DropName])):
-		return predict.Unread(c.Kind.Kind)
-	case c.Creates():
-		return withoutRecords(c.Source, predict.No)
-	case c.read == nil:
-		return c.lastKnown()
+	case p.Creates() && p.predictor.Copy(p.Change) == nil:
+		return predict.Empty(p.Kind.Kind)
+	case p.Creates() && (p.Source == nil || !settings.IsFullyKnown(p.Config.Values[guestschema.DropName])),
+		p.Creates() && p.Data.Run().Guest(p.Source.VMID).Template.AwaitsChange && !guests.IsRestored(p.Config): // The run has yet to change the template.
+		return predict.Unread(p.Kind.Kind)
+	case p.Creates():
+		return withoutRecords(p.Source, predict.No)
+	case p.read == nil:
+		return p.lastKnown()
 	default:
-		g := withoutRecords(c.read, c.isUp())
-		for _, key := range c.State.RebootRequired() {
-			if guestconfig.NetworkSlots.Has(key) || c.isStale(key) { // A failed change may have left the guest without that device.
+		g := withoutRecords(p.read, p.isUp())
+		for _, key := range p.State.RebootRequired() {
+			if guestconfig.NetworkSlots.Has(key) || p.isStale(key) { // A failed change may have left the guest without that device.
 				g.Pending[key] = predict.Yes
 			}
 		}
@@ -138,11 +142,6 @@ func (c *Change) isStale(key string) bool {
 	return slices.Contains(c.PendingCloudInit.Stale.Keys(), key)
 }
 
-// awaitsSource reports whether the run has yet to change the template that a new guest was read from.
-func (c *Change) awaitsSource() bool {
-	return c.Data.Run().Guest(c.Source.VMID).Template.AwaitsChange && !guests.IsRestored(c.Config)
-}
-
 // withoutRecords returns a guest that was read, without its marker and the tags of its groups.
 func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
 	g, values := predict.Of(config, up), guests.EffectiveValues(config)
@@ -153,37 +152,39 @@ func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
 	return g
 }
 
-func (c *Change) isUp() predict.Fact {
-	return predict.Known(guests.WasSeenUp(c.State)).Unless(c.State.Status() == "" && !c.Kind.OnlyTemplates)
+func (p startingPoint) isUp() predict.Fact {
+	return predict.Known(guests.WasSeenUp(p.State)).Unless(p.State.Status() == "" && !p.Kind.OnlyTemplates)
 }
 
 // LastKnown returns the value of a key before the apply, as far as a planned value may depend on it.
-func (c *Change) LastKnown(key string) predict.Value { return c.lastKnown().Wanted.Get(key) }
+func (c *Change) LastKnown(key string) predict.Value {
+	return startingPoint{c}.lastKnown().Wanted.Get(key)
+}
 
 // lastKnown returns the guest as far as its state and private state have it.
-func (c *Change) lastKnown() predict.Guest {
-	devices := guests.DevicesIn(c.State)
-	g := predict.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node(), Up: c.isUp(), Pending: map[string]predict.Fact{}, Doomed: c.pending.Deleted}
-	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !c.Kind.IsDevice(key) })
-	pending := slices.DeleteFunc(c.State.RebootRequired(), c.Kind.IsCloudInitKey)
-	isRecorded := func(key string) bool { return c.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	isConfigured := c.State.Provisioned() || c.Kind.Kind == guestconfig.KindVM && len(c.Applied) > 0 // A container may be created again.
+func (p startingPoint) lastKnown() predict.Guest {
+	devices := guests.DevicesIn(p.State)
+	g := predict.Guest{Kind: p.Kind.Kind, VMID: p.State.VMID(), Node: p.State.Node(), Up: p.isUp(), Pending: map[string]predict.Fact{}, Doomed: p.pending.Deleted}
+	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !p.Kind.IsDevice(key) })
+	pending := slices.DeleteFunc(p.State.RebootRequired(), p.Kind.IsCloudInitKey)
+	isRecorded := func(key string) bool { return p.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
+	isConfigured := p.State.Provisioned() || p.Kind.Kind == guestconfig.KindVM && len(p.Applied) > 0 // A container may be created again.
 	for _, key := range guests.HotplugInputs {
 		if isConfigured && isRecorded(key) && !slices.Contains(pending, key) {
-			g.Wanted.Set(key, predict.Value{Text: c.hotplugInputs[key]})
+			g.Wanted.Set(key, predict.Value{Text: p.hotplugInputs[key]})
 		}
 	}
-	if c.State.Provisioned() { // Otherwise the state has what was planned.
-		state := c.State.Clone()
-		for _, group := range c.Kind.Table.Groups {
+	if p.State.Provisioned() { // Otherwise the state has what was planned.
+		state := p.State.Clone()
+		for _, group := range p.Kind.Table.Groups {
 			if devices != nil && group.InDevices && (group.Slots != nil || group.Device != "") {
 				delete(state.Values, group.Name)
 			}
 		}
-		new(settings.Writer).Predict(c.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
-			device := c.predictor.NewDevice(c, group, slot)
+		new(settings.Writer).Predict(p.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
+			device := p.predictor.NewDevice(p.Change, group, slot)
 			if predict.IsUnnamed(device.Volume()) { // The volume exists, so it need not be where a new one would go.
-				return predict.NewVolume(settings.TextOf(settings.Field(c.Kind.DeviceIn(c.State, slot), "storage")))
+				return predict.NewVolume(settings.TextOf(settings.Field(p.Kind.DeviceIn(p.State, slot), "storage")))
 			}
 			return device
 		})
@@ -198,11 +199,11 @@ func (c *Change) lastKnown() predict.Guest {
 	for _, key := range pending {
 		g.Pending[key] = predict.Yes
 		switch wanted := g.Wanted.Get(key); {
-		case c.isStale(key) && wanted.Exists() != predict.No:
+		case p.isStale(key) && wanted.Exists() != predict.No:
 			continue // The configuration has no other value.
 		case isRecorded(key):
-			g.Current.Set(key, predict.Value{Text: c.hotplugInputs[key]})
-		case slices.Contains(c.pending.Incoming, key):
+			g.Current.Set(key, predict.Value{Text: p.hotplugInputs[key]})
+		case slices.Contains(p.pending.Incoming, key):
 			g.Current.Set(key, predict.Value{})
 		case guestconfig.IsDrive(key) && wanted.Exists() == predict.Yes:
 			g.Current.Set(key, wanted.WithUnknownOptions())
@@ -216,7 +217,7 @@ func (c *Change) lastKnown() predict.Guest {
 			g.Pending[slot] = predict.Yes
 		}
 	}
-	for i, volid := range c.pending.Foreign { // The record lacks their slots, so they get ones that PVE does not use.
+	for i, volid := range p.pending.Foreign { // The record lacks their slots, so they get ones that PVE does not use.
 		slot := "mp" + strconv.Itoa(firstSpareMount+i)
 		g.Current.Set(slot, predict.Value{Text: volid})
 		g.Pending[slot] = predict.Yes
@@ -227,16 +228,16 @@ func (c *Change) lastKnown() predict.Guest {
 // firstSpareMount follows the last mount point that PVE accepts.
 const firstSpareMount = 256
 
-func (c *Change) predictFrom(start predict.Guest, isFromState bool) predict.Result {
+func (c course) result(isFromState bool) predict.Result {
 	if !c.Changes() {
-		return predict.Result{Guest: start}
+		return predict.Result{Guest: c.start}
 	}
-	steps := c.steps(start)
+	steps := c.steps()
 	if c.Client != nil && !isFromState { // The plan that the apply repeats may not have read it.
 		version, _ := c.Client.View.CachedVersion()
 		steps.Major = version.Major
 	}
-	result := predict.Apply(start, steps)
+	result := predict.Apply(c.start, steps)
 	if c.prediction.observe != nil {
 		c.prediction.observe(Observation{Kind: c.Kind, IsFromState: isFromState, Creates: c.Creates(), IsForCandidate: c.prediction.isForCandidate, Result: result})
 	}

@@ -60,12 +60,6 @@ func (c *Change) Recreates() bool { return c.RunsReinstall && c.Kind.Kind == gue
 // UpdatesInPlace reports whether the plan keeps an existing guest.
 func (c *Change) UpdatesInPlace() bool { return !c.Creates() && !c.IsGone() && len(c.Replaces) == 0 }
 
-// unmountsLater reports whether the guest is a container that keeps running during the update. PVE
-// removes a mount point only at its next start.
-func (c *Change) unmountsLater() bool {
-	return c.Kind.Kind == guestconfig.KindContainer && c.KeepsRunning() && !c.Decided.StopsToMove
-}
-
 // PlanDeletion adds the volume in a slot to those that the update deletes, if it is the guest's own.
 // when is the condition for that, or "".
 func (d *Draft) PlanDeletion(slot, when string) {
@@ -95,6 +89,8 @@ func (d *Draft) planRemovals() {
 	if d.Recreates() || d.ResumesReinstall {
 		return
 	}
+	// PVE removes a mount point of a running container only at its next start.
+	unmountsLater := d.Kind.Kind == guestconfig.KindContainer && d.KeepsRunning() && !d.Decided.StopsToMove
 	var detached []string
 	wayBack := ""
 	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
@@ -105,10 +101,10 @@ func (d *Draft) planRemovals() {
 		case r.undecided && r.Destroys:
 			d.PlanDeletion(r.Slot, "if the configuration, which is unknown until apply, no longer has it")
 		case r.undecided:
-		case d.unmountsLater() && d.Outgoing()[r.Slot] != "" && !codec.RequestsVolume(d.Device(r.Slot)):
+		case unmountsLater && d.Outgoing()[r.Slot] != "" && !codec.RequestsVolume(d.Device(r.Slot)):
 			d.Diags.AddError(fmt.Sprintf("Cannot remove %s of %s: it has a pending volume change", r.Slot, d.Kind.Describe(d.State)),
 				"Proxmox VE would drop its only reference to "+volid+". Reboot the container first.")
-		case r.Destroys && d.unmountsLater():
+		case r.Destroys && unmountsLater:
 			detached = append(detached, r.Slot+" ("+volid+")")
 			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" in the same apply.`
 		case r.Destroys:

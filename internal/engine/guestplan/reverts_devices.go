@@ -75,7 +75,7 @@ func (d *Draft) bootsFrom(ctx context.Context, all *origins, omitted settings.Om
 	configs := []map[string]string{{guests.BootKey: d.hotplugInputs[guests.BootKey]}}
 	maps.Copy(configs[0], guests.DevicesIn(d.State))
 	if d.Client != nil { // The state lacks the legacy key bootdisk.
-		config, err := d.peek(ctx)
+		config, err := all.peek(ctx)
 		if err != nil {
 			explain.AddError(d.Diags, "read the VM's boot order", err)
 			return true
@@ -112,16 +112,16 @@ func (d *Draft) displaysOn(ctx context.Context, all *origins, omitted settings.O
 	if display, isOmitted := omitted.Setting(at); isOmitted {
 		return isOnPort(all.of(ctx, display).values)
 	}
-	config, err := d.peek(ctx)
+	config, err := all.peek(ctx)
 	explain.AddError(d.Diags, "read the VM's display", err)
 	return err != nil || isOnPort(config.WantedValues())
 }
 
 // peek returns the guest's configuration without caching it. Otherwise the plan that an apply repeats would reject
 // what has changed since the first one, which the apply itself explains better.
-func (c *Change) peek(ctx context.Context) (*guestconfig.Config, error) {
-	if config, isCached := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID()); isCached {
+func (all *origins) peek(ctx context.Context) (*guestconfig.Config, error) {
+	if config, isCached := all.c.Client.View.CachedConfig(all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID()); isCached {
 		return config, nil
 	}
-	return c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+	return all.c.Client.Pending(ctx, all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID())
 }

@@ -15,7 +15,12 @@ import (
 // values or, for a new guest, its inherited ones.
 func (c *Change) EachChange(visit settings.Visitor) {
 	if isFilled := c.changes != nil; !isFilled || c.changed == nil {
-		c.changed = c.findChanged()
+		c.changed = []changedSetting{}
+		c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+			if IsChanged(s, planned, prior) {
+				c.changed = append(c.changed, changedSetting{s, at, planned, prior})
+			}
+		})
 	}
 	for _, each := range c.changed {
 		visit(each.setting, each.at, each.planned, each.prior)
@@ -27,16 +32,6 @@ type changedSetting struct {
 	setting        *settings.Setting
 	at             path.Path
 	planned, prior attr.Value
-}
-
-func (c *Change) findChanged() []changedSetting {
-	changed := []changedSetting{}
-	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
-		if IsChanged(s, planned, prior) {
-			changed = append(changed, changedSetting{s, at, planned, prior})
-		}
-	})
-	return changed
 }
 
 // IsChanged reports whether a setting is known to change.

@@ -12,21 +12,28 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// steps returns what the apply does to a guest that starts as given.
-func (c *Change) steps(start predict.Guest) predict.Steps {
+// course is the way of one guest through the apply.
+type course struct {
+	*Change
+	// start is the guest before the first step.
+	start predict.Guest
+}
+
+// steps returns what the apply does to the guest.
+func (c course) steps() predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
-		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(start), MayAttachDetached: c.attachesUnknownVolume(),
-		Write: func(values *predict.Values) { c.WriteSettings(values, start.Running()) },
+		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(), MayAttachDetached: c.attachesUnknownVolume(),
+		Write: func(values *predict.Values) { c.WriteSettings(values, c.start.Running()) },
 		Stale: c.PendingCloudInit.Stale, StandardBridges: c.Decided.StandardBridges,
 	}
 	if c.Creates() {
-		steps.Copy = c.predictor.Copy(c)
+		steps.Copy = c.predictor.Copy(c.Change)
 	} else {
 		steps.Leftovers = guests.DeletableLeftovers(c.Known)
 	}
 	if c.isAsCopied() {
-		steps.Drops = c.Kind.Dropped(c.Config, start.Current.Texts())
+		steps.Drops = c.Kind.Dropped(c.Config, c.start.Current.Texts())
 	}
 	for _, r := range c.Removals() {
 		if r.Destroys && !c.IsAlsoElsewhere(r.Slot) {
@@ -34,7 +41,7 @@ func (c *Change) steps(start predict.Guest) predict.Steps {
 		}
 	}
 	c.addPowerSteps(&steps)
-	c.predictor.AddSteps(c, start, &steps)
+	c.predictor.AddSteps(c.Change, c.start, &steps)
 	return steps
 }
 
@@ -63,7 +70,7 @@ func (c *Change) WriteSettings(values *predict.Values, running map[string]string
 }
 
 // volumeSteps returns where the configured volumes go, and what they grow to.
-func (c *Change) volumeSteps(start predict.Guest) map[string]predict.Volume {
+func (c course) volumeSteps() map[string]predict.Volume {
 	volumes := map[string]predict.Volume{}
 	for _, g := range c.Kind.Table.Groups {
 		if g.Volume == nil && g.Device != guests.RootSlot {
@@ -95,7 +102,7 @@ func (c *Change) volumeSteps(start predict.Guest) map[string]predict.Volume {
 		}
 	}
 	if c.Kind.IsTemplate(c.Plan) && (c.Unfinished() || c.State.Exists() && !c.Kind.IsTemplate(c.State)) {
-		for slot := range start.Wanted.All() { // It becomes a template, whose volumes have other names.
+		for slot := range c.start.Wanted.All() { // It becomes a template, whose volumes have other names.
 			if volume := volumes[slot]; guestconfig.IsDrive(slot) {
 				volume.Renamed = true
 				volumes[slot] = volume
@@ -106,7 +113,7 @@ func (c *Change) volumeSteps(start predict.Guest) map[string]predict.Volume {
 }
 
 // attachesUnknownVolume reports whether a slot gets an existing volume whose ID is unknown, and may be the guest's own.
-func (c *Change) attachesUnknownVolume() bool {
+func (c course) attachesUnknownVolume() bool {
 	for slot, disk := range c.Elements("disks") {
 		if settings.IsUnknown(disk["attach"]) && c.Device(slot) == "" {
 			return true
@@ -121,7 +128,7 @@ func (c *Change) attachesUnknownVolume() bool {
 }
 
 // addPowerSteps adds when the guest is stopped, started and rebooted.
-func (c *Change) addPowerSteps(steps *predict.Steps) {
+func (c course) addPowerSteps(steps *predict.Steps) {
 	plan, state := c.Plan, c.State
 	if c.Kind.IsTemplate(plan) {
 		return

@@ -82,13 +82,13 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || isUnconfiguredClone || d.Kind.IsTemplate(d.State) {
 		return
 	}
-	bySource := map[string][]StoredVolume{}
+	routes, bySource := storageRoutes{d.Change}, map[string][]StoredVolume{}
 	for _, volume := range d.StoredVolumes() {
 		bySource[volume.Storage()] = append(bySource[volume.Storage()], volume)
 	}
 	d.Decided.StorageMap = proxmox.StorageMap{}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
-		target, obstacle := d.chooseTarget(ctx, bySource[source])
+		target, obstacle := routes.chooseTarget(ctx, bySource[source])
 		if target != "" {
 			d.Decided.StorageMap[source] = target
 		} else if obstacle != "" {
@@ -96,33 +96,36 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 		}
 	}
 	if d.StorageRefusal == "" {
-		d.avoidShortage(ctx, bySource)
+		d.Decided.StorageMap = routes.mapWithRoom(ctx, bySource)
 	}
 }
 
+// storageRoutes finds the storages to which a migration can take the guest's volumes.
+type storageRoutes struct{ *Change }
+
 // candidatesFor returns the storages to which the volumes of one storage are configured to move. The VM's own counts only
 // if there are none.
-func (c *Change) candidatesFor(volumes []StoredVolume) (candidates []string) {
+func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []string) {
 	for _, v := range volumes {
 		if v.Leaves() && !slices.Contains(candidates, v.Wanted) {
 			candidates = append(candidates, v.Wanted)
 		}
 	}
 	if len(candidates) == 0 {
-		return []string{storageName(c.Config.Values["storage"])}
+		return []string{storageName(r.Config.Values["storage"])}
 	}
 	return candidates
 }
 
 // chooseTarget returns the first candidate that Proxmox VE can copy all volumes of one storage to. Without a target,
 // obstacle is set if the migration needs one.
-func (c *Change) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
-	for _, candidate := range c.candidatesFor(volumes) {
-		t, exists := c.transferOf(ctx, volumes, candidate)
-		if !exists || !t.isNeeded && !t.isShortcut(ctx, c) {
+func (r storageRoutes) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
+	for _, candidate := range r.candidatesFor(volumes) {
+		t, exists := r.transferOf(ctx, volumes, candidate)
+		if !exists || !t.isNeeded && !t.isShortcut(ctx, r.Change) {
 			continue
 		}
-		found := t.obstacle(ctx, c)
+		found := t.obstacle(ctx, r.Change)
 		if found == "" {
 			return candidate, ""
 		}
@@ -154,24 +157,24 @@ type transfer struct {
 }
 
 // possibleTargets returns the nodes that the guest may migrate to.
-func (c *Change) possibleTargets() []string {
-	if node := c.Plan.Node(); node != "" {
+func (r storageRoutes) possibleTargets() []string {
+	if node := r.Plan.Node(); node != "" {
 		return []string{node}
 	}
-	return c.Targets
+	return r.Targets
 }
 
 // transferOf returns the transfer to a storage, if that is another one. The checks report what cannot be read.
-func (c *Change) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
+func (r storageRoutes) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
 	source := volumes[0].Storage()
 	if target == "" || target == source {
 		return t, false
 	}
-	for _, node := range c.possibleTargets() {
-		storages, err := c.Client.View.Storages(ctx, node)
+	for _, node := range r.possibleTargets() {
+		storages, err := r.Client.View.Storages(ctx, node)
 		from, isListed := storages.Lookup(source)
 		if err == nil && isListed {
-			t = transfer{volumes, from, storages.Named(target), t.isNeeded || !storages.Usable(source).Allows(c.Kind.Content)}
+			t = transfer{volumes, from, storages.Named(target), t.isNeeded || !storages.Usable(source).Allows(r.Kind.Content)}
 			t.to.Storage, exists = target, true
 		}
 	}

@@ -21,8 +21,8 @@ import (
 // Arrivals returns where the planned migration puts the volumes that it copies, or nil if all stay on their storages.
 // After an error, some sizes are 0.
 func (c *Change) Arrivals(ctx context.Context) ([]proxmox.Arrival, error) {
-	cargo, err := c.cargo(ctx)
-	return c.arrivalsWith(ctx, cargo, c.Decided.StorageMap, c.Plan.Node()), err
+	cargo, err := storageRoutes{c}.cargo(ctx)
+	return storageRoutes{c}.arrivalsWith(ctx, cargo, c.Decided.StorageMap, c.Plan.Node()), err
 }
 
 // sizedVolume is a volume that a migration copies.
@@ -32,31 +32,31 @@ type sizedVolume struct {
 }
 
 // cargo returns the volumes that the migration copies, if any of them changes its storage.
-func (c *Change) cargo(ctx context.Context) (cargo []sizedVolume, failure error) {
-	volumes := c.StoredVolumes()
-	for _, slot := range slices.Sorted(maps.Keys(c.Held)) {
-		volumes = append(volumes, StoredVolume{codec.Disk{Volume: c.Held[slot]}, slot, storageIn(c.Kind.DeviceIn(c.Config, slot), "storage")})
+func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure error) {
+	volumes := r.StoredVolumes()
+	for _, slot := range slices.Sorted(maps.Keys(r.Held)) {
+		volumes = append(volumes, StoredVolume{codec.Disk{Volume: r.Held[slot]}, slot, storageIn(r.Kind.DeviceIn(r.Config, slot), "storage")})
 	}
-	changesStorage := len(c.Decided.StorageMap) > 0 || slices.ContainsFunc(volumes, StoredVolume.Leaves)
-	if !changesStorage || c.Kind.IsTemplate(c.State) {
+	changesStorage := len(r.Decided.StorageMap) > 0 || slices.ContainsFunc(volumes, StoredVolume.Leaves)
+	if !changesStorage || r.Kind.IsTemplate(r.State) {
 		return nil, nil
 	}
-	storages, err := c.Client.View.Storages(ctx, c.State.Node())
+	storages, err := r.Client.View.Storages(ctx, r.State.Node())
 	if err != nil {
 		return nil, err
 	}
 	for _, v := range volumes {
-		isRebuiltFirst := c.Recreates() && !slices.Contains(settings.ItemsOf(c.Plan.Reinstall()["keep"]), v.Slot)
-		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(guests.LeftoversIn(c.Known), v.Volume) {
+		isRebuiltFirst := r.Recreates() && !slices.Contains(settings.ItemsOf(r.Plan.Reinstall()["keep"]), v.Slot)
+		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(guests.LeftoversIn(r.Known), v.Volume) {
 			continue
 		}
-		size := guestconfig.SizeIn(c.Device(v.Slot))
+		size := guestconfig.SizeIn(r.Device(v.Slot))
 		if size == 0 { // The state has none for an unused or held volume.
-			node := c.State.Node()
-			if c.FetchedHolder != nil && c.Held[v.Slot] != "" {
-				node = c.FetchedHolder.Node
+			node := r.State.Node()
+			if r.FetchedHolder != nil && r.Held[v.Slot] != "" {
+				node = r.FetchedHolder.Node
 			}
-			listed, _, err := c.Client.Storage.Volume(ctx, node, v.Volume)
+			listed, _, err := r.Client.Storage.Volume(ctx, node, v.Volume)
 			size, failure = codec.Size(cmp.Or(listed.Size, listed.ApproximateSize, listed.Used)), errors.Join(failure, err)
 		}
 		cargo = append(cargo, sizedVolume{v, size})
@@ -65,15 +65,15 @@ func (c *Change) cargo(ctx context.Context) (cargo []sizedVolume, failure error)
 }
 
 // arrivalsWith returns where a migration with a map of storages puts the volumes on a node.
-func (c *Change) arrivalsWith(ctx context.Context, cargo []sizedVolume, mapped proxmox.StorageMap, node string) []proxmox.Arrival {
-	own, ofClone := storageName(c.Config.Values["storage"]), ""
-	if c.Unfinished() && c.Kind.Kind == guestconfig.KindVM { // The migration takes a clone to its storage.
-		ofClone = cmp.Or(own, c.Defaults.Storage)
+func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, mapped proxmox.StorageMap, node string) []proxmox.Arrival {
+	own, ofClone := storageName(r.Config.Values["storage"]), ""
+	if r.Unfinished() && r.Kind.Kind == guestconfig.KindVM { // The migration takes a clone to its storage.
+		ofClone = cmp.Or(own, r.Defaults.Storage)
 	}
 	var arrivals []proxmox.Arrival
 	for _, v := range cargo {
 		storage := cmp.Or(mapped[v.Storage()], ofClone, v.Storage())
-		if storage == v.Storage() && c.hasReplicaOn(ctx, node, storage) {
+		if storage == v.Storage() && r.hasReplicaOn(ctx, node, storage) {
 			continue
 		}
 		wanted := []string{v.Wanted}
@@ -87,36 +87,36 @@ func (c *Change) arrivalsWith(ctx context.Context, cargo []sizedVolume, mapped p
 }
 
 // hasReplicaOn reports whether a node has the guest's volumes on a storage already.
-func (c *Change) hasReplicaOn(ctx context.Context, node, storage string) bool {
-	if storages, _ := c.Client.View.Storages(ctx, node); !storages.Named(storage).Features().Replicates {
+func (r storageRoutes) hasReplicaOn(ctx context.Context, node, storage string) bool {
+	if storages, _ := r.Client.View.Storages(ctx, node); !storages.Named(storage).Features().Replicates {
 		return false
 	}
-	jobs, _ := c.Client.View.ReplicationJobs(ctx) // Without them, the volumes need room.
-	return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == c.State.VMID() && job.Target == node })
+	jobs, _ := r.Client.View.ReplicationJobs(ctx) // Without them, the volumes need room.
+	return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == r.State.VMID() && job.Target == node })
 }
 
-// avoidShortage plans another map of storages if the preferred one lacks room. If all do, the check of the migration rejects it.
-func (d *Draft) avoidShortage(ctx context.Context, bySource map[string][]StoredVolume) {
-	cargo, _ := d.cargo(ctx) // The check reports what cannot be read.
+// mapWithRoom returns the decided map of storages, or another one if that lacks room. If all do, the check of the migration rejects it.
+func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]StoredVolume) proxmox.StorageMap {
+	cargo, _ := r.cargo(ctx) // The check reports what cannot be read.
 	// The map decides where a volume without a configured storage stays. The repeated plan has to agree on that, and
 	// may find less free space. So only the storages' capacities count then.
-	decidesResult := slices.ContainsFunc(cargo, func(v sizedVolume) bool { return v.Wanted == "" && d.Decided.StorageMap[v.Storage()] != "" })
+	decidesResult := slices.ContainsFunc(cargo, func(v sizedVolume) bool { return v.Wanted == "" && r.Decided.StorageMap[v.Storage()] != "" })
 	hasRoom := func(mapped proxmox.StorageMap) bool {
-		return !slices.ContainsFunc(d.possibleTargets(), func(node string) bool {
-			storages, _ := d.Client.View.Storages(ctx, node)
+		return !slices.ContainsFunc(r.possibleTargets(), func(node string) bool {
+			storages, _ := r.Client.View.Storages(ctx, node)
 			if decidesResult {
 				storages = emptied(storages)
 			}
-			return storages.Shortage(node, d.arrivalsWith(ctx, cargo, mapped, node)) != ""
+			return storages.Shortage(node, r.arrivalsWith(ctx, cargo, mapped, node)) != ""
 		})
 	}
-	if len(cargo) == 0 || hasRoom(d.Decided.StorageMap) {
-		return
+	if len(cargo) == 0 || hasRoom(r.Decided.StorageMap) {
+		return r.Decided.StorageMap
 	}
-	choices := []proxmox.StorageMap{d.Decided.StorageMap}
+	choices := []proxmox.StorageMap{r.Decided.StorageMap}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
 		earlier := choices
-		for _, target := range d.possibleStorages(ctx, bySource[source]) {
+		for _, target := range r.possibleStorages(ctx, bySource[source]) {
 			for _, choice := range earlier {
 				choice = maps.Clone(choice)
 				choice[source] = target
@@ -124,16 +124,14 @@ func (d *Draft) avoidShortage(ctx context.Context, bySource map[string][]StoredV
 			}
 		}
 	}
-	if i := slices.IndexFunc(choices, hasRoom); i >= 0 {
-		d.Decided.StorageMap = choices[i]
-	}
+	return choices[max(slices.IndexFunc(choices, hasRoom), 0)]
 }
 
 // possibleStorages returns the configured storages to which the migration can take all volumes of one storage.
-func (c *Change) possibleStorages(ctx context.Context, volumes []StoredVolume) []string {
-	return slices.DeleteFunc(c.candidatesFor(volumes), func(candidate string) bool {
-		t, exists := c.transferOf(ctx, volumes, candidate)
-		return !exists || !t.isNeeded && !t.keepsResult(ctx, c) || t.obstacle(ctx, c) != ""
+func (r storageRoutes) possibleStorages(ctx context.Context, volumes []StoredVolume) []string {
+	return slices.DeleteFunc(r.candidatesFor(volumes), func(candidate string) bool {
+		t, exists := r.transferOf(ctx, volumes, candidate)
+		return !exists || !t.isNeeded && !t.keepsResult(ctx, r.Change) || t.obstacle(ctx, r.Change) != ""
 	})
 }
 

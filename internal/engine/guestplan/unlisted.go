@@ -3,7 +3,6 @@ package guestplan
 import (
 	"context"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -75,13 +74,6 @@ func (d *Draft) forgetImported() {
 			d.forgets = true
 		}
 	}
-}
-
-// listedState returns the state without the imported slots that the plan drops.
-func (c *Change) listedState() settings.Document {
-	listed := c.Kind.ConfiguredPaths(c.Plan)
-	maps.Copy(listed, c.Applied)
-	return c.Kind.Table.WithoutUnlisted(listed, c.State)
 }
 
 // reportForgotten warns about values that the plan shows as removed, but that only leave the state.

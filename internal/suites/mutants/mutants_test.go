@@ -256,7 +256,7 @@ var mutants = []mutant{
 		{"engine/guestplan/consequences.go", "if after.GoesDown == predict.Yes", "OLD || s.Holds != predict.No && PLANTED"},
 	}},
 	{name: "hotplugged-change-announces-a-restart", edits: []edit{
-		{"engine/guestplan/consequences.go", "switch cause := c.describeCauseOfReboot(); {", "if s.Holds == predict.No && c.mayReboot() && PLANTED { s.Holds = predict.Yes }\nOLD"},
+		{"engine/guestplan/consequences.go", "switch cause := a.describeCauseOfReboot(); {", "if s.Holds == predict.No && a.mayReboot() && PLANTED { s.Holds = predict.Yes }\nOLD"},
 	}},
 	{name: "container-is-announced-to-migrate-live", edits: []edit{
 		{"predict/predict.go", "!c.stops && r.Kind == guestconfig.KindVM", "!c.stops && (r.Kind == guestconfig.KindVM || PLANTED)"},
