@@ -72,7 +72,7 @@ type Change struct {
 	StorageRefusal string
 	// Targets are the nodes among which the apply chooses the one that the guest migrates to, or nil.
 	Targets []string
-	// Decided is the decision so far. [Draft.Record] completes it.
+	// Decided is the decision so far. [Draft.record] completes it.
 	Decided guests.Decision
 
 	// Node is the node that the plan is checked on, or "" while that is unknown.
@@ -142,6 +142,14 @@ func (c *Change) Device(slot string) string { return settings.TextOf(c.State.Dev
 
 // IsGone reports whether the guest no longer exists, but has left something to clean up.
 func (c *Change) IsGone() bool { return c.State.Status() == guests.StatusGone }
+
+// IsLost reports whether the last refresh found that the guest in the state no longer exists.
+func (c *Change) IsLost() bool {
+	return c.State.Exists() && (c.ownership == proxmox.Gone.String() || c.ownership == proxmox.Unmanaged.String())
+}
+
+// IsTaken reports whether the last refresh found another guest under the state's VMID.
+func (c *Change) IsTaken() bool { return c.ownership == proxmox.Unmanaged.String() }
 
 // Creates reports whether the plan creates a guest. A replacement is planned twice: first against
 // the old guest, then without one.

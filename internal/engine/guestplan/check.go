@@ -102,18 +102,24 @@ func (f *Findings) run(ctx context.Context, c *Change, checks []Check) {
 	}
 }
 
+// checker runs a kind's checks on copies of a filled plan.
+type checker struct {
+	*Draft
+	planner Planner
+}
+
 // check runs a kind's checks, and is the one place where their findings become diagnostics and decisions.
-func (d *Draft) check(ctx context.Context, planner Planner) {
-	c, checks := d.copied(), planner.Checks()
+func (k checker) check(ctx context.Context) {
+	c, checks := k.copied(), k.planner.Checks()
 	c.Node = c.checkedNode()
-	f := &Findings{hasFailed: d.Diags.HasError()}
+	f := &Findings{hasFailed: k.Diags.HasError()}
 	f.run(ctx, c, checks.Always)
 	if c.needsCheck() {
 		f.run(ctx, c, checks.Settings)
 		if !f.isHalted && c.canCheckCluster(ctx, f) {
-			d.checkNodes(ctx, f, func(c *Change, f *Findings) {
+			k.checkNodes(ctx, f, func(c *Change, f *Findings) {
 				c.readBackup(ctx)
-				c.Scope, c.Storages = planner.Needs(c)
+				c.Scope, c.Storages = k.planner.Needs(c)
 				if f.run(ctx, c, checks.Cluster); c.Node != "" {
 					f.run(ctx, c, checks.Node)
 				}
@@ -128,15 +134,17 @@ func (d *Draft) check(ctx context.Context, planner Planner) {
 		clustercheck.RejectMissing(f.Diagnostics)
 	}
 	if c.Targets != nil {
-		c.Targets = d.Decided.Nodes
+		c.Targets = k.Decided.Nodes
 	}
-	d.announceConsequences(ctx, c, f)
-	d.Diags.Append(f.Diagnostics...)
+	if k.announceConsequences(ctx, c, f) {
+		k.Decided.WarnsOfPending = true
+	}
+	k.Diags.Append(f.Diagnostics...)
 	if len(f.unchecked) > 0 && !f.HasError() {
-		d.Diags.AddWarning("Some checks of a guest's plan could not be made",
-			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", d.who(), losses.Bullets(f.unchecked)))
+		k.Diags.AddWarning("Some checks of a guest's plan could not be made",
+			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", k.who(), losses.Bullets(f.unchecked)))
 	}
-	d.Decided.Namesake, d.Decided.DeletedTags, d.backup = f.Namesake, f.DeletedTags, f.Backup
+	k.Decided.Namesake, k.Decided.DeletedTags, k.backup = f.Namesake, f.DeletedTags, f.Backup
 }
 
 // who names the guest for messages, whether or not it exists.

@@ -31,7 +31,7 @@ func checked(t *testing.T, checks ...Check) *Draft {
 	plan := settings.Document{Values: map[string]attr.Value{"node": types.StringValue("pve1"), "name": types.StringValue("web")}}
 	d := &Draft{Diags: &diag.Diagnostics{}, Change: &Change{Kind: &guests.Kind{Kind: guestconfig.KindVM, NameAttribute: "name"}, Plan: plan, Config: plan.Clone()}}
 	d.Decided.Touches = []string{"net0"}
-	d.check(t.Context(), listed{checks: Checks{Always: checks}})
+	checker{d, listed{checks: Checks{Always: checks}}}.check(t.Context())
 	return d
 }
 

@@ -18,10 +18,10 @@ import (
 
 // announceConsequences warns of what an update does to its guest. The prediction decides which statements hold, and
 // the kinds and the checks only supply their details.
-func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings) {
+func (k checker) announceConsequences(ctx context.Context, c *Change, f *Findings) (warnsOfPending bool) {
 	isSettled := !c.Changes() && len(c.State.RebootRequired()) == 0
 	if !c.UpdatesInPlace() || c.Kind.OnlyTemplates || isSettled || f.HasError() {
-		return
+		return false
 	}
 	statements := announcement{c, f}.statements(ctx)
 	isOpen := slices.ContainsFunc(statements, func(s consequences.Statement) bool { return s.Holds == predict.Maybe })
@@ -30,9 +30,10 @@ func (d *Draft) announceConsequences(ctx context.Context, c *Change, f *Findings
 		statements = announcement{read, f}.statements(ctx)
 	}
 	for _, s := range statements {
-		s.Warn(d.Diags, c.Kind.Kind, c.who())
-		d.Decided.WarnsOfPending = d.Decided.WarnsOfPending || s.Of == consequences.Pending && s.Holds != predict.No
+		s.Warn(k.Diags, c.Kind.Kind, c.who())
+		warnsOfPending = warnsOfPending || s.Of == consequences.Pending && s.Holds != predict.No
 	}
+	return warnsOfPending
 }
 
 // announcement words what an update does to its guest.

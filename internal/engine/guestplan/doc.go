@@ -1,6 +1,12 @@
 // Package guestplan plans a VM, container or template, and records the decision for its apply. It changes
 // nothing in Proxmox VE. [Plan] has the steps in their order.
 //
+// # Parts
+//
+// [Change] answers questions about the plan, and [Draft] fills it. A job with several steps is a type that embeds one of
+// them, such as [announcement], [course], [reverter] or [checker]. The questions stay on Change, although they are many:
+// they own no fields, and a check asks about several subjects at once, so groups would only lengthen each call.
+//
 // # The prediction
 //
 // steps.go derives the steps of the apply from the plan, with the writer that the apply uses. Each kind

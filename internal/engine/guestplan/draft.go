@@ -77,7 +77,8 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	}
 	d.keepNullEntries()
 	d.forgetImported()
-	d.recordListedVolumes()
+	// A volume that exists already needs an update that records it.
+	d.forgets = d.forgets || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
 	d.forgetVanishedVolumes()
 	if d.Creates() {
 		d.Predecessor = guests.PlannedPredecessor.Get(ctx, req.Private, d.Diags)
@@ -97,10 +98,19 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
 	d.PlanLocation(ctx)
-	d.planPower()
+	if config := d.Config.Values["power"]; !settings.IsNull(config) {
+		d.Plan.Values["power"] = config
+	} else if d.Creates() {
+		d.Plan.Values["power"] = types.StringNull()
+	}
 	d.planTable(d.Imported)
 	d.planGroups()
-	d.planMarker()
+	if d.writesMarker() {
+		d.Plan.Values["marked"] = types.BoolValue(true)
+		if d.Adopting != "" {
+			d.Plan.Values["uid"] = types.StringValue(d.Adopting)
+		}
+	}
 	if d.mayBeOnlyImported() {
 		d.mayKeep = path.Paths{path.Empty()}
 	}
@@ -109,7 +119,9 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 // PlanSettings plans the settings of the table.
 func (d *Draft) PlanSettings() {
 	d.planTable(false)
-	d.planKeptRemovals()
+	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() { // An update has to record such a removal.
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
 	d.checkHAPower()
 }
 
@@ -143,16 +155,6 @@ func (d *Draft) LoadActual(ctx context.Context) {
 func (c *Change) writesMarker() bool {
 	lost := c.State.Exists() && !settings.IsNull(c.State.Values["marked"]) && !settings.IsTrue(c.State.Values["marked"])
 	return lost && (c.Adopting != "" || settings.IsTrue(c.Config.Values["restore_marker"]))
-}
-
-func (d *Draft) planMarker() {
-	if !d.writesMarker() {
-		return
-	}
-	d.Plan.Values["marked"] = types.BoolValue(true)
-	if d.Adopting != "" {
-		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
-	}
 }
 
 // OnlyImported reports whether an imported guest matches its configuration, apart from what PVE
@@ -220,18 +222,11 @@ func (d *Draft) planTable(keepLocal bool) {
 		d.table = table
 	}
 	d.Plan.Put(table)
-	d.planServices(p, config, state)
+	if guests.HasServices(d.Plan) {
+		d.Plan.Put(p.Object(guestschema.Services, path.Empty(), config, state))
+	}
 	if d.sameTags {
 		d.Plan.Values[guests.TagsName] = d.State.Values[guests.TagsName]
-	}
-}
-
-func (d *Draft) planPower() {
-	switch config := d.Config.Values["power"]; {
-	case !settings.IsNull(config):
-		d.Plan.Values["power"] = config
-	case d.Creates():
-		d.Plan.Values["power"] = types.StringNull()
 	}
 }
 

@@ -55,7 +55,12 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
 	d.recordNewTemplate(ctx)
 	d.withholdFormerTemplate(ctx)
-	resp.RequiresReplace = append(resp.RequiresReplace, d.planReplacement()...)
+	replaces := d.Replaces
+	if d.IsGone() { // It has left something behind, which the destroy of a replacement cleans up.
+		d.Plan.SetUnknown("status")
+		replaces = path.Paths{settings.At("status")}
+	}
+	resp.RequiresReplace = append(resp.RequiresReplace, replaces...)
 	if d.needsCheck() {
 		planner.Resolve(ctx)
 		d.planMissingVolumes(ctx, planner)
@@ -75,25 +80,15 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	if d.isBlockedByLostMarker() {
 		d.rejectLostMarker()
 	}
-	d.checkWhereItIs(ctx, planner)
-	d.warnOfLoss(ctx, resp.Private)
+	checker{d, planner}.checkWhereItIs(ctx)
+	d.announceLoss(ctx, resp.Private)
 
 	planner.Report()
 	d.planInherited()
-	d.Record(ctx, resp)
+	d.record(ctx, resp)
 	d.recordBackup(ctx, resp.Private)
 	d.allowPrior(ctx, req, resp)
 	d.explainDeparture(ctx)
-}
-
-// planReplacement returns the attributes that force replacement. A guest that is gone but left
-// something behind is replaced, so that the destroy cleans that up.
-func (d *Draft) planReplacement() path.Paths {
-	if d.IsGone() {
-		d.Plan.SetUnknown("status")
-		return path.Paths{settings.At("status")}
-	}
-	return d.Replaces
 }
 
 // needsCheck reports whether the plan has changes to check. The successor of a guest that is gone,

@@ -113,15 +113,15 @@ func (all *origins) withoutDropped(source map[string]string) map[string]string {
 }
 
 // rejectBlocked fails a plan that would have to guess what a deleted line returns to.
-func (d *Draft) rejectBlocked(all *origins) {
-	if len(all.blocked) == 0 {
+func (p reverter) rejectBlocked() {
+	if len(p.origins.blocked) == 0 {
 		return
 	}
 	var lines []string
-	for _, line := range all.blocked {
+	for _, line := range p.origins.blocked {
 		lines = append(lines, line.String())
 	}
-	d.Diags.AddError(fmt.Sprintf("Cannot revert removed settings of %s: its %s cannot be read", d.Kind.Describe(d.State), all.lookedUp.Source),
+	p.Diags.AddError(fmt.Sprintf("Cannot revert removed settings of %s: its %s cannot be read", p.Kind.Describe(p.State), p.origins.lookedUp.Source),
 		fmt.Sprintf("Keep these lines until the source can be read, or set each to the value that you want:\n%s\n\n"+
-			"The state has no record of what they have replaced, so the plan has to read that from the source.\n\n%v", losses.Bullets(lines), all.lookedUp.err))
+			"The state has no record of what they have replaced, so the plan has to read that from the source.\n\n%v", losses.Bullets(lines), p.origins.lookedUp.err))
 }

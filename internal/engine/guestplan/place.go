@@ -18,61 +18,67 @@ import (
 
 // PlanLocation plans the guest's node and pool, which change in place, and its VMID.
 func (d *Draft) PlanLocation(ctx context.Context) {
-	d.planNode(ctx)
-	d.planPool()
+	nodePlan{d}.plan(ctx)
+	// Without a configured pool, a guest stays where it is. A template's pool is not computed, so the CLI accepts no prior value for it.
+	if config := d.Config.Values["pool"]; d.Creates() || d.Kind.OnlyTemplates || !settings.IsNull(config) {
+		d.Plan.Values["pool"] = config
+	}
 	d.planVMID()
 }
 
-// planNode plans the guest's node. A guest that has moved to another allowed node stays there; from
+// nodePlan plans the node on which a guest is created, or to which it migrates.
+type nodePlan struct{ *Draft }
+
+// plan plans the guest's node. A guest that has moved to another allowed node stays there; from
 // any other node it is migrated back.
-func (d *Draft) planNode(ctx context.Context) {
-	config, state := d.Config.Values["node"], d.State.Values["node"]
-	if !d.Kind.OnlyTemplates {
-		d.Plan.Values["allowed_nodes"], d.Plan.Values[guestschema.PlacementName] = d.Config.Values["allowed_nodes"], d.Config.Values[guestschema.PlacementName]
+func (n nodePlan) plan(ctx context.Context) {
+	config, state := n.Config.Values["node"], n.State.Values["node"]
+	if !n.Kind.OnlyTemplates {
+		n.Plan.Values["allowed_nodes"], n.Plan.Values[guestschema.PlacementName] = n.Config.Values["allowed_nodes"], n.Config.Values[guestschema.PlacementName]
 	}
-	allowed := d.Config.AllowedNodes()
-	if settings.IsKnown(config) && !d.HasUnknownAllowedNodes() && !d.AllowsNode(settings.TextOf(config)) {
-		d.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", d.Kind))
+	allowed := n.Config.AllowedNodes()
+	if settings.IsKnown(config) && !n.HasUnknownAllowedNodes() && !n.AllowsNode(settings.TextOf(config)) {
+		n.Diags.AddAttributeError(settings.At("node"), "node is not one of allowed_nodes", fmt.Sprintf("node selects where the %s is created. Add that node to allowed_nodes.", n.Kind))
 	}
 	switch {
-	case d.Creates():
-		d.planNodeOfNew(ctx)
+	case n.Creates():
+		n.planNew(ctx)
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
-	case d.HasUnknownAllowedNodes(), config.IsUnknown():
+	case n.HasUnknownAllowedNodes(), config.IsUnknown():
 		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
-		d.Plan.SetUnknown("node")
+		n.Plan.SetUnknown("node")
 	case settings.IsNull(config) && len(allowed) == 0:
 	default:
-		d.planMigration()
+		n.planMigration()
 	}
 }
 
-// planNodeOfNew plans the configured node of a new guest or the provider's default, and otherwise
+// planNew plans the configured node of a new guest or the provider's default, and otherwise
 // leaves it unknown.
-func (d *Draft) planNodeOfNew(ctx context.Context) {
-	if d.Client != nil && len(d.Config.AllowedNodes()) > 1 {
-		inventory, _ := d.Client.View.Inventory(ctx) // The checks report any error.
-		d.offline = inventory.OfflineNodes
+func (n nodePlan) planNew(ctx context.Context) {
+	if n.Client != nil && len(n.Config.AllowedNodes()) > 1 {
+		inventory, _ := n.Client.View.Inventory(ctx) // The checks report any error.
+		n.offline = inventory.OfflineNodes
 	}
-	isChosenAtApply := guests.Spreads(d.Config) || d.HasUnknownAllowedNodes()
-	switch config := d.Config.Values["node"]; {
+	isChosenAtApply := guests.Spreads(n.Config) || n.HasUnknownAllowedNodes()
+	switch config := n.Config.Values["node"]; {
 	case !settings.IsNull(config):
-		d.Plan.Values["node"] = config
-	case !isChosenAtApply && d.Defaults.Node != "" && d.AllowsNode(d.Defaults.Node):
-		d.preferNode(d.Defaults.Node)
+		n.Plan.Values["node"] = config
+	case !isChosenAtApply && n.Defaults.Node != "" && n.AllowsNode(n.Defaults.Node):
+		n.prefer(n.Defaults.Node)
 	default:
-		d.Plan.SetUnknown("node")
+		n.Plan.SetUnknown("node")
 	}
 }
 
-// preferNode plans the node of a new guest that configures none. If that node is offline, the apply chooses among the
+// prefer plans the node of a new guest that configures none. If that node is offline, the apply chooses among the
 // allowed ones: a node that the plan named would not hold if the preferred one were back by then.
-func (d *Draft) preferNode(node string) {
-	if d.isDisplaced = len(d.Config.AllowedNodes()) > 1 && slices.Contains(d.offline, node); d.isDisplaced {
-		d.Plan.SetUnknown("node")
+func (n nodePlan) prefer(node string) {
+	if n.isDisplaced = len(n.Config.AllowedNodes()) > 1 && slices.Contains(n.offline, node); n.isDisplaced {
+		n.Plan.SetUnknown("node")
 		return
 	}
-	d.Plan.SetNode(node)
+	n.Plan.SetNode(node)
 }
 
 // isPlacedByApply reports whether the apply chooses the node of a new guest.
@@ -98,26 +104,26 @@ func (c *Change) NeedsNode() bool {
 // planMigration plans the node that the guest migrates to. While that node is offline, as after an
 // HA failover, the guest stays where it is: an error here would block every other change, including
 // a destroy.
-func (d *Draft) planMigration() {
-	targets := d.Config.AllowedNodes() // The best one is first.
-	if node := d.Config.Node(); node != "" {
-		targets = []string{node}
-	}
-	if current := d.State.Node(); d.Config.Node() == current || slices.Contains(d.Config.AllowedNodes(), current) {
+func (n nodePlan) planMigration() {
+	node, targets := n.Config.Node(), n.Config.AllowedNodes() // The best target is first.
+	if node == n.State.Node() {
 		return
 	}
-	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(d.offline, node) })
+	if node != "" {
+		targets = []string{node}
+	}
+	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(n.offline, node) })
 	switch {
-	case len(online) > 0 && len(targets) > 1 && guests.Spreads(d.Config) && !d.Unfinished():
+	case len(online) > 0 && len(targets) > 1 && guests.Spreads(n.Config) && !n.Unfinished():
 		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
-		d.Targets = online
-		d.Plan.SetUnknown("node")
+		n.Targets = online
+		n.Plan.SetUnknown("node")
 	case len(online) > 0:
-		d.Plan.SetNode(online[0])
+		n.Plan.SetNode(online[0])
 	case len(targets) > 0:
-		d.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
+		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
 			fmt.Sprintf("%s stays on %s until %s is online again and out of maintenance mode, and a plan refreshes the guest. If it works on its current node and should stay there, %s.",
-				d.Kind.Describe(d.State), d.State.Node(), strings.Join(targets, " or "), d.HowToStay()))
+				n.Kind.Describe(n.State), n.State.Node(), strings.Join(targets, " or "), n.HowToStay()))
 	}
 }
 
@@ -125,20 +131,12 @@ func (d *Draft) planMigration() {
 // source to take one from. It waits for the provider's configuration, whose default comes first.
 func (d *Draft) PlanAllowedNode() {
 	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.NeedsNode() {
-		d.preferNode(slices.Min(allowed))
+		nodePlan{d}.prefer(slices.Min(allowed))
 	}
 }
 
 // Moves reports whether the update migrates the guest, or may do so.
 func (c *Change) Moves() bool { return c.State.Exists() && c.Differs("node") }
-
-// planPool plans the pool. A guest in another pool is moved; without a configured pool it stays
-// where it is. A template's pool is not computed, so the CLI accepts no prior value for it.
-func (d *Draft) planPool() {
-	if config := d.Config.Values["pool"]; d.Creates() || d.Kind.OnlyTemplates || !settings.IsNull(config) {
-		d.Plan.Values["pool"] = config
-	}
-}
 
 // planVMID plans the VMID. Changing it forces replacement.
 func (d *Draft) planVMID() {
@@ -165,7 +163,7 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 		source.Node = node
 	}
 	if d.NeedsNode() && (!changes || node != "") {
-		d.preferNode(guests.NodeOfClone(d.Config, source.Node))
+		nodePlan{d}.prefer(guests.NodeOfClone(d.Config, source.Node))
 	}
 	d.inherit(source)
 }
@@ -178,23 +176,23 @@ func (c *Change) HasLeft(ctx context.Context) bool {
 
 // checkWhereItIs runs the checks. An HA rule or group that the apply has changed first makes HA migrate the guest at any
 // moment. If they fail because it has reached its planned node, they run again there.
-func (d *Draft) checkWhereItIs(ctx context.Context, planner Planner) {
-	earlier := len(*d.Diags)
-	d.check(ctx, planner)
-	isMovedByHA := d.Moves() && d.Plan.Node() != "" && guests.Recovers(d.State)
-	if !isMovedByHA || d.Client == nil || !(*d.Diags)[earlier:].HasError() {
+func (k checker) checkWhereItIs(ctx context.Context) {
+	earlier := len(*k.Diags)
+	k.check(ctx)
+	isMovedByHA := k.Moves() && k.Plan.Node() != "" && guests.Recovers(k.State)
+	if !isMovedByHA || k.Client == nil || !(*k.Diags)[earlier:].HasError() {
 		return
 	}
-	if _, err := d.Client.Pending(ctx, d.Kind.Kind, d.Plan.Node(), d.State.VMID()); err != nil {
+	if _, err := k.Client.Pending(ctx, k.Kind.Kind, k.Plan.Node(), k.State.VMID()); err != nil {
 		return
 	}
-	*d.Diags = (*d.Diags)[:earlier]
-	arrived := *d
-	arrived.Change = d.copied()
-	arrived.State.SetNode(d.Plan.Node())
-	arrived.prediction = d.prediction.reset()
-	arrived.check(ctx, planner)
-	d.Decided = arrived.Decided
+	*k.Diags = (*k.Diags)[:earlier]
+	arrived := *k.Draft
+	arrived.Change = k.copied()
+	arrived.State.SetNode(k.Plan.Node())
+	arrived.prediction = k.prediction.reset()
+	checker{&arrived, k.planner}.check(ctx)
+	k.Decided = arrived.Decided
 }
 
 // explainDeparture replaces the errors of the steps that could not read a guest because it was

@@ -19,20 +19,20 @@ const defaultMemory = 512 << 20
 
 // checkNodes checks a plan against the cluster. If the apply chooses the guest's node, it checks each candidate,
 // and lets the apply choose among those that pass.
-func (d *Draft) checkNodes(ctx context.Context, f *Findings, check func(*Change, *Findings)) {
-	switch allowed := d.Config.AllowedNodes(); {
-	case d.Targets != nil:
-		d.checkOnEach(ctx, f, d.Targets, "is migrated to", check)
-	case !d.Creates() || !d.isPlacedByApply():
-		c := d.copied()
+func (k checker) checkNodes(ctx context.Context, f *Findings, check func(*Change, *Findings)) {
+	switch allowed := k.Config.AllowedNodes(); {
+	case k.Targets != nil:
+		k.checkOnEach(ctx, f, k.Targets, "is migrated to", check)
+	case !k.Creates() || !k.isPlacedByApply():
+		c := k.copied()
 		c.Node = c.checkedNode()
 		check(c, f)
 		f.isHalted = false
 	case len(allowed) == 0: // Unknown until apply.
-		check(d.on(types.StringUnknown()), f)
+		check(k.on(types.StringUnknown()), f)
 		f.isHalted = false
 	default:
-		d.checkOnEach(ctx, f, allowed, "is created on", check)
+		k.checkOnEach(ctx, f, allowed, "is created on", check)
 	}
 }
 
@@ -46,12 +46,12 @@ func (c *Change) on(node attr.Value) *Change {
 }
 
 // checkOnEach decides on the nodes on which the checks pass. outcome is what happens to the guest there.
-func (d *Draft) checkOnEach(ctx context.Context, f *Findings, nodes []string, outcome string, check func(*Change, *Findings)) {
+func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, outcome string, check func(*Change, *Findings)) {
 	var fit, reasons []string
 	var failures diag.Diagnostics
 	found := map[string]*Findings{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		c, there := d.on(types.StringValue(node)), &Findings{}
+		c, there := k.on(types.StringValue(node)), &Findings{}
 		check(c, there)
 		f.addOfNode(there)
 		if there.HasError() {
@@ -60,7 +60,7 @@ func (d *Draft) checkOnEach(ctx context.Context, f *Findings, nodes []string, ou
 			continue
 		}
 		mib, _ := c.Predicted("memory.mib").(types.Int64)
-		fit, found[node], d.Decided.Memory = append(fit, node), there, cmp.Or(mib.ValueInt64()<<20, defaultMemory)
+		fit, found[node], k.Decided.Memory = append(fit, node), there, cmp.Or(mib.ValueInt64()<<20, defaultMemory)
 	}
 	if len(fit) == 0 {
 		f.Append(failures...)
@@ -68,19 +68,19 @@ func (d *Draft) checkOnEach(ctx context.Context, f *Findings, nodes []string, ou
 	}
 
 	// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
-	inMaintenance := d.Client.View.NodesInMaintenance(ctx)
+	inMaintenance := k.Client.View.NodesInMaintenance(ctx)
 	if inService := slices.DeleteFunc(slices.Clone(fit), func(node string) bool { return slices.Contains(inMaintenance, node) }); len(inService) > 0 && len(inService) < len(fit) {
 		fit, reasons = inService, append(reasons, strings.Join(inMaintenance, ", ")+": The node is in maintenance mode.")
 	}
 	if len(reasons) > 0 {
 		f.AddAttributeWarning(settings.At("allowed_nodes"), "Placement skips some of allowed_nodes",
-			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n\n"), d.Kind, outcome, strings.Join(fit, " or ")))
+			fmt.Sprintf("%s\n\nThe %s %s %s.", strings.Join(reasons, "\n\n"), k.Kind, outcome, strings.Join(fit, " or ")))
 	}
 	f.Migration, f.Backup = found[fit[0]].Migration, found[fit[0]].Backup
 	if f.Migration.IsTied {
 		fit = fit[:1]
 	}
-	d.Decided.Nodes = fit
+	k.Decided.Nodes = fit
 }
 
 // addOfNode adds the warnings that were found for one candidate, except those about that node itself, and those

@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Record writes the plan to the response, with its decision if there is anything to apply.
-func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
+// record writes the plan to the response, with its decision if there is anything to apply.
+func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if d.Changes() {
 		d.Kind.Identify(d.Plan)
 	}
@@ -21,7 +21,7 @@ func (d *Draft) Record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if !d.Changes() && !d.Config.HasNullEntries() && !d.State.HasNullEntries() {
 		return
 	}
-	d.reportForgotten()
+	d.announceForgotten()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
 	d.Decided.Removed = d.removedPaths(d.Decided.Applied)
 	if d.UpdatesInPlace() {

@@ -69,7 +69,10 @@ func (d *Draft) planInherited() {
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.reportsUpdate = true
 	d.LoadActual(ctx)
-	d.planLeftovers()
+	if left := guests.DeletableLeftovers(d.Known); len(left) > 0 {
+		d.Plan.SetUnknown(settings.AppliedName)
+		d.PlanUnusedDeletion("which an earlier apply left behind", left...)
+	}
 	if d.Unfinished() {
 		d.PlanUnfinished()
 		return

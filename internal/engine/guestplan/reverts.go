@@ -58,99 +58,106 @@ func (c *Change) Reverts() Reverts { return c.reverts }
 // Stays reports whether a slot keeps its device although its entry is deleted.
 func (c *Change) Stays(slot string) bool { return slices.Contains(c.Decided.Baseline.Staying, slot) }
 
+// reverter plans what the deleted lines of one update return to.
+type reverter struct {
+	*Draft
+	omitted settings.Omissions
+	origins *origins
+}
+
 // PlanReverts decides what the settings and devices return to that are no longer configured. It follows the plan of
 // the settings and of the source, and reads the source only for a line that the guest's record lacks.
 func (d *Draft) PlanReverts(ctx context.Context) {
 	if !d.UpdatesInPlace() || !d.Changes() {
 		return
 	}
-	omitted := d.Kind.Table.Omissions(d.Applied, d.Config, d.State)
-	d.planUnlistedNames()
-	if len(omitted.Settings)+len(omitted.Devices) > 0 {
-		all := &origins{c: d.Change, record: d.inheritance()}
-		d.planOmittedDevices(ctx, all, omitted)
-		d.planOmittedSettings(ctx, all, omitted)
-		d.rejectBlocked(all)
-		d.reverts.isOpen = all.lookedUp != nil && all.lookedUp.isOpen
+	p := reverter{Draft: d, omitted: d.Kind.Table.Omissions(d.Applied, d.Config, d.State)}
+	p.planUnlistedNames()
+	if len(p.omitted.Settings)+len(p.omitted.Devices) > 0 {
+		p.origins = &origins{c: d.Change, record: d.inheritance()}
+		p.planOmittedDevices(ctx)
+		p.planOmittedSettings(ctx)
+		p.rejectBlocked()
+		d.reverts.isOpen = p.origins.lookedUp != nil && p.origins.lookedUp.isOpen
 	}
-	d.Plan.Values[guestschema.RevertedName] = d.reverted(omitted)
+	d.Plan.Values[guestschema.RevertedName] = p.reverted()
 }
 
 // planUnlistedNames finds the names that leave a set such as environment. Those that the state only reports stay.
-func (d *Draft) planUnlistedNames() {
+func (p reverter) planUnlistedNames() {
 	unlisted := map[string][]string{}
-	for i := range d.Kind.Table.Settings {
-		s := &d.Kind.Table.Settings[i]
-		if !s.ByName || !settings.IsFullyKnown(d.Plan.Values[s.Name]) {
+	for i := range p.Kind.Table.Settings {
+		s := &p.Kind.Table.Settings[i]
+		if !s.ByName || !settings.IsFullyKnown(p.Plan.Values[s.Name]) {
 			continue
 		}
-		for _, name := range settings.UnlistedNames(d.State.Values[s.Name], d.Plan.Values[s.Name]) {
-			if d.Applied.Has(settings.At(s.Name)) {
+		for _, name := range settings.UnlistedNames(p.State.Values[s.Name], p.Plan.Values[s.Name]) {
+			if p.Applied.Has(settings.At(s.Name)) {
 				unlisted[s.Key] = append(unlisted[s.Key], name)
 			} else {
-				d.reverts.forgotten = append(d.reverts.forgotten, name+" in "+s.Name)
+				p.reverts.forgotten = append(p.reverts.forgotten, name+" in "+s.Name)
 			}
 		}
 	}
-	d.Decided.Baseline.Unlisted = unlisted
+	p.Decided.Baseline.Unlisted = unlisted
 }
 
 // baselineValues returns a new guest with the configuration, as far as its settings go.
-func (d *Draft) baselineValues(origin *Origin) predict.Values {
+func (p reverter) baselineValues(origin *Origin) predict.Values {
 	values := predict.ValuesOf(origin.values)
-	d.predictor.WriteBaseline(d.Change, origin, &values, func() {
-		new(settings.Writer).Predict(d.Kind.Table, &values, d.Config.Object(), d.Config.Object(), func(g *settings.Group, slot string) predict.Value {
+	p.predictor.WriteBaseline(p.Change, origin, &values, func() {
+		new(settings.Writer).Predict(p.Kind.Table, &values, p.Config.Object(), p.Config.Object(), func(g *settings.Group, slot string) predict.Value {
 			if g.Volume != nil {
 				return predict.NewVolume("") // Its storage does not matter here.
 			}
-			return d.predictor.NewDevice(d.Change, g, slot)
+			return p.predictor.NewDevice(p.Change, g, slot)
 		})
 	})
 	return values
 }
 
-func (d *Draft) planOmittedSettings(ctx context.Context, all *origins, omitted settings.Omissions) {
-	baseline, guestsBy := &d.Decided.Baseline, map[*Origin]predict.Values{}
+func (p reverter) planOmittedSettings(ctx context.Context) {
+	baseline, guestsBy := &p.Decided.Baseline, map[*Origin]predict.Values{}
 	baseline.Values, baseline.Returning = map[string]predict.Value{}, settings.Applied{}
-	for _, o := range omitted.Settings {
-		isRemoved := !d.Stays(o.Key) && slices.ContainsFunc(omitted.Devices, func(device settings.Omission) bool { return device.Key == o.Key })
+	for _, o := range p.omitted.Settings {
+		isRemoved := !p.Stays(o.Key) && slices.ContainsFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == o.Key })
 		if isRemoved || o.Row.Filled || o.Row.AlwaysRecorded { // No copy has its source's MAC address or volume.
 			continue
 		}
-		originOf := all.require
+		originOf := p.origins.require
 		if o.Row.Kept && !o.Row.Returns { // The guest does not change.
-			originOf = all.of
+			originOf = p.origins.of
 		}
 		origin := originOf(ctx, o)
 		if _, isKnown := guestsBy[origin]; !isKnown {
-			guestsBy[origin] = d.baselineValues(origin)
+			guestsBy[origin] = p.baselineValues(origin)
 		}
 		value := guestsBy[origin].Get(o.Key)
 		if origin.isOpen {
 			value = predict.Value{Text: value.Text, Open: true}
 		}
-		for _, each := range o.WithPartners(d.Config) {
+		for _, each := range o.WithPartners(p.Config) {
 			baseline.Values[each.At.String()] = value
 		}
-		if r := (Revert{o, baseline.In(guestsBy[origin], o), origin}); !o.Row.Kept || d.planReturn(r, value) {
-			d.reverts.Settings = append(d.reverts.Settings, r)
+		if r := (Revert{o, baseline.In(guestsBy[origin], o), origin}); !o.Row.Kept || p.planReturn(r, value) {
+			p.reverts.Settings = append(p.reverts.Settings, r)
 		}
 	}
 }
 
 // planReturn reports whether a setting that Proxmox VE would keep has a value to return to, and plans that.
-func (d *Draft) planReturn(r Revert, baseline predict.Value) bool {
+func (p reverter) planReturn(r Revert, baseline predict.Value) bool {
 	_, isSet := r.Row.Place.Get(baseline.Text)
-	mayChange := r.Row.Returns && (d.mayReturn || d.Stays(r.Key))
+	mayChange := r.Row.Returns && (p.mayReturn || p.Stays(r.Key))
 	mayBeSame := r.Result.IsUnknown() || r.Result.Equal(r.Prior)
 	if !isSet || r.Origin.Problem != "" || !mayChange && !mayBeSame {
 		return false
 	}
 	if mayChange {
-		d.Decided.Baseline.Returning[r.At.String()] = true
+		p.Decided.Baseline.Returning[r.At.String()] = true
 	}
-	if r.Plan(d.Plan, r.Row.Form.Null()); r.Result.IsUnknown() {
-		r.Plan(d.Plan, r.Result)
+	if r.Plan(p.Plan, r.Row.Form.Null()); r.Result.IsUnknown() {
+		r.Plan(p.Plan, r.Result)
 	}
 	return true
 }
@@ -160,34 +167,34 @@ const keptDevice = "(the device stays)"
 
 // reverted returns the attribute of that name. An entry lasts until its setting is configured again, so that no
 // later plan shows it as removed.
-func (d *Draft) reverted(omitted settings.Omissions) attr.Value {
+func (p reverter) reverted() attr.Value {
 	unknown, results := types.MapUnknown(types.StringType), map[string]attr.Value{}
 	configured := map[string]bool{}
-	for at := range d.Kind.ConfiguredPaths(d.Config) {
+	for at := range p.Kind.ConfiguredPaths(p.Config) {
 		configured[dotted(at)] = true
 	}
-	for at, result := range settings.Entries(d.State.Values[guestschema.RevertedName]) {
+	for at, result := range settings.Entries(p.State.Values[guestschema.RevertedName]) {
 		name, _, _ := strings.Cut(at, ".")
-		if !settings.IsFullyKnown(d.Config.Values[name]) {
+		if !settings.IsFullyKnown(p.Config.Values[name]) {
 			return unknown
 		}
-		if !configured[at] || !d.Differs(name) {
+		if !configured[at] || !p.Differs(name) {
 			results[at] = result
 		}
 	}
-	if omitted.IsUndecided || d.reverts.isOpen || d.reverts.hasOpenDevices {
+	if p.omitted.IsUndecided || p.reverts.isOpen || p.reverts.hasOpenDevices {
 		return unknown
 	}
-	for _, device := range omitted.Devices {
-		if d.Stays(device.Key) {
+	for _, device := range p.omitted.Devices {
+		if p.Stays(device.Key) {
 			results[dotted(device.At.String())] = types.StringValue(keptDevice)
 		}
 	}
-	for _, r := range d.reverts.Settings {
-		for _, o := range r.WithPartners(d.Config) {
+	for _, r := range p.reverts.Settings {
+		for _, o := range r.WithPartners(p.Config) {
 			result := r.Result
 			if isPartner := o.Row != r.Row; isPartner {
-				result = d.Decided.Baseline.Of(o)
+				result = p.Decided.Baseline.Of(o)
 			}
 			switch at := dotted(o.At.String()); {
 			case result.IsUnknown():

@@ -3,20 +3,10 @@ package guestplan
 import (
 	"fmt"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 )
-
-// planServices plans HA and replication.
-func (d *Draft) planServices(p settings.Planner, config, state attr.Value) {
-	if guests.HasServices(d.Plan) {
-		d.Plan.Put(p.Object(guestschema.Services, path.Empty(), config, state))
-	}
-}
 
 // ServiceChanged reports whether the plan changes g, which is the HA or the replication group.
 func (c *Change) ServiceChanged(g *settings.Group) bool {

@@ -98,10 +98,3 @@ func (c *Change) KeepsFormerPool() bool {
 	isDeleted := c.Applied.Has(settings.At(guests.PoolName)) && settings.IsNull(c.Config.Values[guests.PoolName])
 	return isDeleted && c.Client != nil && c.State.Pool() != c.Defaults.Pool
 }
-
-// planKeptRemovals plans the update that records such a removal.
-func (d *Draft) planKeptRemovals() {
-	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() {
-		d.Plan.SetUnknown(settings.AppliedName)
-	}
-}

@@ -41,9 +41,9 @@ func (c *Change) RestoresPredecessor() bool {
 	return old != 0 && proxmox.BackupVMID(c.Config.Text(guestschema.RestoreFromName)) == strconv.Itoa(old)
 }
 
-// warnOfLoss warns of what is deleted with a replaced guest, and what its successor does not get back. The CLI drops
+// announceLoss warns of what is deleted with a replaced guest, and what its successor does not get back. The CLI drops
 // the warnings of a replacement's second plan, so they are deferred.
-func (d *Draft) warnOfLoss(ctx context.Context, private tfbase.PrivateWriter) {
+func (d *Draft) announceLoss(ctx context.Context, private tfbase.PrivateWriter) {
 	if d.loss == nil {
 		return
 	}

@@ -76,8 +76,8 @@ func (d *Draft) forgetImported() {
 	}
 }
 
-// reportForgotten warns about values that the plan shows as removed, but that only leave the state.
-func (d *Draft) reportForgotten() {
+// announceForgotten warns about values that the plan shows as removed, but that only leave the state.
+func (d *Draft) announceForgotten() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}

@@ -146,11 +146,6 @@ func (d *Draft) unrecordedVolumes() (slots []string) {
 	return slots
 }
 
-// recordListedVolumes plans an update if one of the [Draft.unrecordedVolumes] already exists.
-func (d *Draft) recordListedVolumes() {
-	d.forgets = d.forgets || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
-}
-
 // forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The
 // state then stops claiming its slot, which someone else may fill or has filled.
 func (d *Draft) forgetVanishedVolumes() {

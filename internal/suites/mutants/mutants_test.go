@@ -89,7 +89,7 @@ var mutants = []mutant{
 
 	// Updates.
 	{name: "every-update-is-refused", edits: []edit{
-		{"engine/guestplan/check.go", "f.run(ctx, c, checks.Settings)", `OLD; if d.UpdatesInPlace() && PLANTED { d.Diags.AddError("Refused", "No.") }`},
+		{"engine/guestplan/check.go", "f.run(ctx, c, checks.Settings)", `OLD; if k.UpdatesInPlace() && PLANTED { k.Diags.AddError("Refused", "No.") }`},
 	}},
 	{name: "on-removal-is-ignored", edits: []edit{
 		{"engine/guestplan/removals.go", "guestschema.DestroysOnRemoval(prior)", "(OLD || PLANTED)"},
