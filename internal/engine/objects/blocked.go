@@ -29,21 +29,21 @@ type Blocked struct {
 	HowToReplace string
 }
 
-func (k *Kind) blocked(c *Change) Blocked {
+func (d deletionCheck) blocked() Blocked {
 	remedy := createFirst
-	if k.id(c.Plan) == k.id(c.State) {
+	if d.kind.id(d.Plan) == d.kind.id(d.State) {
 		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
 			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
 	}
-	return Blocked{Kind: k.withArticle(), Object: k.describe(c.State), HowToReplace: cmp.Or(k.Deletion.Remedy, remedy)}
+	return Blocked{Kind: d.kind.withArticle(), Object: d.kind.describe(d.State), HowToReplace: cmp.Or(d.kind.Deletion.Remedy, remedy)}
 }
 
 // blockedByPVE returns the object with the users for which PVE rejects its deletion.
-func (k *Kind) blockedByPVE(ctx context.Context, c *Change) Blocked {
-	blocked := k.blocked(c)
-	for _, use := range k.Deletion.Users {
+func (d deletionCheck) blockedByPVE(ctx context.Context) Blocked {
+	blocked := d.blocked()
+	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
-			users, effect := use.Find(ctx, c)
+			users, effect := use.Find(ctx, d.Change)
 			blocked.take(use, users, effect)
 		}
 	}

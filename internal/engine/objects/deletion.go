@@ -75,16 +75,19 @@ func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 	return found, err
 }
 
-// checkDeletion runs the plan's checks of an object that is destroyed or replaced.
-func (k *Kind) checkDeletion(ctx context.Context, c *Change) {
-	allowed := c.waived || k.Deletion.allows(c.Plan) || !c.Plan.Exists() && k.Deletion.allows(c.State)
-	if k.Deletion.Refuse != nil && !allowed {
-		k.Deletion.Refuse(ctx, c)
+// deletionCheck carries out a kind's [Deletion] for one object, in the plan and again before the request.
+type deletionCheck struct{ *Change }
+
+// inPlan runs the plan's checks of an object that is destroyed or replaced.
+func (d deletionCheck) inPlan(ctx context.Context) {
+	allowed := d.waived || d.kind.Deletion.allows(d.Plan) || !d.Plan.Exists() && d.kind.Deletion.allows(d.State)
+	if d.kind.Deletion.Refuse != nil && !allowed {
+		d.kind.Deletion.Refuse(ctx, d.Change)
 	}
-	c.users = &shownUsers{Of: k.id(c.State), Recreated: k.id(c.Plan) == k.id(c.State)}
-	k.warnOfLosses(ctx, c)
-	if !c.Diags.HasError() {
-		k.warnOfUsers(ctx, c)
+	d.users = &shownUsers{Of: d.kind.id(d.State), Recreated: d.kind.id(d.Plan) == d.kind.id(d.State)}
+	d.checkLosses(ctx)
+	if !d.Diags.HasError() {
+		d.checkUsers(ctx)
 	}
 }
 
@@ -93,26 +96,26 @@ const createFirst = "Add this to the resource if it is missing, so that dependen
 
 // mayDelete checks right before the request that the object may be deleted, and adds an error if
 // not.
-func (k *Kind) mayDelete(ctx context.Context, c *Change, private tfbase.PrivateReader) bool {
-	k.recheckUsers(ctx, c, private)
-	allowed := plannedAllowed.Get(ctx, private, c.Diags)
-	if k.Deletion.Refuse != nil && !allowed && !k.Deletion.allows(c.State) {
-		k.Deletion.Refuse(ctx, c)
+func (d deletionCheck) mayDelete(ctx context.Context, private tfbase.PrivateReader) bool {
+	d.recheckUsers(ctx, private)
+	allowed := plannedAllowed.Get(ctx, private, d.Diags)
+	if d.kind.Deletion.Refuse != nil && !allowed && !d.kind.Deletion.allows(d.State) {
+		d.kind.Deletion.Refuse(ctx, d.Change)
 	}
-	k.repeatLosses(ctx, c, private)
-	return !c.Diags.HasError()
+	d.repeatLosses(ctx, private)
+	return !d.Diags.HasError()
 }
 
 // addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.
-func (k *Kind) addDeleteError(ctx context.Context, client *proxmox.Client, state settings.Document, refusal error, diags *diag.Diagnostics) {
+func (a applier) addDeleteError(ctx context.Context, state settings.Document, refusal error, diags *diag.Diagnostics) {
 	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
-		c := &Change{Client: client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: k}
-		if blocked := k.blockedByPVE(ctx, c); len(blocked.Users) > 0 {
+		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind}}
+		if blocked := check.blockedByPVE(ctx); len(blocked.Users) > 0 {
 			blocked.Refuse(diags, refusal)
 			return
 		}
 	}
-	explain.AddError(diags, "delete "+k.describe(state), refusal)
+	explain.AddError(diags, "delete "+a.describe(state), refusal)
 }
 
 // maxListed is the maximum number of names in a message.

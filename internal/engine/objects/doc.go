@@ -1,7 +1,7 @@
 // Package objects implements the resources for cluster and node objects, such as pools, users, HA
 // rules and storages. PVE keeps them in lists with a uniform API. A [Kind] gives the API paths and
 // attributes of one type; schema, plan, create, read, update, delete, import and list resource are
-// derived from it.
+// derived from it. A Kind names, finds and reads objects; [applier] changes them, and [deletionCheck] guards their deletion.
 //
 // # Adding a type
 //

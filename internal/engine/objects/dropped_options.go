@@ -22,18 +22,18 @@ func Keys(keys string) func(proxmox.Object) []string {
 // secretOptions are named without their values, which may contain credentials.
 var secretOptions = []string{"tfa", "header", "otel-headers"}
 
-// warnOfDroppedOptions names the options of a replaced object that its configuration lacks.
-func (k *Kind) warnOfDroppedOptions(ctx context.Context, c *Change) {
-	if k.Deletion.Options == nil || !c.Plan.Exists() || c.Diags.HasError() {
+// announceDroppedOptions names the options of a replaced object that its configuration lacks.
+func (d deletionCheck) announceDroppedOptions(ctx context.Context) {
+	if d.kind.Deletion.Options == nil || !d.Plan.Exists() || d.Diags.HasError() {
 		return
 	}
-	found, err := c.Current(ctx)
-	explain.AddWarningAs(c.Diags, "Cannot tell which options a replacement drops", "read "+k.describe(c.State), err)
-	known := k.keysWhere(func(s *settings.Setting) bool { return !s.Kept && !s.OnlyIfSet })
-	k.Settings.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), nil, func(s *settings.Setting, _ path.Path, _, _ attr.Value) {
+	found, err := d.Current(ctx)
+	explain.AddWarningAs(d.Diags, "Cannot tell which options a replacement drops", "read "+d.kind.describe(d.State), err)
+	known := d.kind.keysWhere(func(s *settings.Setting) bool { return !s.Kept && !s.OnlyIfSet })
+	d.kind.Settings.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), nil, func(s *settings.Setting, _ path.Path, _, _ attr.Value) {
 		known = append(known, s.Key)
 	})
-	dropped := slices.DeleteFunc(k.Deletion.Options(found), func(key string) bool { return found[key] == "" || slices.Contains(known, key) })
+	dropped := slices.DeleteFunc(d.kind.Deletion.Options(found), func(key string) bool { return found[key] == "" || slices.Contains(known, key) })
 	if len(dropped) == 0 {
 		return
 	}
@@ -43,11 +43,11 @@ func (k *Kind) warnOfDroppedOptions(ctx context.Context, c *Change) {
 		if !slices.Contains(secretOptions, key) {
 			lines.WriteString(": " + strings.ReplaceAll(found[key], "\n", ", "))
 		}
-		for _, s := range rows(k.settingsOf(c.State), func(s *settings.Setting) bool { return s.Key == key }) {
+		for _, s := range rows(d.kind.settingsOf(d.State), func(s *settings.Setting) bool { return s.Key == key }) {
 			fmt.Fprintf(&lines, " (the attribute %s)", s.Name)
 		}
 	}
-	c.Diags.AddWarning("Replacing "+k.withArticle()+" drops options that are not configured",
+	d.Diags.AddWarning("Replacing "+d.kind.withArticle()+" drops options that are not configured",
 		fmt.Sprintf("The %s has these options in Proxmox VE, and its replacement is created without them:%s\n\n"+
-			"To keep an option, configure its attribute. If it has none, set it again in Proxmox VE after the apply.", k.describe(c.State), &lines))
+			"To keep an option, configure its attribute. If it has none, set it again in Proxmox VE after the apply.", d.kind.describe(d.State), &lines))
 }

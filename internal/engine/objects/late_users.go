@@ -26,26 +26,26 @@ type warning struct {
 	Detail  string `json:"detail"`
 }
 
-// warnOfLosses warns of what is lost with an object, and records the warnings of a forced replacement for its apply.
-func (k *Kind) warnOfLosses(ctx context.Context, c *Change) {
-	earlier := len(*c.Diags)
-	if k.Deletion.Warn != nil {
-		k.Deletion.Warn(ctx, c)
+// checkLosses warns of what is lost with an object, and records the warnings of a forced replacement for its apply.
+func (d deletionCheck) checkLosses(ctx context.Context) {
+	earlier := len(*d.Diags)
+	if d.kind.Deletion.Warn != nil {
+		d.kind.Deletion.Warn(ctx, d.Change)
 	}
-	k.warnOfDroppedOptions(ctx, c)
-	if c.isForced {
-		for _, each := range (*c.Diags)[earlier:].Warnings() {
-			c.users.Warnings = append(c.users.Warnings, warning{each.Summary(), each.Detail()})
+	d.announceDroppedOptions(ctx)
+	if d.isForced {
+		for _, each := range (*d.Diags)[earlier:].Warnings() {
+			d.users.Warnings = append(d.users.Warnings, warning{each.Summary(), each.Detail()})
 		}
 	}
 }
 
 // repeatLosses adds those warnings to the apply. With -replace, the CLI has discarded the plan's.
-func (k *Kind) repeatLosses(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown := plannedUsers.Get(ctx, private, c.Diags)
-	if shown.Of == k.id(c.State) && !c.Diags.HasError() {
+func (d deletionCheck) repeatLosses(ctx context.Context, private tfbase.PrivateReader) {
+	shown := plannedUsers.Get(ctx, private, d.Diags)
+	if shown.Of == d.kind.id(d.State) && !d.Diags.HasError() {
 		for _, each := range shown.Warnings {
-			c.Diags.AddWarning(each.Summary, each.Detail)
+			d.Diags.AddWarning(each.Summary, each.Detail)
 		}
 	}
 }
@@ -63,20 +63,20 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 
 // recheckUsers adds an error if a deletion would strand a user, or affect one that its plan did not find. The deletion of a
 // tainted object gets nothing from its plan, and is part of a replacement.
-func (k *Kind) recheckUsers(ctx context.Context, c *Change, private tfbase.PrivateReader) {
-	shown, checked := plannedUsers.Lookup(ctx, private, c.Diags)
-	if !checked || shown.Of != k.id(c.State) {
+func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
+	shown, checked := plannedUsers.Lookup(ctx, private, d.Diags)
+	if !checked || shown.Of != d.kind.id(d.State) {
 		return
 	}
-	c.users = &shownUsers{Recreated: shown.Recreated}
+	d.users = &shownUsers{Recreated: shown.Recreated}
 	slices.Sort(shown.Names)
 	var late []string
-	blocked := k.blocked(c)
-	for _, use := range k.Deletion.Users {
+	blocked := d.blocked()
+	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			continue
 		}
-		users, effect := use.Find(ctx, c)
+		users, effect := use.Find(ctx, d.Change)
 		blocked.take(use, users, effect)
 		for _, user := range users {
 			if _, isShown := slices.BinarySearch(shown.Names, user.Name); !isShown {
@@ -86,9 +86,9 @@ func (k *Kind) recheckUsers(ctx context.Context, c *Change, private tfbase.Priva
 	}
 	switch {
 	case len(blocked.Users) > 0:
-		blocked.Refuse(c.Diags, nil)
+		blocked.Refuse(d.Diags, nil)
 	case len(late) > 0:
-		c.Diags.AddError("Cannot delete "+k.describe(c.State)+": it has changed since the plan",
+		d.Diags.AddError("Cannot delete "+d.kind.describe(d.State)+": it has changed since the plan",
 			"The deletion would affect what the plan did not show: "+JoinNames(slices.Compact(late))+". Nothing was deleted. Plan again to delete it anyway.")
 	}
 }

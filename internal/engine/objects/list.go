@@ -50,21 +50,15 @@ func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listin
 			return &listing.Item{Name: k.id(d), Identity: k.identity(d)}, nil
 		})
 	}
-	return append(candidates, k.offlineGaps(ctx, client)...), err
-}
-
-// offlineGaps names the nodes that [OfNodes] has skipped.
-func (k *Kind) offlineGaps(ctx context.Context, client *proxmox.Client) (gaps []listing.Candidate) {
-	if !strings.HasPrefix(k.ID, "{node}") {
-		return nil
-	}
-	nodes, _ := client.View.Nodes(ctx) // The listing has reported an error.
-	for _, node := range nodes {
-		if !node.Online() {
-			gaps = append(gaps, listing.Gap(fmt.Errorf("node %s is offline, so its %s are not listed", node.Node, k.plural())))
+	if strings.HasPrefix(k.ID, "{node}") { // OfNodes has skipped those that are offline.
+		nodes, _ := client.View.Nodes(ctx) // The listing has reported an error.
+		for _, node := range nodes {
+			if !node.Online() {
+				candidates = append(candidates, listing.Gap(fmt.Errorf("node %s is offline, so its %s are not listed", node.Node, k.plural())))
+			}
 		}
 	}
-	return gaps
+	return candidates, err
 }
 
 // all returns the objects that the token may see.

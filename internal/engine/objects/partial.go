@@ -81,14 +81,14 @@ func (o overwrites) add(section *Section, w *settings.Writer) {
 
 // restoreSections takes back what a failed change has written, and returns its cause. A refresh reads only the
 // settings in the state, so no plan would show the others. A key that somebody has changed since is left alone.
-func (k *Kind) restoreSections(ctx context.Context, client *proxmox.Client, names map[string]string, written overwrites, cause error) error {
-	if cause == nil || len(written) == 0 || len(k.Sections) == 1 {
+func (a applier) restoreSections(ctx context.Context, names map[string]string, written overwrites, cause error) error {
+	if cause == nil || len(written) == 0 || len(a.Sections) == 1 {
 		return cause
 	}
 	ctx, cancel := Undoing(ctx)
 	defer cancel()
 
-	found, _, err := k.readSections(ctx, client, names, slices.Collect(maps.Keys(written)), false)
+	found, _, err := a.readSections(ctx, a.client, names, slices.Collect(maps.Keys(written)), false)
 	if err == nil {
 		w := &settings.Writer{Actual: found, Desired: map[string]string{}}
 		maps.Copy(w.Desired, found)
@@ -97,9 +97,9 @@ func (k *Kind) restoreSections(ctx context.Context, client *proxmox.Client, name
 				w.Desired[key] = values.before
 			}
 		}
-		for i := range k.Sections {
-			err = errors.Join(err, k.writeSection(ctx, client, &k.Sections[i], names, w))
+		for i := range a.Sections {
+			err = errors.Join(err, a.writeSection(ctx, &a.Sections[i], names, w))
 		}
 	}
-	return NotRestored(cause, k.shortNoun(), "Apply the same configuration again before you revert it.", err)
+	return NotRestored(cause, a.shortNoun(), "Apply the same configuration again before you revert it.", err)
 }

@@ -42,7 +42,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.RecordDestroyed(r.Kind.Name, r.Kind.id(change.State))
 		r.waiveInDestroy(ctx, &change, resp.Private)
 		r.check(ctx, &change)
-		r.Kind.warnOfSharedSettings(ctx, &change, resp.Private, false)
+		r.Kind.checkSharedSettings(ctx, &change, resp.Private, false)
 		return
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
@@ -81,7 +81,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	r.check(ctx, &change)
-	r.Kind.warnOfSharedSettings(ctx, &change, resp.Private, !change.State.Exists() && prior == r.Kind.id(change.Plan))
+	r.Kind.checkSharedSettings(ctx, &change, resp.Private, !change.State.Exists() && prior == r.Kind.id(change.Plan))
 	switch {
 	case change.State.Exists():
 	case prior == r.Kind.id(change.Plan):
@@ -118,7 +118,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 		r.Kind.Check(ctx, change)
 	}
 	if change.Deletes {
-		r.Kind.checkDeletion(ctx, change)
+		deletionCheck{change}.inPlan(ctx)
 	}
 }
 
@@ -132,7 +132,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	if there {
 		old := *change
 		old.State, old.found, old.Deletes, old.isForced = r.Kind.read(change.Plan, found, false, change.Diags), found, true, true
-		r.Kind.checkDeletion(ctx, &old)
+		deletionCheck{&old}.inPlan(ctx)
 		change.users = old.users
 	}
 }

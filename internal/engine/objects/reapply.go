@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -29,22 +28,22 @@ func (r *Resource) planReapply(req resource.ModifyPlanRequest, change *Change) b
 }
 
 // updateOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
-func (r *Resource) updateOrRestore(ctx context.Context, client *proxmox.Client, e edit) error {
+func (r *Resource) updateOrRestore(ctx context.Context, a applier, e edit) error {
 	k, managed, plan, state := r.Kind, e.managed, e.plan, e.state
 	if k.Updates == PutOnly {
-		_, err := k.create(ctx, client, managed, plan) // The same PUT updates and restores.
+		_, err := a.create(ctx, managed, plan) // The same PUT updates and restores.
 		return err
 	}
 	e.restores = k.Guests != nil && r.IsReplaced(k.Guests(state)...)
 	if e.restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
-		_, there, err := k.find(ctx, client, plan, false)
+		_, there, err := k.find(ctx, a.client, plan, false)
 		if err != nil {
 			return err
 		}
 		if !there {
-			_, err := k.create(ctx, client, managed, plan)
+			_, err := a.create(ctx, managed, plan)
 			return err
 		}
 	}
-	return k.update(ctx, client, e)
+	return a.update(ctx, e)
 }

@@ -69,7 +69,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Create, r.Data.Timeouts.Create, &resp.Diagnostics)
 	defer cancel()
 
-	action := "create " + r.Kind.describe(plan)
+	a, action := applier{r.Kind, client}, "create "+r.Kind.describe(plan)
 	there, err := r.Kind.isTaken(ctx, client, plan, false)
 	if there && !r.Kind.AlwaysExists() {
 		r.Kind.addExists(&resp.Diagnostics, plan)
@@ -79,33 +79,33 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	reported, err := r.Kind.create(ctx, client, decided.Configured.Select(plan, writeOnly), plan)
+	reported, err := a.create(ctx, decided.Configured.Select(plan, writeOnly), plan)
 	lost := apierrors.IsLostResponse(err) && r.Kind.KeepResponse == nil
 	switch {
 	case errors.As(err, new(UnfinishedError)):
 		explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(plan), err)
 	case apierrors.IsExists(err):
-		r.Kind.addConflict(ctx, client, plan, err, &resp.Diagnostics)
+		a.addConflict(ctx, plan, err, &resp.Diagnostics)
 		return
-	case err != nil && (!lost || !r.Kind.matchesPlan(ctx, client, plan)):
+	case err != nil && (!lost || !a.matchesPlan(ctx, plan)):
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	made := r.Kind.resolveUnknown(ctx, client, plan, reported, &resp.Diagnostics)
+	made := a.resolveUnknown(ctx, plan, reported, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	privateForeign.SetOrDrop(ctx, resp.Private, loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics), &resp.Diagnostics)
 	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
-	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), r.Kind.after(ctx, client, made))
+	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), a.after(ctx, made))
 	if r.Kind.KeepResponse != nil {
 		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(made), r.Kind.KeepResponse(made, reported))
 	}
-	r.Kind.inspect(ctx, client, made, &resp.Diagnostics)
+	a.inspect(ctx, made, &resp.Diagnostics)
 }
 
-func (k *Kind) inspect(ctx context.Context, client *proxmox.Client, object settings.Document, diags *diag.Diagnostics) {
-	if k.Inspect != nil && !diags.HasError() {
-		k.Inspect(ctx, &Change{Client: client, State: object, Diags: diags, kind: k})
+func (a applier) inspect(ctx context.Context, object settings.Document, diags *diag.Diagnostics) {
+	if a.Inspect != nil && !diags.HasError() {
+		a.Inspect(ctx, &Change{Client: a.client, State: object, Diags: diags, kind: a.Kind})
 	}
 }
 
@@ -142,7 +142,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, r.Kind.describe(state), err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
-	case !there && r.Kind.mayBeHidden(ctx, client, state):
+	// PVE omits from a list what the token may not see, and some kinds can only be read from lists.
+	case !there && (r.Kind.Updates == PutOnly || r.Kind.Calls != nil) && !r.Kind.use(state).Check(ctx, client, new(diag.Diagnostics)):
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
 			"Grant the token the privileges to manage "+r.Kind.describe(state)+" again, without which Proxmox VE does not list it. The last known state is kept.")
 	case !there:
@@ -155,22 +156,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		known := state
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
-		r.Kind.noteForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)
+		r.Kind.checkForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
 			r.Kind.Inspect(ctx, &Change{Client: client, State: state, Diags: &resp.Diagnostics, kind: r.Kind, found: found})
 		}
 	}
-}
-
-// mayBeHidden reports whether an object that no list contains may still exist. PVE omits what the token
-// may not see, and some kinds can only be read from lists.
-func (k *Kind) mayBeHidden(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
-	if k.Updates != PutOnly && k.Calls == nil {
-		return false
-	}
-	var lacks diag.Diagnostics
-	return !k.use(state).Check(ctx, client, &lacks)
 }
 
 // Update reads the object and sends the planned changes.
@@ -192,13 +183,13 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(plan), &resp.Diagnostics)
 		return
 	}
-	e := edit{managed: decided.Configured.Select(plan, writeOnly), plan: plan, state: state, sent: map[string]bool{}}
-	err := r.updateOrRestore(ctx, client, e)
+	a, e := applier{r.Kind, client}, edit{managed: decided.Configured.Select(plan, writeOnly), plan: plan, state: state, sent: map[string]bool{}}
+	err := r.updateOrRestore(ctx, a, e)
 	switch {
 	case !apierrors.IsLostResponse(err):
 	case r.Kind.sendsSecrets(e):
-		err = r.updateOrRestore(ctx, client, e) // No read shows whether they have arrived.
-	case r.Kind.matchesPlan(ctx, client, plan):
+		err = r.updateOrRestore(ctx, a, e) // No read shows whether they have arrived.
+	case a.matchesPlan(ctx, plan):
 		err = nil
 	}
 	if err != nil {
@@ -206,16 +197,16 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		r.Kind.withSentSecrets(e).Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		return
 	}
-	if err := r.Kind.after(ctx, client, plan); err != nil {
+	if err := a.after(ctx, plan); err != nil {
 		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.describe(plan), err)
 		return // The next plan shows the change again, and the next apply finishes it.
 	}
-	changed := r.Kind.resolveUnknown(ctx, client, plan, nil, &resp.Diagnostics)
+	changed := a.resolveUnknown(ctx, plan, nil, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
 	r.Kind.saveProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)
-	r.Kind.inspect(ctx, client, changed, &resp.Diagnostics)
+	a.inspect(ctx, changed, &resp.Diagnostics)
 }
 
 // Delete deletes the object, unless it has changed since it was last read: it may be a different
@@ -229,13 +220,13 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
 
-	action := "delete " + r.Kind.describe(state)
+	a, action := applier{r.Kind, client}, "delete "+r.Kind.describe(state)
 	found, there, err := r.Kind.findToDelete(ctx, client, state)
 	if r.Kind.isGoneWithNode(ctx, client, state, err) {
 		return
 	}
 	if err == nil && !there {
-		err = r.Kind.after(ctx, client, state)
+		err = a.after(ctx, state)
 	}
 	if err != nil || !there {
 		explain.AddError(&resp.Diagnostics, action, err)
@@ -247,22 +238,22 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			"It was changed or recreated outside Terraform. These attributes differ: "+strings.Join(changed, ", ")+". Nothing was deleted. Run Terraform again, so that the plan uses the object's current settings.")
 		return
 	}
-	deletion := &Change{Client: client, State: state, Diags: &resp.Diagnostics, Deletes: true, Rechecks: true, kind: r.Kind, found: found}
-	if !r.Kind.mayDelete(ctx, deletion, req.Private) {
+	check := deletionCheck{&Change{Client: client, State: state, Diags: &resp.Diagnostics, Deletes: true, Rechecks: true, kind: r.Kind, found: found}}
+	if !check.mayDelete(ctx, req.Private) {
 		return
 	}
-	err = r.Kind.remove(ctx, client, state)
+	err = a.remove(ctx, state)
 	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
-		unfinished := r.Kind.awaitTasks(ctx, client)
+		unfinished := a.awaitTasks(ctx)
 		if unfinished == nil {
-			unfinished = r.Kind.after(ctx, client, state)
+			unfinished = a.after(ctx, state)
 		}
 		if _, there, unseen := r.Kind.find(ctx, client, state, false); !there && unfinished == nil && unseen == nil {
 			return
 		}
 	}
 	if !apierrors.IsNotFound(err) {
-		r.Kind.addDeleteError(ctx, client, state, err, &resp.Diagnostics)
+		a.addDeleteError(ctx, state, err, &resp.Diagnostics)
 	}
 }
 
@@ -325,12 +316,12 @@ func (k *Kind) owned(state settings.Document) settings.Applied {
 
 // addConflict reports a create that PVE rejected because something already exists. That may be
 // something other than the object: a default gateway, a keyring, a job with the same target.
-func (k *Kind) addConflict(ctx context.Context, client *proxmox.Client, plan settings.Document, refusal error, diags *diag.Diagnostics) {
-	if _, there, _ := k.find(ctx, client, plan, false); there && !k.AlwaysExists() {
-		k.addExists(diags, plan)
+func (a applier) addConflict(ctx context.Context, plan settings.Document, refusal error, diags *diag.Diagnostics) {
+	if _, there, _ := a.find(ctx, a.client, plan, false); there && !a.AlwaysExists() {
+		a.addExists(diags, plan)
 		return
 	}
-	diags.AddError("Cannot create "+k.describe(plan)+": it conflicts with an existing object or setting",
+	diags.AddError("Cannot create "+a.describe(plan)+": it conflicts with an existing object or setting",
 		fmt.Sprintf("%v\n\nRemove what this error names, or change the configuration so that the two do not conflict.", refusal))
 }
 

@@ -75,38 +75,38 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 // returns to PVE's default. After a lost response it compares and sends again. It does the same
 // after a concurrent change, because another resource may manage the section's other keys.
 // After an error it restores the sections that it has changed.
-func (k *Kind) updateSections(ctx context.Context, client *proxmox.Client, e edit) error {
-	k.forgetPlan(client.Facts, e.plan)
+func (a applier) updateSections(ctx context.Context, e edit) error {
+	a.forgetPlan(a.client.Facts, e.plan)
 	written := overwrites{}
 	for lost := 0; ; {
-		err := k.updateSectionsOnce(ctx, client, e, written)
+		err := a.updateSectionsOnce(ctx, e, written)
 		if apierrors.IsLostResponse(err) {
 			lost++
 		} else if !apierrors.IsDigestMismatch(err) {
-			return k.restoreSections(ctx, client, k.names(e.plan), written, err)
+			return a.restoreSections(ctx, a.names(e.plan), written, err)
 		}
-		if lost > len(k.Sections) {
-			return k.restoreSections(ctx, client, k.names(e.plan), written, err)
+		if lost > len(a.Sections) {
+			return a.restoreSections(ctx, a.names(e.plan), written, err)
 		}
 	}
 }
 
-func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e edit, written overwrites) error {
-	names := k.names(e.plan)
-	found, _, err := k.readSections(ctx, client, names, append(k.keysOf(e.plan), k.keysOf(e.state)...), false)
+func (a applier) updateSectionsOnce(ctx context.Context, e edit, written overwrites) error {
+	names := a.names(e.plan)
+	found, _, err := a.readSections(ctx, a.client, names, append(a.keysOf(e.plan), a.keysOf(e.state)...), false)
 	if err != nil {
 		return err
 	}
-	if err := k.checkLateEntries(e, found); err != nil {
+	if err := a.checkLateEntries(e, found); err != nil {
 		return err
 	}
-	w, err := k.write(e, found)
+	w, err := a.write(e, found)
 	if err != nil {
 		return err
 	}
-	for i := range k.Sections {
-		section := &k.Sections[i]
-		err := k.writeSection(ctx, client, section, names, w)
+	for i := range a.Sections {
+		section := &a.Sections[i]
+		err := a.writeSection(ctx, section, names, w)
 		if err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil {
 			written.add(section, w)
 		}
@@ -118,20 +118,20 @@ func (k *Kind) updateSectionsOnce(ctx context.Context, client *proxmox.Client, e
 }
 
 // writeSection sends a section's part of an update, if it has any.
-func (k *Kind) writeSection(ctx context.Context, client *proxmox.Client, section *Section, names map[string]string, w *settings.Writer) error {
-	params := section.params(w.Update(), w.Desired, k.keysWhere(isAlwaysSent))
+func (a applier) writeSection(ctx context.Context, section *Section, names map[string]string, w *settings.Writer) error {
+	params := section.params(w.Update(), w.Desired, a.keysWhere(isAlwaysSent))
 	if len(params) == 0 {
 		return nil
 	}
 	if digest := w.Actual[section.digest()]; digest != "" {
 		params.Set("digest", digest)
 	}
-	if k.Encode != nil {
-		if err := k.Encode(ctx, Request{Client: client, Names: names, Params: params, IsUpdate: true}); err != nil {
+	if a.Encode != nil {
+		if err := a.Encode(ctx, Request{Client: a.client, Names: names, Params: params, IsUpdate: true}); err != nil {
 			return err
 		}
 	}
-	_, err := client.Objects.Change(ctx, cmp.Or(section.Method, http.MethodPut), section.Path, names, params)
+	_, err := a.client.Objects.Change(ctx, cmp.Or(section.Method, http.MethodPut), section.Path, names, params)
 	return err
 }
 

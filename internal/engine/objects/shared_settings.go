@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -69,9 +68,9 @@ func (k *Kind) settingName(d settings.Document, at path.Path) string {
 	return k.describe(d) + " " + at.String()
 }
 
-// noteForeignChanges records what a refresh has found changed. It warns of a value that has come back
+// checkForeignChanges records what a refresh has found changed. It warns of a value that has come back
 // after an apply, because a single change is ordinary drift.
-func (k *Kind) noteForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if k.Sections == nil {
 		return
 	}
@@ -123,68 +122,78 @@ func (r *Resource) warnOfSecondResource(c *Change) {
 	})
 }
 
-// warnOfSharedSettings warns of what a change does to settings that somebody else has set.
-func (k *Kind) warnOfSharedSettings(ctx context.Context, c *Change, private tfbase.PrivateWriter, isReplacement bool) {
+// sharedPlan is the plan of an object with sections, some of whose settings somebody else has set.
+type sharedPlan struct {
+	*Change
+	foreign foreignValues
+}
+
+// checkSharedSettings warns of what a change does to settings that somebody else has set.
+func (k *Kind) checkSharedSettings(ctx context.Context, c *Change, private tfbase.PrivateWriter, isReplacement bool) {
 	if k.Sections == nil || c.Client == nil || c.Diags.HasError() {
 		return
 	}
-	foreign := loadForeignValues(ctx, private, c.Diags)
-	k.warnOfResets(c, foreign)
+	p := sharedPlan{c, loadForeignValues(ctx, private, c.Diags)}
+	p.checkResets()
 	if c.Plan.Exists() && k.id(c.Plan) != "" {
-		k.warnOfTakeovers(ctx, c, foreign, isReplacement)
+		p.checkTakeovers(ctx, isReplacement)
 	}
-	privateForeign.SetOrDrop(ctx, private, foreign, c.Diags)
+	privateForeign.SetOrDrop(ctx, private, p.foreign, c.Diags)
 }
 
-// warnOfResets names the settings of others that a destroy, or their removal from the configuration, resets.
-func (k *Kind) warnOfResets(c *Change, foreign foreignValues) {
+// checkResets names the settings of others that a destroy, or their removal from the configuration, resets.
+func (p sharedPlan) checkResets() {
 	var reset []string
-	k.eachSet(c.State, c.Plan, func(s *settings.Setting, at path.Path, value, planned attr.Value) {
-		last, isRecorded := foreign[at.String()]
-		if !isRecorded || !c.Deletes && !settings.IsNull(planned) {
+	p.kind.eachSet(p.State, p.Plan, func(s *settings.Setting, at path.Path, value, planned attr.Value) {
+		last, isRecorded := p.foreign[at.String()]
+		if !isRecorded || !p.Deletes && !settings.IsNull(planned) {
 			return
 		}
-		delete(foreign, at.String())
+		delete(p.foreign, at.String())
 		if !s.Kept && (last.IsShared || last.Hash == hashOf(s, value)) {
 			reset = append(reset, at.String())
 		}
 	})
 	if len(reset) > 0 {
-		c.Diags.AddWarning("A setting that somebody else has set is reset by this apply",
+		p.Diags.AddWarning("A setting that somebody else has set is reset by this apply",
 			fmt.Sprintf("The apply resets %s in the %s to the default of Proxmox VE. If another Terraform state sets it too, apply that state afterwards. "+
-				"To keep all current values, replace this resource with a removed block that has destroy = false.", strings.Join(reset, ", "), k.describe(c.State)))
+				"To keep all current values, replace this resource with a removed block that has destroy = false.", strings.Join(reset, ", "), p.kind.describe(p.State)))
 	}
 }
 
-// warnOfTakeovers names the values that PVE already has for newly configured settings. The state has only
+// checkTakeovers names the values that PVE already has for newly configured settings. The state has only
 // the configured settings, so the plan's diff cannot show them. A setting that PVE never lacks, such as a
 // node's DNS servers, is configured in order to replace it, and gets no warning.
-func (k *Kind) warnOfTakeovers(ctx context.Context, c *Change, foreign foreignValues, isReplacement bool) {
+func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	var first path.Paths
-	k.eachSet(c.Plan, c.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
-		_, wasReset := foreign[at.String()] // The diff shows that drift.
-		if !s.Kept && !wasReset && (settings.IsNull(prior) || c.Deletes) {
+	p.kind.eachSet(p.Plan, p.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
+		_, wasReset := p.foreign[at.String()] // The diff shows that drift.
+		if !s.Kept && !wasReset && (settings.IsNull(prior) || p.Deletes) {
 			first.Append(at)
 		}
 	})
 	if len(first) == 0 {
 		return
 	}
-	found, there, err := k.find(ctx, c.Client, c.Plan, true)
-	explain.AddWarningAs(c.Diags, "Cannot tell which existing values the resource replaces", "read "+k.describe(c.Plan), err)
+	found, there, err := p.kind.find(ctx, p.Client, p.Plan, true)
+	explain.AddWarningAs(p.Diags, "Cannot tell which existing values the resource replaces", "read "+p.kind.describe(p.Plan), err)
 	if !there {
 		return
 	}
-	now := k.read(c.Plan, k.withoutPresets(found), false, new(diag.Diagnostics)) // The apply overwrites what cannot be parsed.
+	found = maps.Clone(found)
+	for _, section := range p.kind.Sections { // Every new installation has these values.
+		maps.DeleteFunc(found, func(key, value string) bool { return section.Presets[key] == value })
+	}
+	now := p.kind.read(p.Plan, found, false, new(diag.Diagnostics)) // The apply overwrites what cannot be parsed.
 	var taken []string
-	k.eachSet(c.Plan, now, func(s *settings.Setting, at path.Path, planned, actual attr.Value) {
-		isOwn := isReplacement || managedSettings.Has(c.data.Facts, k.settingName(c.Plan, at))
+	p.kind.eachSet(p.Plan, now, func(s *settings.Setting, at path.Path, planned, actual attr.Value) {
+		isOwn := isReplacement || managedSettings.Has(p.data.Facts, p.kind.settingName(p.Plan, at))
 		if !first.Contains(at) || isOwn || isUnset(s, actual) {
 			return
 		}
-		foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: true}
+		p.foreign[at.String()] = foreignValue{Hash: hashOf(s, actual), IsShared: true}
 		switch {
-		case k.warnOfRemovedEntries(c, s, at, planned, actual):
+		case p.announceRemovedEntries(s, at, planned, actual):
 		case settings.IsFullyKnown(planned) && !s.Form.Same(planned, actual):
 			taken = append(taken, at.String()+" (with another value)")
 		default:
@@ -192,9 +201,9 @@ func (k *Kind) warnOfTakeovers(ctx context.Context, c *Change, foreign foreignVa
 		}
 	})
 	if len(taken) > 0 {
-		c.Diags.AddWarning("The resource takes over a setting that is already set",
+		p.Diags.AddWarning("The resource takes over a setting that is already set",
 			fmt.Sprintf("Somebody has already set %s in the %s. The apply writes the configured value, and a destroy resets it to the default of Proxmox VE. "+
-				"If another Terraform state sets it, set it in one state only.", strings.Join(taken, ", "), k.describe(c.Plan)))
+				"If another Terraform state sets it, set it in one state only.", strings.Join(taken, ", "), p.kind.describe(p.Plan)))
 	}
 }
 
@@ -204,18 +213,9 @@ func isUnset(s *settings.Setting, value attr.Value) bool {
 	return settings.IsNull(value) || s.Form.Print(value) == "" || s.Form.Print(value) == property.Off
 }
 
-// withoutPresets returns an object without the values that every new installation has.
-func (k *Kind) withoutPresets(found proxmox.Object) proxmox.Object {
-	found = maps.Clone(found)
-	for _, section := range k.Sections {
-		maps.DeleteFunc(found, func(key, value string) bool { return section.Presets[key] == value })
-	}
-	return found
-}
-
-// warnOfRemovedEntries names the entries that a list loses when it is first configured, and reports
+// announceRemovedEntries names the entries that a list loses when it is first configured, and reports
 // whether there are any.
-func (k *Kind) warnOfRemovedEntries(c *Change, s *settings.Setting, at path.Path, planned, actual attr.Value) bool {
+func (p sharedPlan) announceRemovedEntries(s *settings.Setting, at path.Path, planned, actual attr.Value) bool {
 	removed, verb := entriesBeyond(s, actual, planned), "removes"
 	if len(removed) == 0 {
 		return false
@@ -224,7 +224,7 @@ func (k *Kind) warnOfRemovedEntries(c *Change, s *settings.Setting, at path.Path
 		verb = "may remove"
 	}
 	slices.Sort(removed)
-	c.Diags.AddAttributeWarning(at, fmt.Sprintf("Setting %s %s entries that Proxmox VE already has", at, verb),
-		fmt.Sprintf("The configured list replaces the one in the %s, so the apply %s %s. Add the entries that should stay to %s.", k.describe(c.Plan), verb, strings.Join(removed, ", "), at))
+	p.Diags.AddAttributeWarning(at, fmt.Sprintf("Setting %s %s entries that Proxmox VE already has", at, verb),
+		fmt.Sprintf("The configured list replaces the one in the %s, so the apply %s %s. Add the entries that should stay to %s.", p.kind.describe(p.Plan), verb, strings.Join(removed, ", "), at))
 	return true
 }

@@ -64,17 +64,17 @@ func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string 
 }
 
 // recordStagedWrite comes before the request, so that whoever sees the pending change knows its author.
-func (k *Kind) recordStagedWrite(client *proxmox.Client, object settings.Document, key string) {
-	if k.Staged {
-		runfacts.StagedWrites.Add(client.Facts, k.describe(object)+" "+key)
+func (a applier) recordStagedWrite(object settings.Document, key string) {
+	if a.Staged {
+		runfacts.StagedWrites.Add(a.client.Facts, a.describe(object)+" "+key)
 	}
 }
 
-func (k *Kind) recordStagedUpdate(client *proxmox.Client, object settings.Document, params url.Values) {
+func (a applier) recordStagedUpdate(object settings.Document, params url.Values) {
 	for key := range params {
-		k.recordStagedWrite(client, object, key)
+		a.recordStagedWrite(object, key)
 	}
 	for key := range strings.FieldsFuncSeq(params.Get("delete"), func(r rune) bool { return r == ',' }) {
-		k.recordStagedWrite(client, object, key)
+		a.recordStagedWrite(object, key)
 	}
 }

@@ -106,24 +106,24 @@ func Parts(find func(context.Context, *Change) ([]User, error)) Use {
 	return use
 }
 
-// warnOfUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
-func (k *Kind) warnOfUsers(ctx context.Context, c *Change) {
-	blocked := k.blocked(c)
-	for _, use := range k.Deletion.Users {
-		if use.areParts && !c.Plan.Exists() {
+// checkUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
+func (d deletionCheck) checkUsers(ctx context.Context) {
+	blocked := d.blocked()
+	for _, use := range d.kind.Deletion.Users {
+		if use.areParts && !d.Plan.Exists() {
 			continue
 		}
-		users, effect := use.Find(ctx, c)
+		users, effect := use.Find(ctx, d.Change)
 		if !use.IsGuardedByPVE {
-			c.users.Names = append(c.users.Names, namesOf(users)...)
+			d.users.Names = append(d.users.Names, namesOf(users)...)
 		}
-		c.WarnOfUsers(ctx, blocked.take(use, users, effect), effect)
+		d.WarnOfUsers(ctx, blocked.take(use, users, effect), effect)
 	}
-	if !c.Plan.Exists() {
-		blocked.WarnOfRemoval(ctx, c.data, c.Diags)
+	if !d.Plan.Exists() {
+		blocked.WarnOfRemoval(ctx, d.data, d.Diags)
 		return
 	}
-	blocked.WarnOfReplacement(c.data, c.Diags)
+	blocked.WarnOfReplacement(d.data, d.Diags)
 }
 
 // namesOf returns the names of users, each once.

@@ -19,78 +19,84 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+// applier sends the changes of a kind's objects to PVE.
+type applier struct {
+	*Kind
+	client *proxmox.Client
+}
+
 // create creates the object and returns PVE's response.
-func (k *Kind) create(ctx context.Context, client *proxmox.Client, managed, plan settings.Document) (proxmox.Object, error) {
-	k.recordStagedWrite(client, plan, "")
+func (a applier) create(ctx context.Context, managed, plan settings.Document) (proxmox.Object, error) {
+	a.recordStagedWrite(plan, "")
 	e := edit{managed: managed, plan: plan}
-	if k.Sections != nil {
-		return nil, k.updateSections(ctx, client, e)
+	if a.Sections != nil {
+		return nil, a.updateSections(ctx, e)
 	}
-	method, at := http.MethodPost, k.List
-	if k.Updates == PutOnly {
+	method, at := http.MethodPost, a.List
+	if a.Updates == PutOnly {
 		method = http.MethodPut
-		if err := k.cacheEntry(ctx, client, plan, true); err != nil {
+		if err := a.cacheEntry(ctx, a.client, plan, true); err != nil {
 			return nil, err
 		}
 	}
-	if k.CreatePath != "" {
-		at = k.CreatePath
+	if a.CreatePath != "" {
+		at = a.CreatePath
 	}
-	params, err := k.params(ctx, client, at, nil, e)
+	params, err := a.params(ctx, at, nil, e)
 	if err != nil {
 		return nil, err
 	}
-	if k.Calls != nil {
-		return nil, k.Calls.Write(ctx, client, plan, nil, params)
+	if a.Calls != nil {
+		return nil, a.Calls.Write(ctx, a.client, plan, nil, params)
 	}
-	reported, err := client.Objects.Change(ctx, method, at, k.names(plan), params)
-	if k.KeepResponse == nil || !apierrors.IsLostResponse(err) || !k.matchesPlan(ctx, client, plan) {
+	reported, err := a.client.Objects.Change(ctx, method, at, a.names(plan), params)
+	if a.KeepResponse == nil || !apierrors.IsLostResponse(err) || !a.matchesPlan(ctx, plan) {
 		return reported, err
 	}
-	if err := k.remove(ctx, client, plan); err != nil {
+	if err := a.remove(ctx, plan); err != nil {
 		return nil, err
 	}
-	return client.Objects.Change(ctx, method, at, k.names(plan), params)
+	return a.client.Objects.Change(ctx, method, at, a.names(plan), params)
 }
 
 // update sends what differs. A digest covers all objects of the kind, so the update is sent again
 // if only another object was changed meanwhile.
-func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error {
-	if k.Sections != nil {
-		return k.updateSections(ctx, client, e)
+func (a applier) update(ctx context.Context, e edit) error {
+	if a.Sections != nil {
+		return a.updateSections(ctx, e)
 	}
 	plan := e.plan
 	var before proxmox.Object
 	var refused error
 	for {
-		found, there, err := k.find(ctx, client, plan, false)
+		found, there, err := a.find(ctx, a.client, plan, false)
 		if err == nil && !there {
-			err = fmt.Errorf("the %s was deleted after the plan: plan again", k.Noun)
+			err = fmt.Errorf("the %s was deleted after the plan: plan again", a.Noun)
 		}
 		if err != nil {
 			return err
 		}
-		if refused != nil && !k.same(plan, before, found) {
+		if unread := new(diag.Diagnostics); refused != nil && !a.read(plan, before, false, unread).Equal(a.read(plan, found, false, unread)) {
 			return refused
 		}
-		if k.Calls != nil {
-			found = k.reconciled(e.state, found) // Calls decide from it what is left to do.
+		if a.Calls != nil {
+			found = a.reconciled(e.state, found) // Calls decide from it what is left to do.
 		}
-		if err := k.checkLateEntries(e, found); err != nil {
+		if err := a.checkLateEntries(e, found); err != nil {
 			return err
 		}
-		params, err := k.params(ctx, client, k.Item, found, e)
-		if err != nil || len(params) == 0 && k.Calls == nil {
+		params, err := a.params(ctx, a.Item, found, e)
+		if err != nil || len(params) == 0 && a.Calls == nil {
 			return err
 		}
-		k.recordStagedUpdate(client, plan, params)
-		if k.Updates == WithDigest && found["digest"] != "" && len(params) > 0 {
+		a.recordStagedUpdate(plan, params)
+		if a.Updates == WithDigest && found["digest"] != "" && len(params) > 0 {
 			params.Set("digest", found["digest"])
 		}
-		if k.Calls != nil {
-			err = k.Calls.Write(ctx, client, plan, found, params)
+		if a.Calls != nil {
+			err = a.Calls.Write(ctx, a.client, plan, found, params)
 		} else {
-			_, err = client.Objects.Change(ctx, http.MethodPut, k.Item, k.names(plan), params)
+			_, err = a.client.Objects.Change(ctx, http.MethodPut, a.Item, a.names(plan), params)
 		}
 		if !apierrors.IsDigestMismatch(err) {
 			return err
@@ -99,79 +105,73 @@ func (k *Kind) update(ctx context.Context, client *proxmox.Client, e edit) error
 	}
 }
 
-// same reports whether two reads of an object agree in all its settings.
-func (k *Kind) same(d settings.Document, before, now proxmox.Object) bool {
-	var diags diag.Diagnostics
-	return k.read(d, before, false, &diags).Equal(k.read(d, now, false, &diags))
-}
-
 // remove deletes the object.
-func (k *Kind) remove(ctx context.Context, client *proxmox.Client, state settings.Document) error {
-	k.recordStagedWrite(client, state, "")
-	if k.Sections != nil {
-		return k.updateSections(ctx, client, edit{plan: state, state: state})
+func (a applier) remove(ctx context.Context, state settings.Document) error {
+	a.recordStagedWrite(state, "")
+	if a.Sections != nil {
+		return a.updateSections(ctx, edit{plan: state, state: state})
 	}
-	if k.Calls != nil {
-		return k.Calls.Delete(ctx, client, state)
+	if a.Calls != nil {
+		return a.Calls.Delete(ctx, a.client, state)
 	}
-	names := k.names(state)
-	if k.Updates != PutOnly {
-		if err := client.Objects.Delete(ctx, k.Item, names, nil); err != nil {
+	names := a.names(state)
+	if a.Updates != PutOnly {
+		if err := a.client.Objects.Delete(ctx, a.Item, names, nil); err != nil {
 			return err
 		}
-		return k.after(ctx, client, state)
+		return a.after(ctx, state)
 	}
-	params, err := k.params(ctx, client, k.Item, nil, edit{managed: state, plan: state})
+	params, err := a.params(ctx, a.Item, nil, edit{managed: state, plan: state})
 	if err != nil {
 		return err
 	}
 	params.Set("delete", "1")
-	if _, err = client.Objects.Change(ctx, http.MethodPut, k.Item, names, params); err != nil {
+	if _, err = a.client.Objects.Change(ctx, http.MethodPut, a.Item, names, params); err != nil {
 		return err
 	}
-	return k.cacheEntry(ctx, client, state, false)
+	return a.cacheEntry(ctx, a.client, state, false)
 }
 
-func (k *Kind) after(ctx context.Context, client *proxmox.Client, object settings.Document) error {
-	if k.After == nil {
+func (a applier) after(ctx context.Context, object settings.Document) error {
+	if a.After == nil {
 		return nil
 	}
-	return k.After(ctx, client, object)
+	return a.After(ctx, a.client, object)
 }
 
 // params returns the request parameters that turn the object as found into the planned one.
-func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, found proxmox.Object, e edit) (url.Values, error) {
-	w, err := k.write(e, found)
+func (a applier) params(ctx context.Context, at proxmox.ObjectPath, found proxmox.Object, e edit) (url.Values, error) {
+	w, err := a.write(e, found)
 	if err != nil {
 		return nil, err
 	}
 	plan, now, update, params := e.plan, w.Desired, w.Update(), url.Values{}
 	for key, value := range update.Set {
-		if found == nil || k.Calls != nil || !isFixed(k.settingsOf(plan), key) {
+		if found == nil || a.Calls != nil || !isFixed(a.settingsOf(plan), key) {
 			params.Set(key, value)
 		}
 	}
 	for _, key := range update.Delete {
-		if k.Calls == nil && isFixed(k.settingsOf(plan), key) {
+		if a.Calls == nil && isFixed(a.settingsOf(plan), key) {
 			continue
 		}
-		if k.Updates == UnsetByEmpty || k.Updates == PutOnly {
-			params.Set(key, k.defaultOf(key))
+		if a.Updates == UnsetByEmpty || a.Updates == PutOnly {
+			params.Set(key, a.defaultOf(key))
 		} else {
 			params.Add("delete", key)
 		}
 	}
-	addSecrets(params, &k.Settings, e.managed.Values, e.plan.Values, e.state.Values, found)
+	addSecrets(params, &a.Settings, e.managed.Values, e.plan.Values, e.state.Values, found)
 	if len(params) == 0 {
 		return params, nil
 	}
-	if k.Types != nil && found == nil {
-		params.Set("type", k.typeOf(plan))
+	if a.Types != nil && found == nil {
+		params.Set("type", a.typeOf(plan))
 	}
-	for _, key := range k.keysWhere(isAlwaysSent) {
+	for _, key := range a.keysWhere(isAlwaysSent) {
 		params.Set(key, now[key])
 	}
-	for _, key := range k.keysWhere(func(s *settings.Setting) bool { return s.Repeated }) {
+	for _, key := range a.keysWhere(func(s *settings.Setting) bool { return s.Repeated }) {
 		if params.Has(key) {
 			params[key] = strings.Split(params.Get(key), "\n")
 		}
@@ -179,21 +179,21 @@ func (k *Kind) params(ctx context.Context, client *proxmox.Client, at proxmox.Ob
 	if deleted := params["delete"]; len(deleted) > 0 {
 		params.Set("delete", strings.Join(deleted, ","))
 	}
-	for key := range k.names(plan) {
+	for key := range a.names(plan) {
 		if strings.Contains(string(at), "{"+key+"}") {
 			params.Del(key) // It is part of the path.
 		}
 	}
-	if k.Encode != nil {
-		return params, k.Encode(ctx, Request{Client: client, Names: k.names(plan), Params: params, IsUpdate: found != nil, Sent: e.sent})
+	if a.Encode != nil {
+		return params, a.Encode(ctx, Request{Client: a.client, Names: a.names(plan), Params: params, IsUpdate: found != nil, Sent: e.sent})
 	}
 	return params, nil
 }
 
 // defaultOf returns the value that unsets a key which cannot be deleted.
-func (k *Kind) defaultOf(key string) string {
-	for i := range k.Settings.Settings {
-		if s := &k.Settings.Settings[i]; s.Key == key && s.Absent != nil {
+func (a applier) defaultOf(key string) string {
+	for i := range a.Settings.Settings {
+		if s := &a.Settings.Settings[i]; s.Key == key && s.Absent != nil {
 			return s.Form.Print(s.Absent)
 		}
 	}
@@ -201,35 +201,35 @@ func (k *Kind) defaultOf(key string) string {
 }
 
 // resolveUnknown fills in the plan's unknown values from the response to the change and from a new read.
-func (k *Kind) resolveUnknown(ctx context.Context, client *proxmox.Client, plan settings.Document, reported proxmox.Object, diags *diag.Diagnostics) settings.Document {
+func (a applier) resolveUnknown(ctx context.Context, plan settings.Document, reported proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(plan.Values)), attr.Value.IsUnknown) {
 		return plan
 	}
-	found, there, err := k.find(ctx, client, plan, false)
+	found, there, err := a.find(ctx, a.client, plan, false)
 	if err == nil && !there {
-		err = fmt.Errorf("the %s no longer exists", k.Noun)
+		err = fmt.Errorf("the %s no longer exists", a.Noun)
 	}
-	explain.AddWarningAs(diags, "Cannot read an object after its change", "read "+k.describe(plan)+" after the change; the next refresh tries again", err)
+	explain.AddWarningAs(diags, "Cannot read an object after its change", "read "+a.describe(plan)+" after the change; the next refresh tries again", err)
 	values := proxmox.Object{}
 	maps.Copy(values, found)
 	maps.Copy(values, reported)
 	reader := settings.Reader{Values: values, Purpose: settings.Settling}
-	plan.Put(reader.Object(&k.Settings, "", plan.Object()))
+	plan.Put(reader.Object(&a.Settings, "", plan.Object()))
 	plan.SetUnknownsNull()
 	return plan
 }
 
 // matchesPlan reports whether the object in PVE matches the plan.
-func (k *Kind) matchesPlan(ctx context.Context, client *proxmox.Client, plan settings.Document) bool {
-	if k.awaitTasks(ctx, client) != nil {
+func (a applier) matchesPlan(ctx context.Context, plan settings.Document) bool {
+	if a.awaitTasks(ctx) != nil {
 		return false
 	}
-	found, there, err := k.find(ctx, client, plan, false)
+	found, there, err := a.find(ctx, a.client, plan, false)
 	if err != nil || !there {
 		return false
 	}
 	var diags diag.Diagnostics
-	now := k.read(plan, found, false, &diags)
+	now := a.read(plan, found, false, &diags)
 	return len(differing(plan, now)) == 0
 }
 
@@ -266,9 +266,9 @@ func differing(a, b settings.Document) []string {
 }
 
 // awaitTasks waits for the tasks that a request with a lost response may have started.
-func (k *Kind) awaitTasks(ctx context.Context, client *proxmox.Client) error {
-	for _, kind := range k.Tasks {
-		if err := client.Tasks.WaitAll(ctx, kind); err != nil {
+func (a applier) awaitTasks(ctx context.Context) error {
+	for _, kind := range a.Tasks {
+		if err := a.client.Tasks.WaitAll(ctx, kind); err != nil {
 			return err
 		}
 	}
