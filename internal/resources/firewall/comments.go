@@ -138,9 +138,9 @@ func (j *job) writeComments(ctx context.Context) error {
 func (j *job) writeComment(ctx context.Context, on subject, comment string) error {
 	switch {
 	case on.alias != "":
-		return j.editAlias(ctx, on.alias, func(alias *proxmox.FirewallAlias) { alias.Comment = comment })
+		return nameWriter{j}.editAlias(ctx, on.alias, func(alias *proxmox.FirewallAlias) { alias.Comment = comment })
 	case on.member != "":
-		return j.editMember(ctx, on.set, on.member, func(member *proxmox.FirewallMember) { member.Comment = comment })
+		return nameWriter{j}.editMember(ctx, on.set, on.member, func(member *proxmox.FirewallMember) { member.Comment = comment })
 	}
 	digest, err := digestOf(len(j.want.sets), func() (string, error) {
 		_, digest, err := j.client.Firewall.Sets(ctx, j.scope)

@@ -118,17 +118,11 @@ func (j *job) permission(ctx context.Context) (proxmox.FirewallPermission, error
 		return nil, err
 	}
 	j.scope.Node, j.guest.Node = own.Node(), own.Node()
-	j.checkNICs(own.Config())
-	return own, nil
-}
-
-// checkNICs warns once about network devices that the firewall does not filter.
-func (j *job) checkNICs(config *guestconfig.Config) {
-	if j.warned || config == nil || j.want.options[keyEnable] != "1" {
-		return
+	if config := own.Config(); !j.warned && config != nil && j.want.options[keyEnable] == "1" {
+		j.warned = true
+		warnUnfilteredNICs(j.scope, config, j.diags)
 	}
-	j.warned = true
-	warnUnfilteredNICs(j.scope, config, j.diags)
+	return own, nil
 }
 
 func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
@@ -180,15 +174,17 @@ func sequence(ctx context.Context, all ...work) error {
 // updateInactive updates an inactive firewall. Order does not matter, as long as names exist while rules use
 // them.
 func (j *job) updateInactive(ctx context.Context) error {
-	return sequence(ctx, j.createNames, j.changeNames(allPhases...),
-		j.syncRules(j.want.rules, plan.Options{}), j.dropNames)
+	n := nameWriter{j}
+	return sequence(ctx, n.createNames, n.changeNames(allPhases...), j.syncRules(j.want.rules, plan.Options{}), n.dropNames)
 }
 
 // updateActive updates an active firewall.
 func (j *job) updateActive(ctx context.Context) error {
-	names := j.nameChanges()
-	if !j.rulesDiffer() && len(names) == 0 && !j.hasNewNames() {
-		return sequence(ctx, j.setOptions(allPhases...), j.dropNames)
+	n := nameWriter{j}
+	names := n.nameChanges()
+	rulesDiffer := j.want.managed && !slices.Equal(j.owned(j.cur.rules.Rules), j.want.rules)
+	if !rulesDiffer && len(names) == 0 && !n.hasNewNames() {
+		return sequence(ctx, j.setOptions(allPhases...), n.dropNames)
 	}
 	exact := plan.Options{Live: true, Exact: !j.scope.IsGuest()}
 	mixed := names.mixed()
@@ -200,13 +196,13 @@ func (j *job) updateActive(ctx context.Context) error {
 		j.savePaused(mixed)
 		all = append(all, j.syncRules(paused(j.owned(j.cur.rules.Rules), mixed), exact))
 	}
-	all = append(all, j.createNames, j.changeNames(early))
-	all = append(all, j.syncRules(paused(j.want.rules, mixed), turn, j.changeNames(turning), j.setOptions(turning)))
-	all = append(all, j.changeNames(late))
+	all = append(all, n.createNames, n.changeNames(early))
+	all = append(all, j.syncRules(paused(j.want.rules, mixed), turn, n.changeNames(turning), j.setOptions(turning)))
+	all = append(all, n.changeNames(late))
 	if len(mixed) > 0 {
 		all = append(all, j.syncRules(j.want.rules, exact))
 	}
-	return sequence(ctx, append(all, j.setOptions(late), j.dropNames)...)
+	return sequence(ctx, append(all, j.setOptions(late), n.dropNames)...)
 }
 
 // paused returns the rules with the ACCEPT rules that use any of the names disabled. It is used
@@ -232,10 +228,6 @@ func (j *job) owned(list []proxmox.FirewallRule) []proxmox.FirewallRule {
 	return out
 }
 
-func (j *job) rulesDiffer() bool {
-	return j.want.managed && !slices.Equal(j.owned(j.cur.rules.Rules), j.want.rules)
-}
-
 // syncRules returns the work that turns the current rules into the wanted list. turn runs at the plan's
 // Turn step.
 func (j *job) syncRules(wanted []proxmox.FirewallRule, o plan.Options, turn ...work) work {
@@ -246,6 +238,6 @@ func (j *job) syncRules(wanted []proxmox.FirewallRule, o plan.Options, turn ...w
 		if j.own != "" {
 			o.Owned = j.own.has
 		}
-		return j.execute(ctx, plan.Rules(j.cur.rules.Rules, wanted, o), turn)
+		return ruleWriter{j, plan.NewList(j.cur.rules.Rules)}.execute(ctx, plan.Rules(j.cur.rules.Rules, wanted, o), turn)
 	}
 }

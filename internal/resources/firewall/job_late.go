@@ -37,16 +37,12 @@ func (j *job) lateRules() []string {
 	}
 	var late []string
 	for position, rule := range j.cur.rules.Rules {
-		if j.own.has(rule) && !shown[rule] && !shown[j.asInState(rule)] {
+		// A refresh may put a rule into the state in another form.
+		if j.own.has(rule) && !shown[rule] && !shown[normalizeRule(j.own.put(ruleModelOf(ruleValue(j.own.strip(rule))).rule()))] {
 			late = append(late, fmt.Sprintf("rule %d (%s)", position, summaryOf(rule)))
 		}
 	}
 	return late
-}
-
-// asInState returns a rule as it is after a refresh has put it into the state.
-func (j *job) asInState(rule proxmox.FirewallRule) proxmox.FirewallRule {
-	return normalizeRule(j.own.put(ruleModelOf(ruleValue(j.own.strip(rule))).rule()))
 }
 
 func summaryOf(rule proxmox.FirewallRule) string {

@@ -33,9 +33,18 @@ func referenceOf(end string) string {
 // usage records whether rules allow or block traffic by a name.
 type usage struct{ allows, blocks bool }
 
+// usages tells what the names of one firewall are used for.
+type usages struct {
+	isOfGuest bool
+	byRules   map[string]usage
+	// sets has, by alias, the resource's sets that contain it now or afterwards.
+	sets map[string][]membership
+}
+
 // usages returns the usage of each name in the current and the wanted rules.
-func (j *job) usages() map[string]usage {
+func (j *job) usages() usages {
 	all := map[string]usage{}
+	u := usages{isOfGuest: j.scope.IsGuest(), byRules: all, sets: map[string][]membership{}}
 	for _, rule := range slices.Concat(j.cur.rules.Rules, j.want.rules) {
 		if !rule.Enabled {
 			continue
@@ -44,32 +53,9 @@ func (j *job) usages() map[string]usage {
 			all[name] = usage{allows: all[name].allows || rule.Action == actionAccept, blocks: all[name].blocks || rule.Action != actionAccept}
 		}
 	}
-	return all
-}
-
-// usage returns the usage of a name. A network device's source filter allows traffic, and the
-// cluster's names are assumed to unless a rule blocks by them.
-func (j *job) usage(name string, byRules map[string]usage) usage {
-	found := byRules[name]
-	if j.scope.IsGuest() && strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !j.scope.IsGuest() {
-		found.allows = true
-	}
-	return found
-}
-
-// membership is an alias in a set.
-type membership struct {
-	// set is the name as a rule refers to it.
-	set         string
-	isException bool
-}
-
-// memberships returns, by alias, the resource's sets that contain it now or afterwards.
-func (j *job) memberships() map[string][]membership {
-	all := map[string][]membership{}
 	add := func(set, member string, isException bool) {
 		if alias := referenceOf(member); alias != "" {
-			all[alias] = append(all[alias], membership{"+" + set, isException})
+			u.sets[alias] = append(u.sets[alias], membership{"+" + set, isException})
 		}
 	}
 	for set, has := range j.cur.sets {
@@ -82,20 +68,36 @@ func (j *job) memberships() map[string][]membership {
 			add(set, member, isException)
 		}
 	}
-	return all
+	return u
 }
 
-// aliasUsage is [job.usage] for an alias, which also acts through its sets. As an exception it does the opposite of the set.
-func (j *job) aliasUsage(alias string, sets []membership, byRules map[string]usage) usage {
-	found := byRules[alias]
-	for _, in := range sets {
-		ofSet := j.usage(in.set, byRules)
+// of returns the usage of a name, given what the rules do with it. A network device's source filter allows traffic, and the
+// cluster's names are assumed to unless a rule blocks by them.
+func (u usages) of(name string, found usage) usage {
+	if u.isOfGuest && strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !u.isOfGuest {
+		found.allows = true
+	}
+	return found
+}
+
+// membership is an alias in a set.
+type membership struct {
+	// set is the name as a rule refers to it.
+	set         string
+	isException bool
+}
+
+// ofAlias is [usages.of] for an alias, which also acts through its sets. As an exception it does the opposite of the set.
+func (u usages) ofAlias(alias string) usage {
+	found := u.byRules[alias]
+	for _, in := range u.sets[alias] {
+		ofSet := u.of(in.set, u.byRules[in.set])
 		if in.isException {
 			ofSet = usage{allows: ofSet.blocks, blocks: ofSet.allows}
 		}
 		found = usage{allows: found.allows || ofSet.allows, blocks: found.blocks || ofSet.blocks}
 	}
-	return j.usage(alias, map[string]usage{alias: found})
+	return u.of(alias, found)
 }
 
 // nameChange is one change to the addresses of a set or alias.
@@ -107,7 +109,7 @@ type nameChange struct {
 	// both.
 	grows, shrinks bool
 	usage          usage
-	do             func(context.Context, *job) error
+	do             func(context.Context, nameWriter) error
 }
 
 // phase returns the phase in which to apply the change. If a name both allows and blocks traffic,
@@ -149,34 +151,37 @@ func (all nameChanges) mixed() map[string]bool {
 	return found
 }
 
+// nameWriter creates, changes and removes the IP sets and aliases of a job.
+type nameWriter struct{ *job }
+
 // nameChanges returns the changes to existing sets and aliases.
-func (j *job) nameChanges() nameChanges {
+func (n nameWriter) nameChanges() nameChanges {
 	var all nameChanges
-	usages, memberships := j.usages(), j.memberships()
-	for _, name := range j.want.setNames() {
-		if has, exists := j.cur.sets[name]; exists {
-			all = append(all, j.memberChanges(name, has, j.usage("+"+name, usages))...)
+	used := n.usages()
+	for _, name := range n.want.setNames() {
+		if has, exists := n.cur.sets[name]; exists {
+			all = append(all, n.memberChanges(name, has, used.of("+"+name, used.byRules["+"+name]))...)
 		}
 	}
-	for name, cidr := range j.want.aliases {
-		has, exists := j.cur.aliases[name]
+	for name, cidr := range n.want.aliases {
+		has, exists := n.cur.aliases[name]
 		if !exists || has.CIDR == cidr {
 			continue
 		}
 		alias := referenceOf(name)
-		change := nameChange{name: alias, sets: memberships[alias], usage: j.aliasUsage(alias, memberships[alias], usages), do: updateAlias(name, cidr)}
+		change := nameChange{name: alias, sets: used.sets[alias], usage: used.ofAlias(alias), do: updateAlias(name, cidr)}
 		change.grows, change.shrinks = !plan.Contains(has.CIDR, cidr), !plan.Contains(cidr, has.CIDR)
 		all = append(all, change)
 	}
 	return all
 }
 
-func (j *job) memberChanges(set string, has map[string]proxmox.FirewallMember, use usage) nameChanges {
+func (n nameWriter) memberChanges(set string, has map[string]proxmox.FirewallMember, use usage) nameChanges {
 	var all nameChanges
-	add := func(grows bool, do func(context.Context, *job) error) {
+	add := func(grows bool, do func(context.Context, nameWriter) error) {
 		all = append(all, nameChange{name: "+" + set, grows: grows, shrinks: !grows, usage: use, do: do})
 	}
-	for cidr, except := range j.want.sets[set] {
+	for cidr, except := range n.want.sets[set] {
 		member, exists := has[cidr]
 		switch {
 		case !exists:
@@ -186,96 +191,96 @@ func (j *job) memberChanges(set string, has map[string]proxmox.FirewallMember, u
 		}
 	}
 	for cidr, member := range has {
-		if _, wanted := j.want.sets[set][cidr]; !wanted {
+		if _, wanted := n.want.sets[set][cidr]; !wanted {
 			add(bool(member.NoMatch), removeMember(set, member.CIDR))
 		}
 	}
 	return all
 }
 
-func addMember(set, cidr string, except bool) func(context.Context, *job) error {
-	return func(ctx context.Context, j *job) error {
-		member := proxmox.FirewallMember{CIDR: cidr, NoMatch: codec.Bool(except), Comment: j.takeComment(subject{set: set, member: cidr})}
-		return j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.AddMember(ctx, p, j.scope, set, member)
+func addMember(set, cidr string, except bool) func(context.Context, nameWriter) error {
+	return func(ctx context.Context, n nameWriter) error {
+		member := proxmox.FirewallMember{CIDR: cidr, NoMatch: codec.Bool(except), Comment: n.takeComment(subject{set: set, member: cidr})}
+		return n.change(ctx, func(p proxmox.FirewallPermission) error {
+			return n.client.Firewall.AddMember(ctx, p, n.scope, set, member)
 		})
 	}
 }
 
-func updateMember(set, cidr string, except bool) func(context.Context, *job) error {
-	return func(ctx context.Context, j *job) error {
-		return j.editMember(ctx, set, cidr, func(member *proxmox.FirewallMember) { member.NoMatch = codec.Bool(except) })
+func updateMember(set, cidr string, except bool) func(context.Context, nameWriter) error {
+	return func(ctx context.Context, n nameWriter) error {
+		return n.editMember(ctx, set, cidr, func(member *proxmox.FirewallMember) { member.NoMatch = codec.Bool(except) })
 	}
 }
 
-func (j *job) memberDigest(ctx context.Context, set string) (string, error) {
-	return digestOf(len(j.cur.sets[set]), func() (string, error) { return j.readSet(ctx, set) })
+func (n nameWriter) memberDigest(ctx context.Context, set string) (string, error) {
+	return digestOf(len(n.cur.sets[set]), func() (string, error) { return n.readSet(ctx, set) })
 }
 
 // editMember reads a member, edits it and writes it back, because PVE clears fields that an update
 // omits.
-func (j *job) editMember(ctx context.Context, set, cidr string, edit func(*proxmox.FirewallMember)) error {
-	digest, err := j.memberDigest(ctx, set)
+func (n nameWriter) editMember(ctx context.Context, set, cidr string, edit func(*proxmox.FirewallMember)) error {
+	digest, err := n.memberDigest(ctx, set)
 	if err != nil {
 		return err
 	}
-	member, exists := j.cur.sets[set][cidr]
+	member, exists := n.cur.sets[set][cidr]
 	if !exists {
 		return errRulesChanged
 	}
 	edit(&member)
-	j.cur.sets[set][cidr] = member
-	return j.change(ctx, func(p proxmox.FirewallPermission) error {
-		return j.client.Firewall.UpdateMember(ctx, p, j.scope, set, member, digest)
+	n.cur.sets[set][cidr] = member
+	return n.change(ctx, func(p proxmox.FirewallPermission) error {
+		return n.client.Firewall.UpdateMember(ctx, p, n.scope, set, member, digest)
 	})
 }
 
-func removeMember(set, cidr string) func(context.Context, *job) error {
-	return func(ctx context.Context, j *job) error {
-		digest, err := j.memberDigest(ctx, set)
+func removeMember(set, cidr string) func(context.Context, nameWriter) error {
+	return func(ctx context.Context, n nameWriter) error {
+		digest, err := n.memberDigest(ctx, set)
 		if err != nil {
 			return err
 		}
-		return j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.RemoveMember(ctx, p, j.scope, set, cidr, digest)
+		return n.change(ctx, func(p proxmox.FirewallPermission) error {
+			return n.client.Firewall.RemoveMember(ctx, p, n.scope, set, cidr, digest)
 		})
 	}
 }
 
-func updateAlias(name, cidr string) func(context.Context, *job) error {
-	return func(ctx context.Context, j *job) error {
-		return j.editAlias(ctx, name, func(alias *proxmox.FirewallAlias) { alias.CIDR = cidr })
+func updateAlias(name, cidr string) func(context.Context, nameWriter) error {
+	return func(ctx context.Context, n nameWriter) error {
+		return n.editAlias(ctx, name, func(alias *proxmox.FirewallAlias) { alias.CIDR = cidr })
 	}
 }
 
-// editAlias is [job.editMember] for an alias.
-func (j *job) editAlias(ctx context.Context, name string, edit func(*proxmox.FirewallAlias)) error {
-	digest, err := digestOf(len(j.cur.aliases), func() (string, error) { return j.aliasDigest(ctx) })
+// editAlias is [nameWriter.editMember] for an alias.
+func (n nameWriter) editAlias(ctx context.Context, name string, edit func(*proxmox.FirewallAlias)) error {
+	digest, err := digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}
-	alias, exists := j.cur.aliases[name]
+	alias, exists := n.cur.aliases[name]
 	if !exists {
 		return errRulesChanged
 	}
 	edit(&alias)
-	j.cur.aliases[name] = alias
-	return j.change(ctx, func(p proxmox.FirewallPermission) error {
-		return j.client.Firewall.UpdateAlias(ctx, p, j.scope, alias, digest)
+	n.cur.aliases[name] = alias
+	return n.change(ctx, func(p proxmox.FirewallPermission) error {
+		return n.client.Firewall.UpdateAlias(ctx, p, n.scope, alias, digest)
 	})
 }
 
 // changeNames returns the work that applies the changes of the given phases. They are computed from
 // the job's initial read; a concurrent change makes the job start over.
-func (j *job) changeNames(moments ...phase) work {
-	changes := j.nameChanges()
+func (n nameWriter) changeNames(moments ...phase) work {
+	changes := n.nameChanges()
 	return func(ctx context.Context) error {
 		for _, m := range moments {
 			for _, c := range changes {
 				if c.phase() != m {
 					continue
 				}
-				if err := c.do(ctx, j); err != nil {
+				if err := c.do(ctx, n); err != nil {
 					return err
 				}
 			}
@@ -285,14 +290,14 @@ func (j *job) changeNames(moments ...phase) work {
 }
 
 // hasNewNames reports whether a set or an alias has to be created.
-func (j *job) hasNewNames() bool {
-	for name := range j.want.sets {
-		if _, exists := j.cur.sets[name]; !exists {
+func (n nameWriter) hasNewNames() bool {
+	for name := range n.want.sets {
+		if _, exists := n.cur.sets[name]; !exists {
 			return true
 		}
 	}
-	for name := range j.want.aliases {
-		if _, exists := j.cur.aliases[name]; !exists {
+	for name := range n.want.aliases {
+		if _, exists := n.cur.aliases[name]; !exists {
 			return true
 		}
 	}
@@ -300,39 +305,39 @@ func (j *job) hasNewNames() bool {
 }
 
 // createNames creates the missing aliases and sets, before rules use them.
-func (j *job) createNames(ctx context.Context) error {
-	for _, name := range names(j.want.aliases, nil) {
-		if _, exists := j.cur.aliases[name]; exists {
+func (n nameWriter) createNames(ctx context.Context) error {
+	for _, name := range names(n.want.aliases, nil) {
+		if _, exists := n.cur.aliases[name]; exists {
 			continue
 		}
-		alias := proxmox.FirewallAlias{Name: name, CIDR: j.want.aliases[name], Comment: j.takeComment(subject{alias: name})}
-		err := j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.CreateAlias(ctx, p, j.scope, alias)
+		alias := proxmox.FirewallAlias{Name: name, CIDR: n.want.aliases[name], Comment: n.takeComment(subject{alias: name})}
+		err := n.change(ctx, func(p proxmox.FirewallPermission) error {
+			return n.client.Firewall.CreateAlias(ctx, p, n.scope, alias)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	for _, name := range j.want.setNames() {
-		if _, exists := j.cur.sets[name]; exists {
+	for _, name := range n.want.setNames() {
+		if _, exists := n.cur.sets[name]; exists {
 			continue
 		}
-		if err := j.createSet(ctx, name); err != nil {
+		if err := n.createSet(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *job) createSet(ctx context.Context, name string) error {
-	err := j.change(ctx, func(p proxmox.FirewallPermission) error {
-		return j.client.Firewall.CreateSet(ctx, p, j.scope, name)
+func (n nameWriter) createSet(ctx context.Context, name string) error {
+	err := n.change(ctx, func(p proxmox.FirewallPermission) error {
+		return n.client.Firewall.CreateSet(ctx, p, n.scope, name)
 	})
 	if err != nil {
 		return err
 	}
-	for cidr, except := range j.want.sets[name] {
-		if err := addMember(name, cidr, except)(ctx, j); err != nil {
+	for cidr, except := range n.want.sets[name] {
+		if err := addMember(name, cidr, except)(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -342,71 +347,64 @@ func (j *job) createSet(ctx context.Context, name string) error {
 // dropNames removes the sets and aliases that the resource no longer wants, once its own rules no
 // longer use them. Names that others use are kept: without them their rules would have no effect,
 // and a blocklist would stop blocking.
-func (j *job) dropNames(ctx context.Context) error {
-	j.kept = nil
+func (n nameWriter) dropNames(ctx context.Context) error {
+	n.kept = nil
 	var sets, aliases []proxmox.FirewallName
-	wanted := proxmox.IndexNames(j.want.defines(j.scope))
-	for _, name := range j.was.defines(j.scope) {
+	wanted := proxmox.IndexNames(n.want.defines(n.scope))
+	for _, name := range n.was.defines(n.scope) {
+		_, isSet := n.cur.sets[name.Name]
+		_, isAlias := n.cur.aliases[name.Name]
 		switch {
-		case !j.nameExists(name) || wanted.Has(name):
-		case name.IsSet():
+		case wanted.Has(name):
+		case name.IsSet() && isSet:
 			sets = append(sets, name)
-		default:
+		case !name.IsSet() && isAlias:
 			aliases = append(aliases, name)
 		}
 	}
 	// Aliases may be members of the sets.
-	if err := j.dropUnused(ctx, sets); err != nil {
+	if err := n.dropUnused(ctx, sets); err != nil {
 		return err
 	}
-	return j.dropUnused(ctx, aliases)
+	return n.dropUnused(ctx, aliases)
 }
 
 // dropUnused removes those of the names that nothing uses.
-func (j *job) dropUnused(ctx context.Context, gone []proxmox.FirewallName) error {
+func (n nameWriter) dropUnused(ctx context.Context, gone []proxmox.FirewallName) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	users, err := j.client.Firewall.ReferencedBy(ctx, j.scope, gone)
+	users, err := n.client.Firewall.ReferencedBy(ctx, n.scope, gone)
 	if err != nil {
 		return err
 	}
 	for _, name := range gone {
 		if who := users[name]; len(who) > 0 {
-			j.keep(name, who)
+			n.keep(name, who)
 			continue
 		}
-		if err := j.drop(ctx, name); err != nil {
+		if err := n.drop(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *job) nameExists(name proxmox.FirewallName) bool {
+func (n nameWriter) drop(ctx context.Context, name proxmox.FirewallName) error {
 	if name.IsSet() {
-		_, exists := j.cur.sets[name.Name]
-		return exists
-	}
-	_, exists := j.cur.aliases[name.Name]
-	return exists
-}
-
-func (j *job) drop(ctx context.Context, name proxmox.FirewallName) error {
-	if name.IsSet() {
-		err := j.change(ctx, func(p proxmox.FirewallPermission) error {
-			return j.client.Firewall.DeleteSet(ctx, p, j.scope, name.Name)
+		err := n.change(ctx, func(p proxmox.FirewallPermission) error {
+			return n.client.Firewall.DeleteSet(ctx, p, n.scope, name.Name)
 		})
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
 		return err
 	}
-	digest, err := digestOf(len(j.cur.aliases), func() (string, error) { return j.aliasDigest(ctx) })
+	digest, err := digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}
-	return j.change(ctx, func(p proxmox.FirewallPermission) error {
-		return j.client.Firewall.DeleteAlias(ctx, p, j.scope, name.Name, digest)
+	return n.change(ctx, func(p proxmox.FirewallPermission) error {
+		return n.client.Firewall.DeleteAlias(ctx, p, n.scope, name.Name, digest)
 	})
 }
