@@ -12,9 +12,15 @@ func (g *Group) WithEffects() *Group { return g.withEffects(nil) }
 // withEffects leaves out the effects that an enclosing group has described.
 func (g *Group) withEffects(described []effect) *Group {
 	copied := *g
-	shared := g.sharedEffects()
+	var shared []effect // All stored settings of the group have these.
+	if stored := g.storedSettings(); len(stored) > 0 {
+		shared = slices.DeleteFunc(stored[0].effects(), func(e effect) bool {
+			return slices.ContainsFunc(stored, func(s *Setting) bool { return !slices.Contains(s.effects(), e) })
+		})
+	}
 	copied.Doc = describe(g.Doc, shared, described)
-	if change := restartEffect("A change", g.Live); g.hasDevices() && !slices.Contains(shared, change) {
+	addsDevices := (g.Slots != nil || g.Device != "") && !g.NeverRemoved && !g.AllLocal()
+	if change := restartEffect("A change", g.Live); addsDevices && !slices.Contains(shared, change) {
 		device := restartEffect("Adding or removing a device", g.Live)
 		device.keyword = "adding or removing"
 		copied.Doc = describe(copied.Doc, []effect{device}, nil)
@@ -45,11 +51,6 @@ func describe(doc string, effects, described []effect) string {
 	return strings.Join(sentences, " ")
 }
 
-// hasDevices reports whether the group adds devices to a guest and removes them.
-func (g *Group) hasDevices() bool {
-	return (g.Slots != nil || g.Device != "") && !g.NeverRemoved && !g.AllLocal()
-}
-
 // isStored reports whether the setting is written to PVE's configuration and read back.
 func (s *Setting) isStored() bool {
 	return s.Source == Configured || s.Source == Required || s.Source == Structural
@@ -67,17 +68,6 @@ func (g *Group) storedSettings() []*Setting {
 		stored = append(stored, sub.storedSettings()...)
 	}
 	return stored
-}
-
-// sharedEffects returns the effects that all stored settings of the group have.
-func (g *Group) sharedEffects() []effect {
-	stored := g.storedSettings()
-	if len(stored) == 0 {
-		return nil
-	}
-	return slices.DeleteFunc(stored[0].effects(), func(e effect) bool {
-		return slices.ContainsFunc(stored, func(s *Setting) bool { return !slices.Contains(s.effects(), e) })
-	})
 }
 
 func (s *Setting) effects() []effect {

@@ -114,7 +114,11 @@ func (g *Group) Lines(applied Applied, d Document) Omissions {
 func (g *Group) NewInheritance(start Start, values map[string]string, lines Omissions) Inheritance {
 	r := Inheritance{Start: start, Values: map[string]string{}}.Clone()
 	for key, value := range values {
-		if g.isInheritable(key, value) {
+		isInheritable := key == LegacyBootKey || g.HasDevice(key)
+		for _, s := range g.RowsOf(key, value) {
+			isInheritable = isInheritable || s.Source == Configured && !s.Confidential && (s.textIn(value) != "" || s.Key == "boot")
+		}
+		if isInheritable {
 			r.Values[key] = value
 		}
 	}
@@ -131,18 +135,6 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 
 // LegacyBootKey names the boot disk of a VM whose boot order has PVE's legacy form.
 const LegacyBootKey = "bootdisk"
-
-func (g *Group) isInheritable(key, value string) bool {
-	if key == LegacyBootKey || g.HasDevice(key) {
-		return true
-	}
-	for _, s := range g.RowsOf(key, value) {
-		if s.Source == Configured && !s.Confidential && (s.textIn(value) != "" || s.Key == "boot") {
-			return true
-		}
-	}
-	return false
-}
 
 // Clone returns a record that shares no map with this one, and whose maps can all be written to.
 func (r Inheritance) Clone() Inheritance {

@@ -204,12 +204,6 @@ func (g *Group) ObjectType() types.ObjectType {
 	if known, ok := objectTypes.Load(g); ok {
 		return known.(types.ObjectType)
 	}
-	typ := g.buildType()
-	objectTypes.Store(g, typ)
-	return typ
-}
-
-func (g *Group) buildType() types.ObjectType {
 	attributes := make(map[string]attr.Type, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
 		attributes[g.Settings[i].Name] = g.Settings[i].Form.Typ()
@@ -217,7 +211,9 @@ func (g *Group) buildType() types.ObjectType {
 	for _, sub := range g.Groups {
 		attributes[sub.Name] = sub.Typ()
 	}
-	return types.ObjectType{AttrTypes: attributes}
+	typ := types.ObjectType{AttrTypes: attributes}
+	objectTypes.Store(g, typ)
+	return typ
 }
 
 // Typ returns the type of the group's attribute.
@@ -235,21 +231,17 @@ func (g *Group) Attributes() map[string]schema.Attribute {
 		attributes[g.Settings[i].Name] = g.Settings[i].attribute(g)
 	}
 	for _, sub := range g.Groups {
-		attributes[sub.Name] = sub.attribute()
+		if sub.Slots == nil {
+			attributes[sub.Name] = schema.SingleNestedAttribute{Optional: true, Computed: !sub.hasSecret(), MarkdownDescription: sub.Doc, Attributes: sub.Attributes()}
+			continue
+		}
+		attributes[sub.Name] = schema.MapNestedAttribute{
+			Optional: true, Computed: true, MarkdownDescription: sub.Doc,
+			Validators:   []validator.Map{mapvalidator.KeysAre(sub.Slots.validator())},
+			NestedObject: schema.NestedAttributeObject{Attributes: sub.Attributes()},
+		}
 	}
 	return attributes
-}
-
-// attribute returns the group's schema.
-func (g *Group) attribute() schema.Attribute {
-	if g.Slots == nil {
-		return schema.SingleNestedAttribute{Optional: true, Computed: !g.hasSecret(), MarkdownDescription: g.Doc, Attributes: g.Attributes()}
-	}
-	return schema.MapNestedAttribute{
-		Optional: true, Computed: true, MarkdownDescription: g.Doc,
-		Validators:   []validator.Map{mapvalidator.KeysAre(g.Slots.validator())},
-		NestedObject: schema.NestedAttributeObject{Attributes: g.Attributes()},
-	}
 }
 
 // Effective returns a read-only copy of the group with only the settings that PVE stores.
@@ -300,19 +292,13 @@ func (g *Group) ComputedAttributes() map[string]schema.Attribute {
 		attributes[g.Settings[i].Name] = g.Settings[i].attribute(g)
 	}
 	for _, sub := range g.Groups {
-		attributes[sub.Name] = sub.computedAttribute()
+		if nested := sub.ComputedAttributes(); sub.Slots == nil {
+			attributes[sub.Name] = schema.SingleNestedAttribute{Computed: true, MarkdownDescription: sub.Doc, Attributes: nested}
+		} else {
+			attributes[sub.Name] = schema.MapNestedAttribute{Computed: true, MarkdownDescription: sub.Doc, NestedObject: schema.NestedAttributeObject{Attributes: nested}}
+		}
 	}
 	return attributes
-}
-
-func (g *Group) computedAttribute() schema.Attribute {
-	attributes := g.ComputedAttributes()
-	if g.Slots == nil {
-		return schema.SingleNestedAttribute{Computed: true, MarkdownDescription: g.Doc, Attributes: attributes}
-	}
-	return schema.MapNestedAttribute{
-		Computed: true, MarkdownDescription: g.Doc, NestedObject: schema.NestedAttributeObject{Attributes: attributes},
-	}
 }
 
 // Has reports whether a configuration key belongs to the group's device or one of its slots.
