@@ -73,7 +73,8 @@ func TestLeftoverIsDeletedOnlyWithItsFingerprint(t *testing.T) {
 				t.Helper()
 				return replay(t, history{Version: "9.2", Storage: storage, Obstacles: obstacles, Steps: []step{
 					{Edits: []edit{
-						{Of: ct, Value: container("c")}, set(ct, "power", "stopped"),
+						{Of: ct, Value: container("c")},
+						set(ct, "power", "stopped"),
 						{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
 					}, Want: succeeded},
 					{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: callFails, After: 1}}, Want: failed + "Cannot update container: volumes are left on the storage"},

@@ -1,10 +1,12 @@
 package run
 
 import (
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"reflect"
 	"slices"
 	"strconv"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/failover"
 )
 

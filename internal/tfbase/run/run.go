@@ -2,13 +2,15 @@ package run
 
 import (
 	"context"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"terraform-provider-proxmox/internal/runfacts"
 	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // Run has the records of a run. It is safe for concurrent use.

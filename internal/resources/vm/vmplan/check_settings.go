@@ -81,7 +81,7 @@ func integerOf(value attr.Value) int64 {
 // checkBootOrder rejects removing a device that is listed in boot_order, because PVE would drop it
 // from the order.
 func checkBootOrder(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if order := c.Config.Values["boot_order"]; settings.IsKnown(order) && settings.IsFullyKnown(order) && len(c.Config.List("boot_order")) == 0 && c.Differs("boot_order") && !c.Creates() {
+	if isEmpty := settings.IsKnown(c.Config.Values["boot_order"]) && len(c.Config.List("boot_order")) == 0; isEmpty && !c.Creates() && c.Differs("boot_order") {
 		f.AddAttributeWarning(settings.At("boot_order"), "A VM without a boot order does not boot from its disks",
 			`List the boot disk, as in boot_order = ["scsi0"], or remove boot_order.`)
 	}
