@@ -333,7 +333,7 @@ func (v *View) dropPermissions() {
 
 // shared loads a value once for all concurrent callers and caches it. An error is returned to the
 // current waiters but not cached. A caller that requires quorum gets only a value that was read
-// with quorum.
+// with quorum. The real and the planned view share the cache, so load must not read planned objects.
 func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(context.Context) (T, error)) (T, error) {
 	v.mu.Lock()
 	now := v.c.Clock.Now()

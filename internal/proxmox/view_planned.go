@@ -35,6 +35,7 @@ const UnknownValue = "?"
 func (v *View) Planned() *View { return &View{v.viewCache, true} }
 
 // Planned returns a client with the planned view. Its checks of migrations and HA rules count the planned objects too.
+// Its other services keep the real view.
 func (c *Client) Planned() *Client {
 	planned := *c
 	planned.View, planned.HA = c.View.Planned(), &HAService{c: &planned}

@@ -280,7 +280,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores them.
 		a.Guest = created.Guest
 	}
-	a.Permission.held = created.Own
+	a.Permission.hold(created.Own)
 	if created.Own != nil && !a.State.Exists() {
 		a.Inheritance.recordCopy(created.Own.Config())
 	}

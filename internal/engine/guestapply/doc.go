@@ -15,7 +15,8 @@
 // # Adding a step
 //
 //   - Call [Turn.Take] before the step stops or disconnects the guest.
-//   - Run a step that waits in [Permission.Wait], so that the next change reads the guest again.
+//   - Run a step that waits without changing the guest in [Permission.Wait], so that the next change reads
+//     the guest again.
 //   - If the step brings the guest back or cleans up, use [proxmox.Recovering], so that a change since
 //     the plan does not block it.
 //   - Add the step's effect to package predict, or to the kind's predict.go. The contract test fails

@@ -37,7 +37,7 @@ func (v *Volumes) freeLeftovers(ctx context.Context) error {
 	if len(guests.LeftoversIn(v.Known)) == 0 {
 		return nil
 	}
-	err := v.recheckLeftovers(ctx)
+	err := v.Permission.Wait(func() error { return v.recheckLeftovers(ctx) })
 	if left := guests.DeletableLeftovers(v.Known); err == nil && len(left) > 0 {
 		err = v.Permission.Wait(func() error { return lifecycle.FreeLeftovers(ctx, v.Client, v.Guest, left) })
 	}

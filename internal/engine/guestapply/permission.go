@@ -7,11 +7,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Permission saves calls: it holds what the gate has read until a change uses it, or a wait outdates it.
+// Permission saves calls: it holds what the gate has read until a change uses it. It forgets that by itself once
+// the apply has changed the guest in another way, such as by a reboot or through HA, and in [Permission.Wait].
 type Permission struct {
 	*Apply
-	// held has been granted and not yet used.
-	held *proxmox.Owned
+	// held has been granted and not yet used, when the journal had writesBefore calls to the guest.
+	held         *proxmox.Owned
+	writesBefore int
 	// unspent is the permission of the last configuration write, if that had nothing to change.
 	unspent *proxmox.Owned
 	// completion is prepared by the first start, and survives the wait for the guest. It is nil if there was no start.
@@ -21,24 +23,31 @@ type Permission struct {
 // Obtain obtains a permission for the next change, unless an unused one is held, and returns the
 // configuration that the gate read.
 func (p *Permission) Obtain(ctx context.Context) (_ *guestconfig.Config, err error) {
-	if p.held == nil {
-		if p.held, err = p.Client.Gate.Own(ctx, p.Guest); err != nil {
+	own := p.Take()
+	if own == nil {
+		if own, err = p.Client.Gate.Own(ctx, p.Guest); err != nil {
 			return nil, err
 		}
 	}
-	p.recordIdentity(p.held.Config())
-	return p.held.Config(), nil
+	p.hold(own)
+	p.recordIdentity(own.Config())
+	return own.Config(), nil
 }
+
+func (p *Permission) hold(own *proxmox.Owned) { p.held, p.writesBefore = own, len(p.writes()) }
 
 // Take hands the unused permission, or nil, to the call that uses it.
 func (p *Permission) Take() *proxmox.Owned {
 	held := p.held
-	p.held = nil
+	if p.held = nil; len(p.writes()) != p.writesBefore {
+		return nil
+	}
 	return held
 }
 
-// Wait runs a step that waits, and forgets the unused permission, whose configuration is outdated afterwards. The client
-// does not do that in the wait for every task, because the upload of a VM's seed would then cost another call.
+// Wait runs a step that waits for something else than its own change, and forgets the unused permission, whose configuration is
+// outdated afterwards. The client does not do that in the wait for every task, because the upload of a VM's seed
+// would then cost another call.
 func (p *Permission) Wait(step func() error) error {
 	p.held = nil
 	return step()

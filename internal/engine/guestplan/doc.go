@@ -36,8 +36,11 @@
 // source. [Change.Read] reads the guest for a check that is worth a call. If a read fails, call
 // [Findings.CouldNotCheck], or explain in a comment why the check is silent.
 //
-// A check runs once it is listed in resources/vm/vmplan/checks.go or
-// resources/container/ctplan/checks.go. [Checks] explains the stages of those lists. A check that needs
+// A check for all kinds of guests belongs in package guestcheck. It runs once it is listed in
+// resources/vm/vmplan/checks.go or resources/container/ctplan/checks.go, or is called by one that is
+// listed there, such as guestcheck.Groups for rolling updates.
+//
+// [Checks] explains the stages of those lists. A check that needs
 // inherited values belongs in Cluster, because a backup is not read before that stage.
 //
 // # Destroys and replacements

@@ -22,7 +22,7 @@ import (
 type dependent struct {
 	// text describes it in a warning.
 	text string
-	// resource is what the plan of its destroy announces.
+	// resource is what the plan of its destroy records.
 	resource run.ResourceID
 }
 

@@ -33,7 +33,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d.planNode(r.Data)
 	d.planImage(ctx)
-	d.announce(ctx, r.Data)
+	d.checkGuests(ctx, r.Data)
 	if !d.creates && !d.uploads() && privateDue.Get(ctx, req.Private, d.diags) {
 		d.plan.Size = types.Int64Unknown() // Without a diff, the CLI would not call the update.
 		seedconfig.WarnDue(d.diags, "the unused predecessors of "+d.state.VolumeID.ValueString())
@@ -119,8 +119,8 @@ func (d *draft) planImage(ctx context.Context) {
 	}
 }
 
-// announce warns of what a new image does in its guests, and tells the plans of those guests.
-func (d *draft) announce(ctx context.Context, data *tfbase.ProviderData) {
+// checkGuests warns of what a new image does in its guests, and records that for the plans of those guests.
+func (d *draft) checkGuests(ctx context.Context, data *tfbase.ProviderData) {
 	config, state := d.config.seed(), d.state.seed()
 	isShared := data != nil && !config.HasOtherLabel()
 	if d.uploads() {

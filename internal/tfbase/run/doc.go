@@ -12,9 +12,21 @@
 //		}
 //	}
 //
+// A reference to the vmid of a guest that the run replaces is unknown, unless that VMID is configured. The checked guest's
+// state then still has the old one.
+//
+// The fields depend on why a guest goes:
+//
+//   - Its block is removed: IsDestroyed, and for a VM also IsRemoved.
+//   - Its configuration forces replacement: IsDestroyed, and IsReplaced once the new guest is planned.
+//   - -replace, or it is tainted and has a configured VMID: only IsReplaced.
+//   - It is tainted without one: only MayBeTainted, because the CLI sends no state of it.
+//   - It is a template: Template.IsDestroyed, whether it is removed or replaced.
+//
 // A record has only what was planned so far, and the CLI decides on the order:
 //
-//   - A resource is planned after those that it refers to or has in depends_on. Their records are then complete.
+//   - A resource is planned after those that it refers to or has in depends_on. Their records then have all that the CLI
+//     tells.
 //   - In `terraform destroy`, a resource is planned after those that depend on it.
 //   - Blocks that were removed from the configuration, and resources that do not depend on each other, are planned at
 //     the same time.
@@ -22,9 +34,10 @@
 //     The provider has not been told of them yet, not even whether they are in this state.
 //   - The apply is another run, which plans again only what changes. With -target, neither run plans everything.
 //
-// So a field that is set is certain, but an empty one proves nothing. A warning about an empty field states its
-// condition, or is left to the other plan with [Run.LeaveToUser]. A refusal calls [Run.Await] first. A test plans the
-// other guest first, and the checked one in the same run of internal/acctest/protocol.
+// So a field that is set is certain, unless its name begins with May, but an empty one proves nothing. A warning about an
+// empty field states its condition, or is left to the other plan with [Run.LeaveToUser].
+// A refusal calls [Run.Await] first. A test plans the other guest first, and the checked one in the same run of
+// internal/acctest/protocol.
 //
 // # A new fact
 //

@@ -9,10 +9,11 @@ import (
 // Guest is what a run does with the guest that has one VMID. The new guests whose VMID is unknown share the
 // record of VMID 0. What its fields point to must not be modified.
 type Guest struct {
+	// Fate has IsKept and IsDestroyed.
 	Fate
 	// IsNew is set if the run creates a guest with the VMID.
 	IsNew bool
-	// IsReplaced is set once a plan has found that a new guest replaces it, and in an apply once its destroy has begun.
+	// IsReplaced is set once a plan has found that a new guest replaces it or wants its VMID, and in an apply once its destroy has begun.
 	IsReplaced bool
 	// IsRemoved is set for a VM that is destroyed without a replacement.
 	IsRemoved bool
@@ -68,9 +69,9 @@ type Template struct {
 	IsDestroyed, HasSuccessor bool
 }
 
-// Update is what an existing guest will be after its update, as far as HA rules depend on it.
+// Update is what an existing guest will be after its update.
 type Update struct {
-	// Node is "" if the apply chooses it.
+	// Node is "" if the apply chooses it. The guest migrates if the client's view has it on another one.
 	Node string
 	Runs bool
 	// Failback is nil unless ha.failback is configured, and Group is "" unless ha.group is.
