@@ -52,7 +52,7 @@ tests() {
 	report "$1" go test -json -vet=off -count=1 -timeout 2h -p $(($(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4 "${@:2}"
 }
 
-# acceptance NAME PATTERN PACKAGE... runs tests with a real CLI.
+# acceptance NAME PATTERN PACKAGE... runs tests with a real CLI. ACC_FLAGS is passed to go test.
 acceptance() {
-	report "$1" make --silent --no-print-directory acc TESTFLAGS=-json TIMEOUT=2h ACC_RUN="$2" PKG="${*:3}"
+	report "$1" make --silent --no-print-directory acc TESTFLAGS="-json ${ACC_FLAGS:-}" TIMEOUT=2h ACC_RUN="$2" PKG="${*:3}"
 }

@@ -67,7 +67,9 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	}
 	replaced := *all.recorded
 	replaced.values = maps.Clone(replaced.values)
-	replaced.values[line.Key] = value
+	if replaced.values[line.Key] = value; line.Row == nil {
+		replaced.values = all.withoutDropped(replaced.values)
+	}
 	return &replaced
 }
 

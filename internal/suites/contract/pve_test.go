@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,9 @@ type facts map[string]string
 // volatile are the fields that change by themselves, or with any other.
 var volatile = strings.Fields(`digest uptime cpu mem disk diskread diskwrite netin netout next-run next_sync last_sync last_try duration fail_count
 	maxmem maxdisk maxswap cpus memhost freemem swap ballooninfo time localtime modified`)
+
+// diskFile matches a guest's disk in a directory, whose ctime is that of its last write.
+var diskFile = regexp.MustCompile(`-disk-\d+\.\w+$`)
 
 // listKeys are the fields that identify an element of a list. Without one, its index does.
 var listKeys = strings.Fields("volid iface sid tokenid userid groupid roleid poolid realm storage rule subnet vnet zone controller plugin group name cidr id vmid")
@@ -94,7 +98,8 @@ func (f facts) add(at string, value any) {
 	case nil:
 	case map[string]any:
 		for field, each := range value {
-			if !slices.Contains(volatile, field) {
+			isTimeOfWrite := field == "ctime" && diskFile.MatchString(at)
+			if !slices.Contains(volatile, field) && !isTimeOfWrite {
 				f.add(at+"/"+field, each)
 			}
 		}

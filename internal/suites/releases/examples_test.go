@@ -36,8 +36,8 @@ func TestAccReleasedExamples(t *testing.T) {
 			}
 			t.Run(e.Name, func(t *testing.T) {
 				t.Parallel()
-				if testing.Short() && !strings.HasPrefix(e.Name, "configurations/") {
-					t.Skip("a short run plans only testdata/configurations")
+				if testing.Short() && release != latest && !strings.HasPrefix(e.Name, "configurations/") {
+					t.Skip("a short run plans only testdata/configurations of an older release")
 				}
 
 				_, workspace := e.open(t)

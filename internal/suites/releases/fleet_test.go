@@ -44,7 +44,7 @@ func TestAccReleasedFleetsRollOn(t *testing.T) {
 	t.Parallel()
 
 	eachRelease(t, func(t *testing.T, release string) {
-		if slices.Contains(beforeFleets, release) {
+		if slices.Contains(beforeFleets, release) || testing.Short() && release != latest {
 			return
 		}
 		for name, groups := range map[string][][]int{wholeFleet: {{20000, 20001, 20002}, {20010, 20011}}, haltedFleet: {{20001, 20002}}} {

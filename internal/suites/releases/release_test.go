@@ -18,6 +18,9 @@ const (
 	scenariosFile = "scenarios.json.gz"
 )
 
+// latest is the last release, of which a short run tests everything.
+const latest = "92a7cd11"
+
 func TestMain(m *testing.M) { acctest.Main(m) }
 
 // example is a configuration that a release has applied.

@@ -57,7 +57,7 @@ func TestAContainerKeepsItsDefaultRoute(t *testing.T) {
 		"both families":       {do(firstGateway, firstIPv6), do(secondGateway, secondIPv6), []string{"10.7.0.1", "2001:db8::1"}},
 		"added by an operator": {
 			do(firstGateway, apply, configured(params{"net1": "name=eth1,bridge=vmbr0,ip=10.20.0.5/24,gw=10.20.0.1"}), secondGateway),
-			omit("network.net1"),
+			do(omit("network.net1"), set("drop_inherited", list{"net1"})),
 			[]string{"10.7.0.1"},
 		},
 	} {

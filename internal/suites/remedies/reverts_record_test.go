@@ -65,7 +65,8 @@ func TestAnOperatorsValueReturnsUnlessTheLineRepeatsIt(t *testing.T) {
 	story(t, vm, stopped, applied("network.net1.bridge", "vmbr1"), configured(params{"net1": "virtio=BC:24:11:AA:00:01,bridge=vmbr1,rate=10"}),
 		applied("network.net1.rate_mbps", 20), omit("network.net1.rate_mbps"), ends, stores("net1", ".*rate=10.*"))
 	story(t, vm, byHand, reverts(set("memory.mib", 4096)), configured(params{"memory": 2048}), reverts(set("memory.mib", 2048), announces()))
-	story(t, vm, stopped, templateHas(params{"delete": "net0"}), apply, configured(params{"net0": "virtio,bridge=vmbr0"}), reverts(set("network.net0.rate_mbps", 5), announces()))
+	story(t, vm, stopped, templateHas(params{"delete": "net0"}), apply, configured(params{"net0": "virtio,bridge=vmbr0"}), reverts(set("network.net0.rate_mbps", 5), announces()),
+		applied("network.net0", object{}), omit("network"), set("drop_inherited", list{"net0"}), announces(), ends, stores("net0", ""))
 	story(t, template, apply, configured(params{"memory": 3072}), reverts(set("memory.mib", 4096), announces()))
 	story(t, container, apply, configured(params{"memory": 3072}), reverts(set("memory.mib", 4096), announces()))
 }
