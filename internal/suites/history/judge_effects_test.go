@@ -150,8 +150,25 @@ func (r *run) sourceOf(s said, g *guest) *guest {
 	return source
 }
 
-// checkOmitted checks that a setting has its source's value once it is no longer configured, and that an added device
-// is gone. That holds for what this update removes, and for what an earlier one has added, even if it failed.
+// noteReplaced notes what the lines that an update adds have replaced.
+func (r *run) noteReplaced(s said, before *guest) {
+	for path := range s.settings() {
+		if get(s.Before, path) == nil && get(s.block, path) != nil {
+			r.replaced[[2]string{before.uid(), path}] = before
+		}
+	}
+}
+
+// returnsToReplaced reports whether a deleted line has given way to the value that it had replaced, such as an
+// operator's, and the plan has shown that in reverted.
+func (r *run) returnsToReplaced(s said, path string, g *guest) bool {
+	at, before := s.settings()[path], r.replaced[[2]string{g.uid(), path}]
+	return before != nil && at.meaningIn(g) == at.meaningIn(before) && (s.Verb != protocol.Update || s.After["reverted"] != nil || at.in(g) == "")
+}
+
+// checkOmitted checks that a setting has the value that its line has replaced, or else its source's, once it is no
+// longer configured, and that an added device is gone. That holds for what this update removes, and for what an earlier
+// one has added, even if it failed.
 func (r *run) checkOmitted(s said, g *guest) {
 	for path, at := range s.settings() {
 		isDevice, isAdded := at.option == "" && (diskSlot.MatchString(at.key) || netSlot.MatchString(at.key)), slices.Contains(r.additions[g.uid()], path)
@@ -163,7 +180,7 @@ func (r *run) checkOmitted(s said, g *guest) {
 		if !isDevice && (at.option == "" || g.config[at.key] != "") {
 			source = r.sourceOf(s, g)
 		}
-		if at.meaningIn(g) != at.meaningIn(source) {
+		if at.meaningIn(g) != at.meaningIn(source) && (isDevice || !r.returnsToReplaced(s, path, g)) {
 			r.fail("a "+typeOf(s.address)+" keeps a setting that is no longer configured", "%s %s is %q, and not %q", s.address, path, at.in(g), at.in(source))
 		}
 		if !isDevice { // The source may change later.

@@ -85,6 +85,7 @@ func (r *run) judgeUpdate(s said, before *guest) {
 	if s.changes("replication") && get(s.After, "replication") != nil && r.network.isKilled() {
 		r.killedReplicating[before.vmid] = true
 	}
+	r.noteReplaced(s, before)
 	r.checkService(s, before)
 	r.checkWayBack(s, before)
 	if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {

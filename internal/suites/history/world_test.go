@@ -88,6 +88,8 @@ type memory struct {
 	// leftOptions has, by uid, the paths of the options that failed updates have given to unmanaged devices,
 	// until an update succeeds.
 	leftOptions map[string][]string
+	// replaced has, by uid and path, the guest from before an update added the line for that path.
+	replaced map[[2]string]*guest
 	// unrecorded has the containers whose MTU a killed apply has changed while they ran.
 	unrecorded []unrecordedChange
 	// origins has, by uid, what the revert of a failed update has to bring back.
@@ -190,7 +192,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			inForce: map[string][]object{}, consent: map[int]bool{}, wayBack: map[string]int{}, additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
 			freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
-			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{},
+			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{}, replaced: map[[2]string]*guest{},
 		},
 	}
 	if h.Log {
