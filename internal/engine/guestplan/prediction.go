@@ -174,6 +174,11 @@ func (p startingPoint) lastKnown() predict.Guest {
 			g.Wanted.Set(key, predict.Value{Text: p.hotplugInputs[key]})
 		}
 	}
+	for slot, device := range devices { // The defaults of some settings depend on them.
+		if !strings.HasSuffix(slot, guests.UntilReboot) {
+			g.Wanted.Set(slot, predict.Value{Text: device})
+		}
+	}
 	if p.State.Provisioned() { // Otherwise the state has what was planned.
 		state := p.State.Clone()
 		for _, group := range p.Kind.Table.Groups {
@@ -188,11 +193,6 @@ func (p startingPoint) lastKnown() predict.Guest {
 			}
 			return device
 		})
-	}
-	for slot, device := range devices {
-		if !strings.HasSuffix(slot, guests.UntilReboot) {
-			g.Wanted.Set(slot, predict.Value{Text: device})
-		}
 	}
 
 	g.Current = g.Wanted.Clone()

@@ -112,6 +112,10 @@ func (w *Writer) assignNow(to target) {
 	isUnread := w.predicted != nil && to.row.Predicted(values.Get(to.key)).IsUnknown()
 	// A row without a fixed default reads as null if it is omitted, so the result depends on how the guest spells it.
 	dependsOnSpelling := isUnread && to.row.Implied != nil && to.row.Absent == nil && (isMet != predict.No || to.text == "")
+	// The same goes for a value that an omitted setting reads as because of other settings.
+	if isUnread && to.row.Otherwise != nil && isMet != predict.No && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
+		dependsOnSpelling = true
+	}
 	switch {
 	case dependsOnSpelling, isMet == predict.Maybe && !isUnread:
 		w.predictSetting(to.row, to.key, false)

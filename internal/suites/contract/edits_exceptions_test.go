@@ -14,6 +14,7 @@ const (
 	lastingKept     = "Some values have nothing to return to, and the plan warns that they stay."
 	lastingCreation = "Some values count only at creation."
 	lastingByPVE    = "Proxmox VE adds some things by itself."
+	lastingImported = "Deleting a line that only repeats an imported value unsets that value"
 )
 
 // irreversible is what an edit cannot undo. Each reason begins an item of the manual's list.
@@ -25,7 +26,9 @@ var irreversible = []exception{
 	{`ceph_pool/erasure_coding.*`, `^the plan refuses.*Ceph fixes it at creation`, lastingCreation},
 	{`acme_account/terms_of_service/.*`, `^terms_of_service is .*(does not change an existing|keeps its value)`, lastingCreation},
 	{`template/(cdrom[^./]*|network|cloud_init)/.*`, `^boot_order is `, lastingByPVE},
-	{`template/os_type/removed`, `^machine\.type is pc-`, lastingByPVE},
+	// The samples of these rows have no value without the one that the guest inherits.
+	{`(vm/(cloud_init\S+ipv4\.method|vga\.clipboard)|container/environment)/imported/removed`, `^(cloud_init\S*|vga\.clipboard|environment) is <nil>`, lastingImported},
+	{`template/os_type(/imported)?/removed`, `^machine\.type is pc-`, lastingByPVE},
 }
 
 func isLasting(name, fault string) bool {

@@ -151,6 +151,10 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"An address implies the method static. PVE stores only the address.",
 	},
 	{
+		`(vm|template)/pci\["hostpci0"\]\.primary_gpu/.*`, `^the plan did not show (cpu\.hidden|vga\.type): (true|false|std|none) -> (true|false|std|none)$`,
+		"A primary GPU changes the defaults of the display and of cpu.hidden, which an import shows. PVE stores neither.",
+	},
+	{
 		`(vm|container)/ha\.state/.*`, `^the plan did not show power:`,
 		"The requested HA state is the guest's power state, which an import shows in both attributes.",
 	},
