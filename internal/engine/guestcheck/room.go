@@ -51,7 +51,7 @@ func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return refusal
 }
 
-// passages has what each guest of the run passes through a storage.
+// passages has what the largest guests of the run pass through each storage, by VMID.
 type passages struct {
 	mu    sync.Mutex
 	sizes map[nodeStorage]map[int]codec.Size
@@ -73,8 +73,10 @@ func (p *passages) add(at nodeStorage, vmid int, size codec.Size) (peak codec.Si
 		p.sizes[at] = map[int]codec.Size{}
 	}
 	p.sizes[at][vmid] = size
-	sizes := slices.Sorted(maps.Values(p.sizes[at]))
-	for _, each := range sizes[max(0, len(sizes)-defaultParallelism):] {
+	if largest := p.sizes[at]; len(largest) > defaultParallelism {
+		delete(largest, slices.MinFunc(slices.Collect(maps.Keys(largest)), func(a, b int) int { return cmp.Compare(largest[a], largest[b]) }))
+	}
+	for _, each := range p.sizes[at] {
 		peak += each
 	}
 	return peak

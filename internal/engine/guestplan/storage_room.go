@@ -118,14 +118,22 @@ func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]St
 		earlier := choices
 		for _, target := range r.possibleStorages(ctx, bySource[source]) {
 			for _, choice := range earlier {
+				if len(choices) == mapLimit {
+					return r.Decided.StorageMap
+				}
 				choice = maps.Clone(choice)
-				choice[source] = target
+				if choice[source] = target; hasRoom(choice) {
+					return choice
+				}
 				choices = append(choices, choice)
 			}
 		}
 	}
-	return choices[max(slices.IndexFunc(choices, hasRoom), 0)]
+	return r.Decided.StorageMap
 }
+
+// mapLimit is how many maps of storages a plan tries. Their number grows exponentially with a guest's storages.
+const mapLimit = 1000
 
 // possibleStorages returns the configured storages to which the migration can take all volumes of one storage.
 func (r storageRoutes) possibleStorages(ctx context.Context, volumes []StoredVolume) []string {
