@@ -125,3 +125,16 @@ func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 	contents, available := found.storages[nodeStorage{node, storage}]
 	return err == nil && available && slices.Contains(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
 }
+
+// NodesWithLocal returns the nodes on which a storage that is not shared is available, sorted. It returns none if the
+// cluster's list cannot be read.
+func (v *View) NodesWithLocal(ctx context.Context, storage string) (nodes []string) {
+	found, _ := v.Inventory(IgnoringNewGuests(ctx))
+	for at := range found.storages {
+		if at.storage == storage && !found.shared[storage] {
+			nodes = append(nodes, at.node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}

@@ -2,12 +2,14 @@ package proxmox
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"mime/multipart"
 	"net/textproto"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -57,8 +59,8 @@ func IsStoreRefused(err error) bool {
 	return errors.As(err, &failed) && failed.Refused
 }
 
-// storeAttempts limits the attempts to transfer one file after lost responses or a missing storage
-// directory.
+// storeAttempts is how often a file is sent while the storage's directory is missing. After lost responses it is sent
+// for as long as other calls are retried, but at least this often, because one attempt with a large file takes that long.
 const storeAttempts = 5
 
 // Store uploads a file under a name that is unique to the caller, waits until it is in place, and
@@ -82,6 +84,7 @@ func (s *StorageService) Store(ctx context.Context, u Upload) (Volume, error) {
 func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError) (Volume, error) {
 	defer s.c.View.dropFiles(u.Storage, 0)
 	var volume Volume
+	var firstLoss time.Time
 	attempts := 0
 	err := s.c.Retry(ctx, func() (again bool, _ error) {
 		err := s.upload(ctx, u, failed)
@@ -96,13 +99,18 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 			return ctx.Err() == nil && apierrors.CanRetryChange(err), err
 		}
 		attempts++
-		if ctx.Err() != nil || attempts >= storeAttempts {
+		if apierrors.IsDirectoryMissing(err) {
+			return ctx.Err() == nil && attempts < storeAttempts, err
+		}
+		firstLoss = cmp.Or(firstLoss, s.c.Clock.Now())
+		if ctx.Err() != nil || attempts >= storeAttempts && s.c.Clock.Now().Sub(firstLoss) >= s.c.wire.RetryLimit() {
 			return false, err
 		}
-		if apierrors.IsDirectoryMissing(err) {
-			return true, err
-		}
 		u.Node = s.resendNode(ctx, u.Node, u.Storage)
+		// The upload to a node that is down is dropped too. Only a read finds that out.
+		if _, down := s.c.Nodes.Version(ctx, u.Node); apierrors.IsUnavailable(down) {
+			return false, down
+		}
 		return true, err
 	})
 	return volume, err

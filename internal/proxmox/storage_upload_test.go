@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -19,7 +20,8 @@ import (
 // uploadServer accepts uploads like pveproxy, lists them, and can drop responses.
 type uploadServer struct {
 	*httptest.Server
-	t testing.TB
+	t     testing.TB
+	clock *fakeClock
 
 	mu sync.Mutex
 	troubles
@@ -43,13 +45,17 @@ type troubles struct {
 	slowSSH bool
 	// shared is set if all nodes see the storage.
 	shared bool
+	// isDown is set if the endpoint cannot reach the target node.
+	isDown bool
+	// takes is how long each upload lasts.
+	takes time.Duration
 }
 
 const uploadTask = "UPID:pve1:00000D9B:00030570:6B0CBE37:imgcopy::root@pam!lab:"
 
 func newUploadServer(t testing.TB) *uploadServer {
 	t.Helper()
-	s := &uploadServer{t: t}
+	s := &uploadServer{t: t, clock: newFakeClock()}
 	s.Server = httptest.NewTLSServer(s)
 	t.Cleanup(s.Close)
 	return s
@@ -61,6 +67,7 @@ func (s *uploadServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case strings.HasSuffix(r.URL.Path, "/upload"):
 		s.uploads++
+		s.clock.advance(s.takes)
 		if s.loseBefore > 0 || s.slowSSH && !strings.HasPrefix(r.URL.Path, "/api2/json/nodes/localhost/") {
 			s.loseBefore--
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -72,6 +79,17 @@ func (s *uploadServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			panic(http.ErrAbortHandler)
 		}
 		_, _ = io.WriteString(w, `{"data":"`+uploadTask+`"}`)
+	case strings.HasSuffix(r.URL.Path, "/version") && s.isDown:
+		w.WriteHeader(apierrors.StatusNoConnection)
+		_, _ = io.WriteString(w, `{"data":null,"message":"No route to host"}`)
+	case strings.HasSuffix(r.URL.Path, "/version"):
+		_, _ = io.WriteString(w, `{"data":{"version":"9.2.11"}}`)
+	case strings.HasSuffix(r.URL.Path, "/nodes"):
+		_, _ = io.WriteString(w, `{"data":[{"node":"pve1","status":"offline"}]}`)
+	case strings.HasSuffix(r.URL.Path, "/cluster/status"):
+		_, _ = io.WriteString(w, `{"data":[{"type":"cluster","name":"lab","quorate":1},{"type":"node","name":"pve2","online":1,"local":1},{"type":"node","name":"pve1"}]}`)
+	case strings.HasSuffix(r.URL.Path, "/ha/status/current"):
+		_, _ = io.WriteString(w, `{"data":[{"type":"quorum","quorate":1}]}`)
 	case strings.HasSuffix(r.URL.Path, "/status"):
 		_, _ = io.WriteString(w, `{"data":{"status":"stopped","exitstatus":"OK"}}`)
 	case strings.HasSuffix(r.URL.Path, "/content") && s.noList:
@@ -123,7 +141,7 @@ func (s *uploadServer) client(t testing.TB) *Client {
 	t.Helper()
 	c, err := New(Options{
 		Connection: Connection{
-			Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()), Clock: newFakeClock(),
+			Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()), Clock: s.clock,
 			Log: func(_ context.Context, _ string, fields map[string]any) {
 				s.logged = append(s.logged, fmt.Sprint(fields))
 			},
@@ -155,9 +173,12 @@ func TestStore(t *testing.T) {
 		"first attempt succeeds":            {uploads: 1},
 		"response lost, file not stored":    {troubles: troubles{loseBefore: 1}, uploads: 2},
 		"response lost, file stored":        {troubles: troubles{loseAfter: 1}, uploads: 2},
-		"every response lost":               {troubles: troubles{loseBefore: 99}, uploads: storeAttempts, says: "the response was lost"},
+		"twenty responses lost":             {troubles: troubles{loseBefore: 20}, uploads: 21},
+		"every response lost":               {troubles: troubles{loseBefore: 999, takes: 50 * time.Second}, uploads: 7, says: "the response was lost"},
+		"a large file, every response lost": {troubles: troubles{loseBefore: 999, takes: time.Hour}, uploads: storeAttempts, says: "the response was lost"},
+		"the node is down":                  {troubles: troubles{loseBefore: 999, isDown: true}, uploads: 1, says: "No route to host"},
 		"slow SSH, shared storage":          {troubles: troubles{slowSSH: true, shared: true}, uploads: 2},
-		"slow SSH, local storage":           {troubles: troubles{slowSSH: true}, uploads: storeAttempts, says: "the response was lost"},
+		"slow SSH, local storage":           {troubles: troubles{slowSSH: true, takes: time.Hour}, uploads: storeAttempts, says: "the response was lost"},
 		"a file that cannot be listed":      {troubles: troubles{noList: true}, uploads: 1, says: "the list failed"},
 		"a file listed with the wrong size": {troubles: troubles{shrink: 1}, uploads: 1, says: "were uploaded"},
 	} {

@@ -55,7 +55,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	successor.Check(ctx, r, d.Client, d.State, d.private, diags)
 	ctx, cancel := tfbase.WithTimeout(ctx, d.State.Timeouts().Delete, r.Data.Timeouts.Delete, diags)
 	recheckUses(ctx, r, d)
-	explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), checkSuccessorBackup(ctx, d.Client, d.State, resp.Private, diags))
+	explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), checkSuccessor(ctx, d.Client, d.State, resp.Private, diags))
 	if !diags.HasError() && guests.RestoresMarker(d.State) {
 		explain.AddError(diags, "destroy "+r.Kind.Describe(d.State), d.restoreMarker(ctx))
 	}

@@ -19,6 +19,8 @@ const (
 	// PlannedSuccessor passes the new guest's configured VMID, or 0, to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PlannedSuccessor tfbase.PlanField[int] = "successor"
+	// PlannedNeeds passes what the new guest needs to the destroy of the old one, in the same way.
+	PlannedNeeds tfbase.PlanField[Needs] = "needs"
 	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
 	// recorded successors that the same apply creates.
 	PlannedRemoval tfbase.PlanField[[]string] = "removed"
@@ -26,6 +28,14 @@ const (
 	// plans again during the apply. A saved plan contains nothing else that reaches it. Any other refresh drops the key.
 	PrivateInDestroy tfbase.PrivateKey[bool] = "in_destroy"
 )
+
+// Needs is what the creation of a guest depends on, as far as its plan knows.
+type Needs struct {
+	// Nodes are the nodes on which the apply may create the guest.
+	Nodes []string
+	// Source is the VMID of the guest that it is cloned from, or 0.
+	Source int
+}
 
 // Managed returns what a destroy and its plan need from a guest's state.
 func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) run.ManagedGuest {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -32,6 +33,8 @@ type Client struct {
 	memberships *memberships
 	// host is the placeholder in a request's URL until an endpoint is chosen.
 	host string
+
+	endpointNodes endpointNodes
 }
 
 // New builds a client that has at most the given number of requests in flight, and uses probe to
@@ -74,6 +77,9 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 
 // Clock returns the connection's clock.
 func (c *Client) Clock() Clock { return c.options.Clock }
+
+// RetryLimit returns how long a call is retried while its endpoint does not respond.
+func (c *Client) RetryLimit() time.Duration { return c.options.Retry.MaxElapsed }
 
 // Host returns the host and port of the first endpoint.
 func (c *Client) Host() string { return c.host }
@@ -162,9 +168,9 @@ type Body struct {
 	Open func() io.Reader
 }
 
-// Upload posts a body and decodes the response's data into out.
+// Upload posts a body, through the target node's own endpoint if there is one, and decodes the response's data into out.
 func (c *Client) Upload(ctx context.Context, path Route, body Body, out any) error {
-	req, err := c.request(ctx, c.host, http.MethodPost, path, nil)
+	req, err := c.request(c.direct(ctx, nodeOf(path.String())), c.host, http.MethodPost, path, nil)
 	if err != nil {
 		return err
 	}

@@ -22,10 +22,13 @@ type failoverTransport struct {
 
 func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	var failures []error
-	for _, index := range t.order() {
+	order, isDirect := directOrder(req, t.order())
+	for _, index := range order {
 		resp, err := t.sendTo(req, t.hosts[index])
 		if err == nil {
-			t.prefer(index)
+			if !isDirect {
+				t.prefer(index)
+			}
 			return resp, nil
 		}
 		if apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection) {

@@ -342,10 +342,13 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 	return a.reinstall.dropOutdatedNames(ctx)
 }
 
-// relocateWithSeed moves the VM. If that fails, it reinserts a seed that was ejected for the migration.
+// relocateWithSeed moves the VM, once its seed is on the target. If that fails, it reinserts a seed that was ejected for the migration.
 func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
 	if !a.Location.Moves() {
 		return a.Location.Relocate(ctx, a.migrationStorage())
+	}
+	if err := a.seed.sendAhead(ctx); err != nil {
+		return nil, err
 	}
 	if err := a.releaseForMigration(ctx); err != nil {
 		return nil, err
@@ -358,6 +361,9 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	}
 	if err != nil && len(ejected) > 0 {
 		a.seed.reinsert(ctx, fromNode, ejected)
+	}
+	if err != nil {
+		a.seed.deleteAhead(ctx)
 	}
 	return config, err
 }

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -34,6 +34,10 @@ type seedWork struct {
 	isRepeated bool
 	// wasDisplaced is [vmmodel.SeedPrivate.IsDisplaced] before the upload.
 	wasDisplaced bool
+	// uploaded is the image that the apply has uploaded. Its node is "" before that.
+	uploaded uploadedSeed
+	// ahead is the additional image that was sent to the target of a migration. Its node is "" if there is none.
+	ahead vmmodel.SeedImage
 	// isRecorded is set once the change of the seed is noted as one that waits for a boot.
 	isRecorded bool
 	// stateSlot is the seed's drive in the state, or "".
@@ -74,52 +78,7 @@ func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err e
 	if !wanted.VolumeID.IsUnknown() {
 		return nil
 	}
-	if !wanted.InstanceID.IsUnknown() {
-		given.InstanceID = wanted.InstanceID // A write-only value may have changed without its version.
-	}
-	made, err := s.buildImage(ctx, config, given, prior)
-	if err != nil {
-		return fmt.Errorf("cannot build the seed: %w", err)
-	}
-	name := records.Seed{Storage: wanted.Storage.ValueString(), UID: s.Guest.UID, Digest: made.Digest}
-	wanted.SetImage(name, made.InstanceID, made.Size())
-	s.retire(ctx, vmmodel.SeedImage{Node: s.Guest.Node, VolID: name.String()})
-	s.saved.CTime = 0
-	stored, err := seedconfig.Put(ctx, s.Client, s.Guest.Node, name, made)
-	if err != nil {
-		return fmt.Errorf("cannot upload the seed: %w", err)
-	}
-	s.saved.CTime = int64(stored.CTime)
-	return nil
-}
-
-// buildImage builds the image for the VM's node and network devices.
-func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, given, prior vmmodel.SeedModel) (seedconfig.Image, error) {
-	resolver, err := given.NodeResolver(ctx, s.Client, s.Guest.Node, settings.At("seed"), s.Diags)
-	if err != nil {
-		return seedconfig.Image{}, err
-	}
-	macs := s.chooseMACs(config, given)
-	c := seedconfig.Context{
-		Owner: s.Guest.UID, Scope: s.Guest.UID, HostName: s.Plan.Name(), MACs: macs, NodeResolver: resolver, Former: s.saved.Former(s.State, prior),
-	}
-	repeats, builtFor := s.wanted.Repeats(prior.Model), given.BuiltFor(c)
-	c.RepeatsSecrets = repeats && s.wanted.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
-	s.isRepeated = c.RepeatsSecrets || repeats && builtFor == s.saved.WasBuiltFor(s.State, prior)
-	return given.Image(c)
-}
-
-// retire records that a new image replaces the one in the state. The new image is listed for
-// deletion too, because a failure before the state is written would leave it behind.
-func (s *seedWork) retire(ctx context.Context, fresh vmmodel.SeedImage) {
-	old, exists := seedInState(ctx, s.State, s.Guest.Node, s.saved, s.Diags)
-	saved := &s.saved
-	saved.Outdated = slices.DeleteFunc(saved.Outdated, func(each vmmodel.SeedImage) bool { return each == fresh || each == old })
-	if exists && old != fresh {
-		saved.Outdated = append(saved.Outdated, old)
-	}
-	saved.Outdated = append(saved.Outdated, fresh)
-	saved.Node = fresh.Node
+	return s.upload(ctx, config)
 }
 
 // chooseMACs returns the MAC addresses that the network devices will have.
@@ -135,7 +94,7 @@ func (s *seedWork) chooseMACs(config *guestconfig.Config, given vmmodel.SeedMode
 			macs[slot] = settings.TextOf(mac)
 		}
 		if _, spoken := given.Interfaces.Elements()[slot]; spoken && macs[slot] == "" {
-			macs[slot] = newMAC()
+			macs[slot] = cmp.Or(s.macs[slot], newMAC()) // The image that was sent ahead has the earlier choice.
 		}
 	}
 	s.macs = macs

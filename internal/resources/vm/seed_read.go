@@ -15,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -177,45 +176,6 @@ func seedsOf(ctx context.Context, state settings.Document, node string, saved vm
 		return saved.Outdated
 	}
 	return append(slices.Clip(saved.Outdated), prior)
-}
-
-// orphanedSeeds returns the guest's images that no state records. They come from a run that was killed
-// before it saved its upload, or from a tainted guest, whose private state the CLI does not pass to
-// the destroy. Their names contain the guest's uid.
-func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.Document, known []vmmodel.SeedImage, diags *diag.Diagnostics) []vmmodel.SeedImage {
-	var strays []vmmodel.SeedImage
-	for _, place := range seedPlaces(ctx, state, known, diags) {
-		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
-		isReported := slices.ContainsFunc(known, func(each vmmodel.SeedImage) bool { return each.Node == apierrors.OfflineNode(err) })
-		if err != nil && !apierrors.IsNoStorage(err) && !isReported {
-			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+vmmodel.Kind.Describe(state)+" that an interrupted run left behind", err)
-		}
-		for _, image := range images {
-			found, ok := records.ParseSeed(image.VolID)
-			stray := vmmodel.SeedImage{Node: place.Node, VolID: image.VolID}
-			if ok && found.UID == state.UID() && !slices.Contains(known, stray) {
-				strays = append(strays, stray)
-			}
-		}
-	}
-	return strays
-}
-
-type seedPlace struct{ Node, Storage string }
-
-// seedPlaces returns the storages that contain or used to contain a guest's seeds.
-func seedPlaces(ctx context.Context, state settings.Document, known []vmmodel.SeedImage, diags *diag.Diagnostics) []seedPlace {
-	var places []seedPlace
-	if prior, ok := vmmodel.SeedOf(ctx, state.Values["seed"], diags); ok && prior.Storage.ValueString() != "" {
-		places = append(places, seedPlace{state.Node(), prior.Storage.ValueString()})
-	}
-	for _, each := range known {
-		name, ok := records.ParseSeed(each.VolID)
-		if place := (seedPlace{each.Node, name.Storage}); ok && !slices.Contains(places, place) {
-			places = append(places, place)
-		}
-	}
-	return places
 }
 
 // leavesSeeds reports whether a guest that was deleted outside Terraform left images behind. They
