@@ -89,6 +89,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			warnOfInheritedSnippets,
 			v.checkWindowsPassword,
 			v.warnOfMisreadLogin,
+			warnOfLostLogin,
 			checkCertificates,
 			warnOfChainsOnOldMachine,
 			checkNode,

@@ -1,0 +1,19 @@
+package seedconfig
+
+import (
+	"context"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/seed"
+)
+
+// GivesNoLogin reports whether a configuration is known to set up no login. A user without a key or a password is none.
+func (m Model) GivesNoLogin(ctx context.Context) bool {
+	hidesData := m.hidesSecret() || isSet(m.MetaDataWOVersion) && m.MetaDataWO.IsNull()
+	if hidesData || isSet(m.PasswordWO) || isSet(m.PasswordWOVersion) ||
+		!areKnown(ctx, m.SSHKeys, m.UserData, m.UserDataWO, m.UserDataBase64, m.VendorData, m.VendorDataWO, m.MetaData, m.MetaDataWO) {
+		return false
+	}
+	files, err := m.files()
+	return err == nil && len(settings.KeyList.Items(m.SSHKeys)) == 0 && !seed.MayGiveLogin(files)
+}
