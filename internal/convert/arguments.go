@@ -28,6 +28,8 @@ type translation struct {
 	stored []stateObject
 	// atPosition are those of a block that is one of several, if its position or its disk's slot is constant.
 	atPosition []stateObject
+	// alike are the blocks in the state that this one may be, also if it is one of several.
+	alike []stateObject
 	// name and number are what the last pattern with "#" matched.
 	name, number   string
 	position, slot expr.Expr
@@ -57,6 +59,8 @@ type shared struct {
 	ignored ignoreList
 	// replacedThere has the arguments whose change replaced the guest only in the old provider.
 	replacedThere []string
+	// fromTemplate has the attributes that a clone now inherits, and did not before.
+	fromTemplate []string
 	// hidden has the arguments that only the new ignore_changes covers.
 	hidden []string
 	// watched and templateTrigger, the name of a template, are for the guest's terraform_data, and trigger refers to that.
@@ -385,7 +389,8 @@ func (t translation) value(row mapping.Row) expr.Expr {
 
 // fallback writes the old provider's default for an argument that is not set.
 func (t translation) fallback(row mapping.Row, out *node) {
-	if !t.hasDefault(row) || t.onBus(row) != expr.True {
+	// Any bus accepts the default of a disk's option, so a computed slot needs no condition.
+	if t.onBus(row) == expr.False || !t.hasDefault(row) {
 		return
 	}
 	path := t.pathOf(row.To)
@@ -434,10 +439,13 @@ func (t translation) hasDefault(row mapping.Row) bool {
 	case row.Func != nil || len(row.Others()) > 0 || t.own != nil || t.replacing != nil && t.replacing.arguments[row.From] != nil:
 		return true
 	}
-	for _, stored := range t.stored {
+	for _, stored := range t.witnesses(row) {
 		for name := range strings.SplitSeq(row.From, "|") {
 			value := stored.get(name)
-			if value != "" && row.Form != "" {
+			if isUnsetConstant(row, value) {
+				continue
+			}
+			if row.Form != "" {
 				value = row.Form.Fill(t.facts(), func(string) expr.Expr { return value })
 			}
 			if !value.IsNull() && value != row.Default {

@@ -250,7 +250,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 	}
 	stored := t.stored
 	t.body, t.at, t.path, t.position, t.own = block.content, block.at, t.path+block.name+".", position, nil
-	t.stored, t.atPosition = nil, nil
+	t.stored, t.atPosition, t.alike = nil, nil, nil
 	if index, err := strconv.Atoi(string(position)); err == nil && row.Shape == mapping.Slots && row.Func != nil {
 		t.atPosition = blocksAt(stored, block.name, index)
 	}
@@ -294,6 +294,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 			t.target += "[" + string(expr.String(slot)) + "]"
 			t.atPosition = append(t.atPosition, disksAt(stored, t.slot)...)
 		}
+		t.alike = t.mayBe(row, stored, block.name)
 	}
 	for _, name := range row.Others() {
 		block.comments = slices.Concat(block.comments, t.body.arguments[name].takeComments())
@@ -303,6 +304,7 @@ func (t translation) content(row mapping.Row, block *item, position expr.Expr) c
 	if row.To == "seed" {
 		t.finishSeed(result.tree)
 	}
+	t.collectInherited(row.Resets, result.tree)
 	t.keepComments(result.tree)
 	return result
 }

@@ -12,6 +12,7 @@ import (
 func TestShortForms(t *testing.T) {
 	t.Parallel()
 	const slot = `for_each = var.x; iterator = it; content {; disk { storage = it.value }; }; }`
+	const rest = ", firewall = false, link_down = false } }"
 	for name, c := range map[string]struct {
 		typ, body, attribute, text string
 		values                     map[string]string
@@ -26,8 +27,8 @@ func TestShortForms(t *testing.T) {
 			"string", `tags = var.x != "" ? var.x : null`, "tags", `provider::proxmox::split_list(var.x)`, map[string]string{"null": "null", `""`: "null", `"a"`: `["a"]`},
 		},
 		"false by default": {"bool", `clone_id = 9000; onboot = var.x`, "on_boot", `var.x == true`, map[string]string{"null": "false", "false": "false", "true": "true"}},
-		"no VLAN": {"number", `clone_id = 9000; network { tag = var.x }`, "network", `{ net0 = { vlan = max(coalesce(var.x, 0), 0) } }`, map[string]string{
-			"null": "{ net0 = { vlan = 0 } }", "-1": "{ net0 = { vlan = 0 } }", "7": "{ net0 = { vlan = 7 } }",
+		"no VLAN": {"number", `clone_id = 9000; network { tag = var.x }`, "network", `{ net0 = { vlan = max(coalesce(var.x, 0), 0)` + rest, map[string]string{
+			"null": "{ net0 = { vlan = 0" + rest, "-1": "{ net0 = { vlan = 0" + rest, "7": "{ net0 = { vlan = 7" + rest,
 		}},
 		"other fallback": {
 			"string", `pool = var.x == null ? "b" : var.x`, "pool", `provider::proxmox::nullif(var.x == null ? "b" : var.x, "")`, map[string]string{"null": `"b"`},
@@ -39,7 +40,7 @@ func TestShortForms(t *testing.T) {
 		"flag without a type": {"any", `hostpci { pcie = var.x }`, "pci", `{ hostpci0 = { pcie = tobool(tostring(var.x)) } }`, map[string]string{
 			"null": "{ hostpci0 = {} }", "1": "{ hostpci0 = { pcie = true } }", `"0"`: "{ hostpci0 = { pcie = false } }", "true": "{ hostpci0 = { pcie = true } }",
 		}},
-		"default of a possible clone": {"number", `clone_id = var.x; network { bridge = "b" }`, "network", `{ net0 = { bridge = "b", vlan = 0 } }`, nil},
+		"default of a possible clone": {"number", `clone_id = var.x; network { bridge = "b" }`, "network", `{ net0 = { bridge = "b", firewall = false, link_down = false, vlan = 0 } }`, nil},
 		"bus and position in a map": {
 			"map(string)", `dynamic "disk" {; for_each = var.x; content {; type = disk.value; ssd = 1; }; }`, "disks",
 			`{ for i, disk in values(var.x) : "${disk}${i}" => { ssd = can(regex("^(ide|sata|scsi)", disk)) ? true : null }`,

@@ -59,11 +59,10 @@ func (t translation) finishGuest(res *resource, tree *node) {
 	if res.provider == mapping.Telmate && tree.find("cloud_init") != nil && len(tree.find("cloud_init").keys) > 0 && tree.find("cloud_init", "drive_storage") == nil {
 		t.report.add(t.at, Differs, "cloud_init adds a cloud-init drive to a VM that has none")
 	}
-	if t.cloned != expr.False && res.typ.To == "proxmox_vm" {
-		t.dropInherited(res, tree)
-	}
 	if t.cloned != expr.False {
+		t.dropInherited(res, tree)
 		t.inherit(res, tree)
+		t.reportInherited(res, tree)
 	}
 	t.addTrigger()
 	t.reportEdits()
@@ -131,34 +130,6 @@ func hasElements(list hclsyntax.Expression) bool {
 		return !n.ExpandFinal && slices.Contains([]string{"concat", "distinct", "setunion", "sort", "tolist", "toset"}, n.Name) && slices.ContainsFunc(n.Args, hasElements)
 	}
 	return false
-}
-
-// dropInherited makes a new clone lose the devices of its template that the old provider removed.
-func (t translation) dropInherited(res *resource, tree *node) {
-	condition, devices, keepsDrive := t.cloned, expr.Expr(`"network"`), expr.True
-	switch {
-	case res.provider == mapping.BPG:
-		condition = expr.If(t.cloned, t.has("network_device"), expr.False)
-	case t.isEarly(): // Older versions of Telmate/proxmox remove no device.
-		t.report.add(t.at, Differs, "a new clone keeps its template's display, boot order and storage of the cloud-init drive, which Telmate 2.9 reset: "+
-			"set vga, boot_order or cloud_init.drive_storage for other values")
-		return
-	default:
-		devices += `, "cdrom", "serial", "usb", "pci"`
-		if t.keepsClonedNetwork() {
-			devices = `"cdrom", "serial"`
-		}
-		keepsDrive = tree.find("cloud_init").isPresent()
-	}
-	list := "[" + devices + "]"
-	if keepsDrive == expr.False {
-		list = "[" + devices + `, "cloud_init"]`
-	} else if keepsDrive != expr.True {
-		list = expr.Call("concat", list, expr.If(keepsDrive, "[]", `["cloud_init"]`))
-	}
-	if condition != expr.False {
-		tree.at(last, "drop_inherited").set(expr.If(condition, list, expr.Null), true)
-	}
 }
 
 // writeBootOrder writes out bpg's default: the CD-ROM, the first disk of each bus, and net0.

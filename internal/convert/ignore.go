@@ -258,13 +258,13 @@ func (g *ignoring) add(row mapping.Row, to string) {
 // nthBlock returns a static block by its index, or an empty item if the configuration does not show it.
 func nthBlock(content *body, name string, index int) *item {
 	for _, each := range content.items {
-		blocks, _ := each.asBlocks()
 		if each.name != name {
 			continue
 		}
 		if each.over != nil {
 			break
 		}
+		blocks, _ := each.asBlocks()
 		if index < len(blocks) {
 			return blocks[index]
 		}

@@ -277,6 +277,9 @@ func (e *effect) disagreement(other *effect) string {
 		if strings.HasSuffix(path, ".boot_order") && strings.Contains(other.told, "boot_order") {
 			continue // For computed devices, the report says that the default order is not written out.
 		}
+		if strings.HasSuffix(path, "proxmox_container.protection") && other.settings[path] == "false" && e.settings[path] == "" {
+			continue // A container that may be a clone gets this default, which any other has anyway.
+		}
 		fmt.Fprintf(&text, "%s is %q instead of %q; ", path, other.settings[path], e.settings[path])
 	}
 	return text.String()

@@ -113,6 +113,7 @@ func (t translation) finishSeed(seed *node) {
 	if interfaces := seed.find("interfaces"); interfaces != nil && mayBeStatic.MatchString(string(interfaces.render())) && t.lacks(seed, "network_config") != expr.False {
 		t.reportSearchDomain(seed.find("dns"))
 	}
+	t.reportInheritedCloudInit(seed)
 	t.limitToInterfaces(seed)
 	// Proxmox VE ignores the settings whose file a snippet replaces, and a seed would not.
 	t.keepWithout(seed, "user_data", "user", "ssh_keys", "password_wo", "password_wo_version")

@@ -130,6 +130,12 @@ func (o stateObject) get(name string) expr.Expr {
 	return ""
 }
 
+// has reports whether an attribute is a text or a list of texts that is not empty.
+func (o stateObject) has(name string) bool {
+	var list []string
+	return o.get(name) != "" || json.Unmarshal(o[name], &list) == nil && len(list) > 0
+}
+
 // blocks returns the nested blocks of a name.
 func (o stateObject) blocks(name string) []stateObject {
 	var all []stateObject

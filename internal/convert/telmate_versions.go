@@ -9,7 +9,7 @@ import (
 )
 
 // firstDefault has, by argument, the first release candidate of Telmate/proxmox 3.0.1 that writes its default.
-var firstDefault = map[string]int{"ciupgrade": 4, "description": 6}
+var firstDefault = map[string]int{"ciupgrade": 4, "description": 6, "protection": 2}
 
 var earlyVersion = regexp.MustCompile(`"[^"0-9]*(?:2\.|3\.0\.1-rc(\d+)")`)
 

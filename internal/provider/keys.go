@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/convert/renames"
 	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/server/replan"
@@ -66,7 +66,7 @@ func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]k
 	_, source, _ := strings.Cut(Address, "/")
 	dataDir, _ := p.env("TF_DATA_DIR")
 	return keycheck.Check(p.module.dir, keycheck.Options{
-		Source: source, Schema: schema, NewNames: mapping.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
+		Source: source, Schema: schema, NewNames: renames.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
 	})
 }
 

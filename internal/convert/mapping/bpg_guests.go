@@ -16,7 +16,17 @@ const (
 	configuredToo = ". Without an agent it has the configured addresses, and is not empty"
 )
 
-var bpgStartup = block("startup", "startup", optional(minusOne, "order up_delay:up_seconds down_delay:down_seconds"))
+// The options of devices that more than one type resets.
+const (
+	startupOptions   = "order up_seconds down_seconds"
+	nicOptions       = "model firewall link_down vlan mtu queues rate_mbps"
+	interfaceOptions = "firewall link_down vlan mtu rate_mbps"
+	mountOptions     = "acl backup mount_options quota read_only replicate shared"
+	featureOptions   = "nesting keyctl fuse mknod mount"
+	smbiosOptions    = "family manufacturer product serial sku version"
+)
+
+var bpgStartup = block("startup", "startup", optional(minusOne, "order up_delay:up_seconds down_delay:down_seconds")).resets(startupOptions)
 
 var bpgDestroy = each(
 	to("purge_on_destroy", "on_destroy.purge"), to("delete_unreferenced_disks_on_destroy", "on_destroy.unreferenced_disks"),
@@ -25,6 +35,7 @@ var bpgDestroy = each(
 var bpgVM = Type{
 	From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Guest,
 	Inherits: map[string]expr.Expr{"tags": "[]", "bios": `"seabios"`, "scsi_controller": `"virtio-scsi-pci"`, "keyboard": `"en-us"`},
+	Resets:   "hook_script",
 	Rows: bpgVMEdits.rows(
 		same("name node_name:node description tags acpi bios protection tablet_device:tablet"),
 		optional(empty, "pool_id:pool machine:machine.type kvm_arguments:args hook_script_file_id:hook_script"),
@@ -38,20 +49,22 @@ var bpgVM = Type{
 				doc("without `clone`, bpg's default is written out: the CD-ROM, the first disk of each bus, `net0`"),
 			to("hotplug", "hotplug").unset(empty).as(hotplug),
 			block("clone", "", each(
-				to("vm_id", "template").doc("with a `network_device`, `drop_inherited = [\"network\"]` is added"), to("full", "linked_clone").as(negated),
+				to("vm_id", "template").doc("with a `network_device` or `serial_device`, `drop_inherited` is added for the template's others"), to("full", "linked_clone").as(negated),
 				to("datastore_id", "storage").as(`$full == false || $ == "" ? null : $`), dropped("node_name|retries", foundItself),
 			)),
-			block("cpu", "", same("cores:cpu.cores sockets:cpu.sockets numa:cpu.numa flags:cpu.flags"),
+			block("cpu", "", each(to("cores", "cpu.cores").ofClone("1"), to("sockets", "cpu.sockets").ofClone("1")), off("numa:cpu.numa"), same("flags:cpu.flags"),
 				optional(zero, "hotplugged:cpu.vcpus units:cpu.units limit:cpu.limit"), optional(empty, "affinity:cpu.affinity"),
-				each(to("architecture", "architecture").unset(empty, `"x86_64"`), to("type", "cpu.type").or(`"qemu64"`))).implied().only(Fresh),
+				each(to("architecture", "architecture").unset(empty, `"x86_64"`), to("type", "cpu.type").or(`"qemu64"`))).implied().only(Fresh).
+				resets("cpu.cores cpu.sockets cpu.numa cpu.type cpu.flags cpu.hidden"),
 			block("memory", "", each(
-				to("dedicated", "memory.mib").or("512").only(Cloned), to("floating", "memory.balloon_mib").or("0"),
+				to("dedicated", "memory.mib").ofClone("512"), to("floating", "memory.balloon_mib").or("0"),
 				to("hugepages", "memory.hugepages").unset(empty, `"disable"`), to("keep_hugepages", "memory.keep_hugepages"),
 				to("shared", "shared_memory").unset(zero).as(`{ size_mib = $ }`),
-			)).implied().only(Fresh),
-			block("agent", "agent", same("enabled trim:fstrim_cloned_disks type"),
-				each(dropped("timeout|wait_for_ip", "`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"))),
-			block("operating_system", "", same("type:os_type")),
+			)).implied().only(Fresh).resets("memory.mib memory.balloon_mib"),
+			block("agent", "agent", off("enabled trim:fstrim_cloned_disks"), same("type"),
+				each(dropped("timeout|wait_for_ip", "`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"))).
+				resets("enabled fstrim_cloned_disks type freeze_fs"),
+			block("operating_system", "", each(to("type", "os_type").ofClone(`"other"`))).resets("os_type"),
 			bpgDisk, bpgNetwork, bpgInitialization, bpgStartup,
 			slots("cdrom", "cdrom", `$interface == null ? "ide3" : $interface`, each(
 				to("file_id", "volume_id").or(`"cdrom"`), dropped("enabled", "bpg ignores it"),
@@ -123,14 +136,15 @@ func templateRows() []Row {
 }
 
 var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`,
-	same("aio backup cache replicate"), optional(empty, "serial"),
+	same("aio"), optional(empty, "serial"),
 	each(
+		to("backup", "backup").ofClone(expr.True), to("replicate", "replicate").ofClone(expr.True), to("cache", "cache").ofClone(`"none"`),
 		to("file_format", "format").by(diskFormat).doc("a constant is omitted if the disk in the state has another format"),
 		to("datastore_id", "storage").or(`"local-lvm"`), to("size", "size_gib").or("8"),
-		to("discard", "discard").as(`$ == "on"`).or("false").only(Cloned),
-		to("iothread", "iothread").on("scsi|virtio").or("false").only(Cloned),
-		to("ssd", "ssd").on("ide|sata|scsi").or("false").only(Cloned),
-		to("queues", "queues").unset(zero).on("scsi"),
+		to("discard", "discard").as(`$ == "on"`).ofClone("false"),
+		to("iothread", "iothread").onItsBuses().ofClone("false"),
+		to("ssd", "ssd").onItsBuses().ofClone("false"),
+		to("queues", "queues").unset(zero).onItsBuses(),
 		to("import_from", "import_from").unset(empty),
 		to("file_id", "import_from").by(importSource).doc("the image must have the content type `import`"),
 		Row{
@@ -139,7 +153,7 @@ var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`
 		},
 		block("speed", "limits", optional(zero, "read:mbps_read read_burstable:mbps_read_max write:mbps_write write_burstable:mbps_write_max "+
 			"iops_read iops_read_burstable:iops_read_max iops_write iops_write_burstable:iops_write_max")),
-	))
+	)).resets("backup replicate cache discard iothread ssd aio serial read_only wwn")
 
 // diskFormat omits a format that had no effect. When Proxmox VE imports or clones a disk, it replaces a format
 // that the storage lacks, whereas this provider's plan rejects it.
@@ -181,9 +195,9 @@ func importSource(s Source) expr.Expr {
 }
 
 var bpgNetwork = slots("network_device", "network", `"net${$position}"`,
-	same("model firewall disconnected:link_down"), optional(zero, "mtu queues rate_limit:rate_mbps"),
-	each(to("vlan_id", "vlan").or(zero).only(Cloned), to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words)),
-).when(`$enabled != false`)
+	each(to("model", "model").ofClone(`"virtio"`)), off("firewall disconnected:link_down"), optional(zero, "mtu queues rate_limit:rate_mbps"),
+	each(to("vlan_id", "vlan").ofClone(zero), to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words)),
+).when(`$enabled != false`).resets(nicOptions + " trunks")
 
 var bpgDNS = block("dns", "dns", each(
 	to("domain", "domain").unset(empty), to("servers", "servers").as(filled), to("server", "servers").unset(empty).as(words),
@@ -201,26 +215,29 @@ var bpgInitialization = block("initialization", "cloud_init", same("type upgrade
 		"network_data_file_id:custom.network meta_data_file_id:custom.meta"),
 	each(
 		to("datastore_id", "drive_storage").or(`"local-lvm"`), dropped("file_format", "the storage decides the format of the cloud-init drive"), bpgDNS,
-		bpgAccount, bpgAddresses,
-	))
+		bpgAccount, bpgAddresses.resets("ipv4 ipv6"),
+	)).resets("custom.user custom.vendor custom.network custom.meta")
 
 var bpgDevices = each(
 	block("efi_disk", "efi_disk", same("file_format:format type pre_enrolled_keys"), each(to("datastore_id", "storage").or(`"local-lvm"`))),
 	block("tpm_state", "tpm", each(to("datastore_id", "storage").or(`"local-lvm"`), to("version", "version").or(`"v2.0"`))),
 	block("vga", "vga", each(to("type", "type").or(`"std"`), to("memory", "memory_mib").unset(zero).or("16"), to("clipboard", "clipboard").unset(empty),
-		dropped("enabled", "bpg ignores it"))),
-	block("audio_device", "audio", each(to("device", "device").or(`"intel-hda"`), to("driver", "driver"))).when(`$enabled != false`),
+		dropped("enabled", "bpg ignores it"))).resets("clipboard"),
+	block("audio_device", "audio", each(to("device", "device").or(`"intel-hda"`), to("driver", "driver"))).when(`$enabled != false`).resets("driver"),
 	block("watchdog", "watchdog", each(to("model", "model").or(`"i6300esb"`), to("action", "action").or(`"none"`))).when(`$enabled == true`),
 	block("rng", "rng", same("source max_bytes period:period_ms")),
-	block("amd_sev", "amd_sev", same("allow_smt kernel_hashes no_debug no_key_sharing"), each(to("type", "type").or(`"std"`))),
-	block("smbios", "smbios", optional(empty, "family manufacturer product serial sku version"), each(manual("uuid", keptUUID))),
+	block("amd_sev", "amd_sev", same("allow_smt kernel_hashes no_debug no_key_sharing"), each(to("type", "type").or(`"std"`))).
+		resets("allow_smt kernel_hashes no_debug no_key_sharing"),
+	block("smbios", "smbios", optional(empty, smbiosOptions), each(manual("uuid", keptUUID))).resets(smbiosOptions),
 	slots("serial_device", "serial", `"serial${$position}"`, each(to("device", "device").or(`"socket"`))),
-	slots("usb", "usb", `"usb${$position}"`, optional(empty, "host mapping"), same("usb3")),
-	slots("hostpci", "pci", `$device`, optional(empty, "id:host mapping mdev rom_file"), same("pcie rombar xvga:primary_gpu")),
+	slots("usb", "usb", `"usb${$position}"`, optional(empty, "host mapping"), same("usb3")).resets("usb3"),
+	slots("hostpci", "pci", `$device`, optional(empty, "id:host mapping mdev rom_file"), same("pcie rombar xvga:primary_gpu")).
+		resets("mdev rom_file pcie rombar primary_gpu"),
 	slots("numa", "numa_nodes", `$device`, each(
 		to("cpus", "cpus").as(words), to("hostnodes", "host_nodes").unset(empty).as(words), to("memory", "memory_mib"), to("policy", "policy").or(`"preferred"`),
-	)),
-	slots("virtiofs", "virtiofs", `"virtiofs${$position}"`, same("mapping cache direct_io expose_acl expose_xattr")),
+	)).resets("host_nodes"),
+	slots("virtiofs", "virtiofs", `"virtiofs${$position}"`, same("mapping cache direct_io expose_acl expose_xattr")).
+		resets("cache direct_io expose_acl expose_xattr"),
 )
 
 const keptUUID = "Proxmox VE assigns the UUID of a new VM, and an existing VM keeps its own"
@@ -237,42 +254,48 @@ var bpgNewVM = Type{
 		block("cpu", "", same("affinity:cpu.affinity architecture cores:cpu.cores flags:cpu.flags limit:cpu.limit numa:cpu.numa "+
 			"sockets:cpu.sockets type:cpu.type units:cpu.units vcpus:cpu.vcpus")),
 		block("memory", "memory", same("size:mib balloon:balloon_mib shares hugepages keep_hugepages")),
-		block("rng", "rng", same("source max_bytes period:period_ms")),
-		block("vga", "vga", same("type memory:memory_mib clipboard")),
+		block("rng", "rng", same("source max_bytes period:period_ms")).resets("max_bytes period_ms"),
+		block("vga", "vga", same("type memory:memory_mib clipboard")).resets("type memory_mib clipboard"),
 		block("cdrom", "", each(block("ide#|sata#|scsi#", "cdrom.@", each(to("file_id", "volume_id").or(`"cdrom"`))))),
-		block("network", "", each(block("net#", "network.@", same("bridge firewall link_down mac_address model mtu queues rate_limit:rate_mbps tag:vlan trunks")))),
+		block("network", "", each(block("net#", "network.@", same("bridge firewall link_down mac_address model mtu queues rate_limit:rate_mbps tag:vlan trunks")).
+			resets(nicOptions+" trunks"))),
 		block("disk", "", each(block("ide#|sata#|scsi#|virtio#", "disks.@",
 			same("aio backup cache datastore_id:storage format import_from iothread replicate serial size_gb:size_gib ssd"),
-			each(to("discard", "discard").as(`$ == "on"`), manual("file", otherVolume), manual("media", "a CD-ROM drive is an entry of `cdrom`").unset(`"disk"`))))),
+			each(to("discard", "discard").as(`$ == "on"`), manual("file", otherVolume), manual("media", "a CD-ROM drive is an entry of `cdrom`").unset(`"disk"`))).
+			resets("backup replicate cache discard iothread ssd aio serial read_only wwn limits"))),
 	)),
 	Reads: reads("id:vmid node_name:node name"),
 }
 
 var bpgContainer = Type{
 	From: "container", To: "proxmox_container", Role: Guest, Inherits: map[string]expr.Expr{"tags": "[]"},
-	Rows: bpgContainerEdits.rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
+	Resets: "protection network.*.ipv4 network.*.ipv6",
+	Rows: bpgContainerEdits.rows(same("node_name:node description tags"), off("protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
 		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
 		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), asTemplate, bpgStartup,
 		Row{IfOmitted: noReboot},
 		to("environment_variables", "environment").as(`[for name, value in $ : "${name}=${value}"]`).doc("it adds to the variables of an OCI image"),
 		block("operating_system", "", each(to("template_file_id", "template"), to("type", "os_type").or(`"unmanaged"`))),
 		block("clone", "", each(
-			to("vm_id", "clone_from"), to("full", "linked_clone").as(negated),
+			to("vm_id", "clone_from").doc("with a `network_interface`, `drop_inherited` is added for the template's others"), to("full", "linked_clone").as(negated),
 			to("datastore_id", "root_volume.storage").unset(empty), dropped("node_name", foundItself),
 		)),
-		block("cpu", "", each(to("cores", "cpu.cores").or("1"), to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh),
-		block("memory", "memory", each(to("dedicated", "mib"), to("swap", "swap_mib").or("0"))).implied().only(Fresh),
+		block("cpu", "", each(to("cores", "cpu.cores").or("1"), to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh).
+			resets("cpu.cores cpu.limit architecture"),
+		block("memory", "memory", each(to("dedicated", "mib").ofClone("512"), to("swap", "swap_mib").or("0"))).implied().only(Fresh).resets("mib swap_mib"),
 		block("disk", "root_volume", same("acl quota replicate mount_options"),
 			each(to("datastore_id", "storage").or(`"local"`).only(Fresh), to("size", "size_gib").or("4").only(Fresh))).implied().only(Fresh),
-		block("console", "console", same("enabled type:mode tty_count")),
-		block("features", "features", same("nesting keyctl fuse mknod mount")),
-		slots("mount_point", "mount_points", `"mp${$position}"`, same("path acl backup mount_options quota read_only replicate shared"), each(
+		block("console", "console", same("enabled type:mode tty_count")).resets("enabled mode tty_count"),
+		block("features", "features", same(featureOptions)).resets(featureOptions),
+		slots("mount_point", "mount_points", `"mp${$position}"`, same("path "+mountOptions), each(
 			to("volume", "storage").as(`can(regex("[/:]", $)) ? null : $`), to("volume", "volume").as(`can(regex("[/:]", $)) ? $ : null`),
 			to("size", "size_gib").by(gib),
-		)),
-		slots("device_passthrough", "passthrough", `"dev${$position}"`, same("path uid gid deny_write"), each(to("mode", "mode").or(`"0660"`))),
-		slots("network_interface", "network", `"net${$position}"`, same("name firewall host_managed"), optional(zero, "mtu rate_limit:rate_mbps vlan_id:vlan"),
-			each(to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty))).when(`$enabled != false`),
+		)).resets(mountOptions),
+		slots("device_passthrough", "passthrough", `"dev${$position}"`, same("path uid gid deny_write"), each(to("mode", "mode").or(`"0660"`))).
+			resets("uid gid deny_write"),
+		slots("network_interface", "network", `"net${$position}"`, same("name host_managed"), off("firewall"), optional(zero, "mtu rate_limit:rate_mbps"),
+			each(to("vlan_id", "vlan").unset(zero).ofClone(zero), to("bridge", "bridge").or(`"vmbr0"`), to("mac_address", "mac_address").unset(empty)),
+		).when(`$enabled != false`).resets(interfaceOptions+" trunks host_managed"),
 		block("initialization", "", same("hostname entrypoint"), each(
 			bpgDNS, block("user_account", "", each(to("keys", "ssh_keys"), containerPassword)),
 			Row{From: "ip_config", To: "network", Shape: Slots, Form: `"net${$position}"`, Joins: true, Rows: each(

@@ -10,21 +10,25 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the mapping pages")
+var update = flag.Bool("update", false, "rewrite the mapping pages and the list of package renames")
 
 // TestPages checks that the mapping pages show the table.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	for _, provider := range Providers {
-		file, want := "../../../templates/guides/coming-from-"+provider.Name+".md", page(provider)
-		if *update {
-			if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
-				t.Fatal(err)
-			}
+		wantGenerated(t, "../../../templates/guides/coming-from-"+provider.Name+".md", page(provider))
+	}
+}
+
+func wantGenerated(t *testing.T, file, want string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
+			t.Fatal(err)
 		}
-		if got, err := os.ReadFile(file); err != nil || string(got) != want {
-			t.Errorf("%s is out of date (%v): run go test ./internal/convert/mapping -update", file, err)
-		}
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("%s is out of date (%v): run go test ./internal/convert/mapping -update", file, err)
 	}
 }
 
@@ -47,6 +51,7 @@ description: |-
 | **~block → object~** | a block; the new names after it are inside that object |
 | ~a, b → object.*~ | arguments that keep their names inside an object |
 | (default …) | the old provider's default. Write it out, as the converter does, or a new guest differs from the moved ones |
+| § | attributes that the old provider reset in a clone if you omitted them. A clone now keeps its template's values there, and the converter reports that |
 | † | ~0~, ~-1~ or ~""~ meant "not set": write null |
 | ‡ | the value changes its form, as from a text to a list: see the attribute's reference, or let ~pveconvert~ print the expression |
 `
@@ -77,6 +82,9 @@ func page(provider *Provider) string {
 		out.typ = title(provider, typ)
 		fmt.Fprintf(out, "\n## %s\n\n%s\n\n", out.typ, summary(typ))
 		out.block(typ.Rows, "", "", "")
+		if paths := resets(typ.Resets+" "+typ.RecentResets, typ.Rows); paths != "" {
+			out.WriteString("- **§**: " + paths + "\n")
+		}
 		out.reads(typ)
 		out.edits(typ)
 	}
@@ -252,7 +260,23 @@ func blockRemark(row Row) string {
 	if row.If != "" {
 		remarks = append(remarks, "if "+code(row.If.Show("")))
 	}
+	if paths := resets(row.Resets, row.Rows); paths != "" {
+		remarks = append(remarks, "§ "+paths)
+	}
 	return inParentheses(remarks)
+}
+
+// resets lists the paths of [Row.Resets] that get no default, without those inside another.
+func resets(text string, rows []Row) string {
+	all := strings.Fields(text)
+	paths := slices.DeleteFunc(slices.Clone(all), func(path string) bool {
+		return slices.ContainsFunc(rows, func(row Row) bool { return row.To == path && row.Default != "" }) ||
+			slices.ContainsFunc(all, func(outer string) bool { return strings.HasPrefix(path, outer+".") })
+	})
+	if len(paths) == 0 {
+		return ""
+	}
+	return strings.ReplaceAll(code(paths...), "*", "<slot>")
 }
 
 func inParentheses(remarks []string) string {

@@ -27,6 +27,9 @@ const (
 	minusOne expr.Expr = "-1"
 )
 
+// DiskBuses has the [Row.Buses] of the disk options that not every bus has.
+var DiskBuses = map[string]string{"iothread": "scsi|virtio", "read_only": "scsi|virtio", "ssd": "ide|sata|scsi", "wwn": "ide|sata|scsi", "queues": "scsi"}
+
 func to(from, path string) Row { return Row{From: from, To: path} }
 
 func (r Row) as(form expr.Form) Row { r.Form = form; return r }
@@ -39,7 +42,13 @@ func (r Row) or(value expr.Expr) Row { r.Default = value; return r }
 
 func (r Row) only(scope Scope) Row { r.Scope = scope; return r }
 
-func (r Row) on(buses string) Row { r.Buses = buses; return r }
+// ofClone gives a row a default that only a clone needs. It must mean what Proxmox VE does without it, or be what
+// the old provider wrote to every guest: otherwise the switch would change the guests that exist.
+func (r Row) ofClone(value expr.Expr) Row { return r.or(value).only(Cloned) }
+
+func (r Row) resets(paths string) Row { r.Resets = paths; return r }
+
+func (r Row) onItsBuses() Row { r.Buses = DiskBuses[r.To]; return r }
 
 func (r Row) when(condition expr.Form) Row { r.If = condition; return r }
 
@@ -83,6 +92,15 @@ func optional(unset expr.Expr, names string) []Row {
 	all := same(names)
 	for i := range all {
 		all[i] = all[i].unset(unset)
+	}
+	return all
+}
+
+// off is same for arguments that the old provider turns off in a clone.
+func off(names string) []Row {
+	all := same(names)
+	for i := range all {
+		all[i] = all[i].ofClone(expr.False)
 	}
 	return all
 }

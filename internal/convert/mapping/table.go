@@ -60,6 +60,8 @@ type Type struct {
 	Stays string
 	// Inherits has, by attribute, the value with which the old provider left a clone that of its template.
 	Inherits map[string]expr.Expr
+	// Resets is [Row.Resets] for the guest as a whole. Telmate/proxmox has RecentResets too since 3.0.1-rc4.
+	Resets, RecentResets string
 	// SameState is set if this provider reads the old state under the same type name, without a move.
 	SameState bool
 	// ImportID computes the import id from the state's attributes.
@@ -187,6 +189,10 @@ type Row struct {
 	When func(Source) expr.Expr
 	// Implied is set if the old provider writes a block's defaults even when it is omitted.
 	Implied bool
+	// Resets has the paths below To, separated by spaces, at which the old provider leaves a clone nothing of its
+	// template. The converter reports those that get neither a value nor a default. "*" stands for each slot, and
+	// a path within an object counts only if that object is written.
+	Resets string
 	// Joins is set if the entries add attributes to those that another row writes to To.
 	Joins bool
 }
@@ -272,27 +278,4 @@ func (r Row) Others() []string {
 // Copies reports whether the row leaves the value as it is.
 func (r Row) Copies() bool {
 	return r.Shape == Argument && r.To != "" && r.Form == "" && r.Func == nil
-}
-
-// NewNames returns the names that an argument of the other providers has in one of this provider's
-// types.
-func NewNames(typ, old string) []string {
-	var names []string
-	var search func(rows []Row)
-	search = func(rows []Row) {
-		for _, row := range rows {
-			if _, ok := row.Match(old); ok || slices.Contains(row.Others(), old) {
-				names = append(names, strings.Split(row.To, ".")...)
-			}
-			search(row.Rows)
-		}
-	}
-	for _, provider := range Providers {
-		for _, t := range provider.Types {
-			if t.To == typ {
-				search(t.Rows)
-			}
-		}
-	}
-	return names
 }

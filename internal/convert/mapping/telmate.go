@@ -48,31 +48,41 @@ var telmateGuest = rows(same("target_node:node"), optional(empty, "pool"), each(
 const (
 	noLogin     = "this provider does not log in to guests"
 	zeroIgnored = "`0` is omitted, because Telmate never wrote it"
+
+	telmateStartup = "startup.order startup.up_seconds startup.down_seconds"
+	// Telmate writes each disk from its arguments alone.
+	telmateDiskResets = "backup replicate cache discard iothread ssd aio serial read_only wwn limits " +
+		"limits.mbps_read limits.mbps_write limits.iops_read limits.iops_write"
 )
 
 var timeouts = block("timeouts", "timeouts", same("create read update delete"))
 
 var telmateVM = Type{
 	From: "vm_qemu", To: "proxmox_vm", Role: Guest,
-	Rows: telmateVMEdits.rows(same("name bios tablet protection kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
+	Resets: "bios os_type scsi_controller on_boot tablet kvm hotplug agent.enabled memory.mib cpu.type cpu.cores cpu.sockets cpu.numa cpu.flags cpu.hidden",
+	RecentResets: "protection tags rng startup " + telmateStartup + " memory.balloon_mib memory.shares cpu.vcpus cpu.limit cpu.units cpu.affinity " +
+		"cloud_init.user cloud_init.ssh_keys cloud_init.password_wo cloud_init.dns.servers cloud_init.dns.domain cloud_init.custom " +
+		"cloud_init.interfaces cloud_init.interfaces.*.ipv4 cloud_init.interfaces.*.ipv6",
+	Rows: telmateVMEdits.rows(same("name tablet kvm"), optional(empty, "args machine:machine.type"), telmateGuest, each(
+		to("bios", "bios").ofClone(`"seabios"`), to("protection", "protection").ofClone(expr.False).recent(),
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		telmateReboot, to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
 		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID, and only another name replaces the VM; `drop_inherited` is added for the devices that Telmate 3 removes"),
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(negated),
-		to("start_at_node_boot|onboot", "on_boot").or("false").only(Cloned),
+		to("start_at_node_boot|onboot", "on_boot").ofClone("false"),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
 		to("oncreate", "power").by(startsOnce("oncreate", `$ == false ? "stopped" : null`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
 		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
-		to("agent", "agent.enabled").as(isOne).or("false").only(Cloned),
-		to("memory", "memory.mib").or("512").only(Cloned),
+		to("agent", "agent.enabled").as(isOne).ofClone("false"),
+		to("memory", "memory.mib").ofClone("512"),
 		to("balloon", "memory.balloon_mib").or("0").early(to("balloon", "memory.balloon_mib").unset(zero)).doc("before 3.0.1-rc4, "+zeroIgnored),
 		block("cpu", "cpu", same("cores sockets type numa"), optional(zero, "limit units vcores:vcpus"), optional(empty, "affinity"), each(cpuFlags)),
-		to("cpu_type|cpu", "cpu.type").or(`"host"`), to("cores", "cpu.cores").or("1").only(Cloned), to("sockets", "cpu.sockets"),
-		to("vcpus", "cpu.vcpus").unset(zero), to("numa", "cpu.numa"),
+		to("cpu_type|cpu", "cpu.type").or(`"host"`), to("cores", "cpu.cores").ofClone("1"), to("sockets", "cpu.sockets").ofClone("1"),
+		to("vcpus", "cpu.vcpus").unset(zero), to("numa", "cpu.numa").ofClone(expr.False),
 		to("iso", "cdrom").unset(empty).as(`{ ide2 = { volume_id = $ } }`),
-		slots("network", "network", "", same("model bridge firewall link_down"), optional(zero, "mtu queues rate:rate_mbps"),
-			each(to("tag", "vlan").unset(minusOne).or(zero).only(Cloned), to("macaddr", "mac_address").unset(empty))).by(numbered("net", "id"), "id"),
+		slots("network", "network", "", same("model bridge"), off("firewall link_down"), optional(zero, "mtu queues rate:rate_mbps"),
+			each(to("tag", "vlan").unset(minusOne).ofClone(zero), to("macaddr", "mac_address").unset(empty))).by(numbered("net", "id"), "id").resets(nicOptions),
 	), telmateDisks, telmateDevices, telmateCloudInit, each(
 		dropped("os_type|define_connection_info|preprovision|ssh_private_key|ssh_forward_ip", noLogin), dropped("ssh_user", noLogin),
 		dropped("agent_timeout|guest_agent_ready_timeout|skip_ipv4|skip_ipv6|ci_wait|clone_wait|additional_wait",
@@ -166,9 +176,10 @@ func ipconfig(s Source) expr.Expr {
 		address(s, text.Property("ip"), text.Property("gw"), "dhcp"), address(s, text.Property("ip6"), text.Property("gw6"), "dhcp", "auto"))
 }
 
-var telmateDiskOptions = rows(same("backup"), optional(empty, "cache asyncio:aio serial"), each(
-	to("discard", "discard"), to("iothread", "iothread").on("scsi|virtio"), to("emulatessd", "ssd").on("ide|sata|scsi"),
-	to("readonly", "read_only").on("scsi|virtio"), to("wwn", "wwn").unset(empty).on("ide|sata|scsi"), to("replicate", "replicate").or("false"),
+var telmateDiskOptions = rows(optional(empty, "cache asyncio:aio serial"), off("discard"), each(
+	to("backup", "backup").ofClone(expr.True),
+	to("iothread", "iothread").onItsBuses().ofClone(expr.False), to("emulatessd", "ssd").onItsBuses().ofClone(expr.False),
+	to("readonly", "read_only").onItsBuses(), to("wwn", "wwn").unset(empty).onItsBuses(), to("replicate", "replicate").or("false"),
 ), below("limits", optional(zero, "mbps_r_concurrent:mbps_read mbps_r_burst:mbps_read_max mbps_wr_concurrent:mbps_write mbps_wr_burst:mbps_write_max "+
 	"iops_r_concurrent:iops_read iops_r_burst:iops_read_max iops_r_burst_length:iops_read_max_seconds "+
 	"iops_wr_concurrent:iops_write iops_wr_burst:iops_write_max iops_wr_burst_length:iops_write_max_seconds")))
@@ -185,20 +196,20 @@ const ownVolume = "use `host_device`, `volume` or `cdrom`"
 
 var telmateDisks = each(
 	block("disks", "", each(block("ide|sata|scsi|virtio", "", each(block("ide#|sata#|scsi#|virtio#", "", each(
-		block("disk", "disks.@", telmateVolume, telmateDiskOptions),
-		block("passthrough", "disks.@", same("file:host_device"), telmateDiskOptions),
+		block("disk", "disks.@", telmateVolume, telmateDiskOptions).resets(telmateDiskResets),
+		block("passthrough", "disks.@", same("file:host_device"), telmateDiskOptions).resets(telmateDiskResets),
 		block("cdrom", "cdrom.@", telmateISO),
 		block("cloudinit", "", same("storage:cloud_init.drive_storage"), each(fixed("cloud_init.drive_slot", `"@"`))),
 		dropped("ignore", "slots that are not listed are left unchanged"),
 	)))))),
 	diskOfKind("disk", slots("disk", "disks", `$slot`, telmateVolume, telmateDiskOptions,
-		each(to("disk_file", "host_device").unset(empty), dropped("passthrough", "`host_device` implies it")))),
+		each(to("disk_file", "host_device").unset(empty), dropped("passthrough", "`host_device` implies it"))).resets(telmateDiskResets)),
 	diskOfKind("cdrom", slots("disk", "cdrom", `$slot`, telmateISO)),
 	diskOfKind("cloudinit", block("disk", "", same("slot:cloud_init.drive_slot storage:cloud_init.drive_storage"),
 		each(dropped("size|backup|replicate|format", "a cloud-init drive has no options")))),
 	diskOfKind("ignore", block("disk", "", each(dropped("slot", "slots that are not listed are left unchanged")))),
 	diskOfKind("", slots("disk", "disks", "", telmateVolume, optional(empty, "cache aio"), each(
-		to("iothread", "iothread").as(isOne).on("scsi|virtio"), to("ssd", "ssd").as(isOne).on("ide|sata|scsi"),
+		to("iothread", "iothread").as(isOne).onItsBuses(), to("ssd", "ssd").as(isOne).onItsBuses(),
 		telmateReplicate, to("discard", "discard").unset(empty).as(`$ == "on"`),
 		to("backup", "backup").unset(zero, `"0"`).as(isOne).doc(zeroIgnored),
 		manual("file|volume", ownVolume), manual("media", ownVolume).unset(`"disk"`), dropped("storage_type", "it follows from the storage"),
@@ -206,7 +217,7 @@ var telmateDisks = each(
 		"iops iops_max iops_max_length:iops_max_seconds iops_rd:iops_read iops_rd_max:iops_read_max iops_rd_max_length:iops_read_max_seconds "+
 		"iops_wr:iops_write iops_wr_max:iops_write_max iops_wr_max_length:iops_write_max_seconds"))).by(func(s Source) expr.Expr {
 		return expr.Concat(s.Get("type"), cmp.Or(s.Get("slot"), s.Stored("slot"), s.Get("position")))
-	}, "slot")),
+	}, "slot").resets(telmateDiskResets)),
 )
 
 // diskOfKind limits a row to the disk blocks of one type. The kind "" is the disk block of 2.9,
@@ -233,6 +244,8 @@ func diskOfKind(kind string, row Row) Row {
 	return row
 }
 
+const pciResets = "pcie primary_gpu rombar mdev device_id vendor_id sub_device_id sub_vendor_id"
+
 var (
 	pciOptions = rows(same("pcie primary_gpu rombar"), optional(empty, "mapping_id:mapping raw_id:host mdev device_id vendor_id sub_device_id sub_vendor_id"))
 	usbOptions = rows(same("usb3"), optional(empty, "mapping_id:mapping host device_id:host port_id:host"))
@@ -241,15 +254,17 @@ var (
 var telmateDevices = each(
 	block("efidisk", "efi_disk", same("storage format pre_enrolled_keys"), each(to("efitype", "type").or(`"4m"`))),
 	block("tpm_state", "tpm", same("storage"), each(to("version", "version").or(`"v2.0"`))),
-	block("vga", "vga", same("type"), optional(zero, "memory:memory_mib")),
-	block("rng", "rng", each(to("source", "source").or(`"/dev/urandom"`), to("limit", "max_bytes"), to("period", "period_ms").unset(zero))),
-	block("smbios", "smbios", optional(empty, "family manufacturer product serial sku version"), each(manual("uuid", keptUUID))),
+	block("vga", "vga", same("type"), optional(zero, "memory:memory_mib")).resets("memory_mib clipboard"),
+	block("rng", "rng", each(to("source", "source").or(`"/dev/urandom"`), to("limit", "max_bytes"), to("period", "period_ms").unset(zero))).
+		resets("max_bytes period_ms"),
+	block("smbios", "smbios", optional(empty, smbiosOptions), each(manual("uuid", keptUUID))).resets(smbiosOptions),
 	slots("serial", "serial", `"serial${$id}"`, each(to("type", "device").or(`"socket"`))),
-	slots("pci", "pci", `"hostpci${$id}"`, pciOptions),
-	slots("hostpci", "pci", `"hostpci${$position}"`, each(to("host", "host"), to("pcie", "pcie").as(isOne), to("rombar", "rombar").as(isOne))),
-	block("pcis", "", each(block("pci#", "", each(block("mapping|raw", "pci.hostpci#", pciOptions))))),
-	slots("usb", "usb", "", usbOptions).by(numbered("usb", "id"), "id"),
+	slots("pci", "pci", `"hostpci${$id}"`, pciOptions).resets(pciResets),
+	slots("hostpci", "pci", `"hostpci${$position}"`, each(to("host", "host"), to("pcie", "pcie").as(isOne), to("rombar", "rombar").as(isOne))).
+		resets(pciResets),
+	block("pcis", "", each(block("pci#", "", each(block("mapping|raw", "pci.hostpci#", pciOptions).resets(pciResets))))),
+	slots("usb", "usb", "", usbOptions).by(numbered("usb", "id"), "id").resets("usb3"),
 	block("usbs", "", each(block("usb#", "", each(
-		block("device|mapping|port", "usb.@", usbOptions), block("spice", "usb.@", same("usb3"), each(fixed("host", `"spice"`))),
+		block("device|mapping|port", "usb.@", usbOptions).resets("usb3"), block("spice", "usb.@", same("usb3"), each(fixed("host", `"spice"`))).resets("usb3"),
 	)))),
 )

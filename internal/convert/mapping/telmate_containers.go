@@ -11,7 +11,10 @@ var containerID = read("id", `"${$.node}/lxc/${$.vmid}"`)
 
 var telmateLXC = Type{
 	From: "lxc", To: "proxmox_container", Role: Guest,
-	Rows: telmateLXCEdits.rows(same("hostname description protection onboot:on_boot console:console.enabled cmode:console.mode tty:console.tty_count memory:memory.mib"),
+	Resets: "protection on_boot tags architecture memory.mib memory.swap_mib cpu.units cpu.limit features " +
+		"console console.enabled console.mode console.tty_count",
+	Rows: telmateLXCEdits.rows(same("hostname description console:console.enabled cmode:console.mode tty:console.tty_count"),
+		off("protection onboot:on_boot"), each(to("memory", "memory.mib").ofClone("512")),
 		optional(empty, "ostemplate:template ostype:os_type arch:architecture hookscript:hook_script searchdomain:dns.domain clone_storage:root_volume.storage"),
 		each(to("clone", "clone_from").unset(empty).by(cloneByVMID).doc("it must be a VMID")),
 		optional(zero, "vmid cores:cpu.cores cpulimit:cpu.limit"), telmateGuest, each(
@@ -22,8 +25,9 @@ var telmateLXC = Type{
 				doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
 			to("nameserver", "dns.servers").unset(empty).as(words), to("ssh_public_keys", "ssh_keys").unset(empty).as(listed),
-			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))),
-			block("rootfs", "root_volume", same("storage acl quota shared"), each(telmateReplicate, to("size", "size_gib").by(gib))),
+			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))).resets(featureOptions),
+			block("rootfs", "root_volume", same("storage acl quota shared"), each(telmateReplicate, to("size", "size_gib").by(gib))).
+				resets("acl mount_options quota replicate shared"),
 			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl backup quota shared"), each(
 				telmateReplicate,
 				to("storage", "storage").as(`substr($, 0, 1) == "/" ? null : $`),
@@ -32,12 +36,12 @@ var telmateLXC = Type{
 					return s.Fill(`can(regex("^/", $storage)) || can(regex("^/", $volume)) ? null : $1`, gib(s))
 				}),
 				dropped("key", "the slot identifies the mount point"),
-			)),
-			slots("network", "network", "", same("name bridge firewall"), optional(zero, "mtu rate:rate_mbps"), each(
-				to("tag", "vlan").unset(zero, minusOne), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
+			)).resets(mountOptions),
+			slots("network", "network", "", same("name bridge"), off("firewall"), optional(zero, "mtu rate:rate_mbps"), each(
+				to("tag", "vlan").unset(zero, minusOne).ofClone(zero), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
 				addressRow("ip", "gw", "ipv4", "dhcp", "manual"), addressRow("ip6", "gw6", "ipv6", "dhcp", "auto", "manual"),
 				dropped("type", "it is always veth"),
-			)).by(numbered("net", "id"), "id"),
+			)).by(numbered("net", "id"), "id").resets(interfaceOptions+" trunks ipv4 ipv6"),
 			dropped("force|unique|ignore_unpack_errors", "it only affected how the container was created"),
 			to("bwlimit", "bandwidth_kib").as(`$clone == null || $ == 0 ? null : $`),
 			dropped("lock", "Proxmox VE sets and removes locks itself"),
@@ -65,10 +69,16 @@ func cloneByVMID(s Source) expr.Expr {
 	return s.Fill(`$ == "" ? null : $`)
 }
 
-var guestInterface = rows(same("name bridge"), optional(zero, "mtu vlan_native:vlan"), each(
+var guestInterface = rows(same("name bridge"), optional(zero, "mtu"), each(
+	to("vlan_native", "vlan").unset(zero).ofClone(zero),
 	to("firewall", "firewall").or("true"), to("host_managed", "host_managed").doc("Telmate's default, `true`, is not written out, because it needs Proxmox VE 9.1"), to("connected", "link_down").as(negated),
 	to("mac", "mac_address").unset(empty), to("rate_limit", "rate_mbps").unset(zero).as(`$ / 1000`),
 ))
+
+const (
+	guestRootResets  = "acl mount_options quota replicate"
+	guestMountResets = guestRootResets + " read_only"
+)
 
 var guestMount = rows(same("guest_path:path host_path:volume storage quota read_only"), each(
 	to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL,
@@ -80,6 +90,8 @@ var guestFeatures = same("create_device_nodes:mknod fuse nesting keyctl")
 
 var telmateLXCGuest = Type{
 	From: "lxc_guest", To: "proxmox_container", Role: Guest,
+	Resets: "on_boot tags memory memory.mib memory.swap_mib cpu cpu.cores cpu.limit cpu.units dns dns.servers dns.domain startup " + telmateStartup +
+		" features features.nesting features.keyctl features.fuse features.mknod",
 	Rows: telmateLXCGuestEdits.rows(same("name:hostname guest_id:vmid tags unprivileged start_at_node_boot:on_boot power_state:power memory:memory.mib swap:memory.swap_mib"),
 		telmateGuest, each(
 			to("description", "description").or(`"Managed by Terraform."`), to("privileged", "unprivileged").as(negated),
@@ -89,22 +101,24 @@ var telmateLXCGuest = Type{
 			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),
 			block("features", "features", each(block("unprivileged", "", guestFeatures), block("privileged", "", guestFeatures,
 				each(to("nfs", "mount").as(`compact([$ == true ? "nfs" : "", $smb == true ? "cifs" : ""])`))))),
-			block("root_mount", "root_volume", same("storage quota"), each(to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL)),
+			block("root_mount", "root_volume", same("storage quota"), each(to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL)).
+				resets(guestRootResets),
 			slots("mount", "mount_points", `$slot`, guestMount, each(
 				to("backup", "backup").as(`$type == "bind" ? null : $ != false`).or("true"),
-			)),
+			)).resets(guestMountResets),
 			block("mounts", "", each(block("mp#", "", each(
-				block("data", "mount_points.@", guestMount, each(to("backup", "backup").or("true"))), block("bind", "mount_points.@", guestMount),
+				block("data", "mount_points.@", guestMount, each(to("backup", "backup").or("true"))).resets(guestMountResets),
+				block("bind", "mount_points.@", guestMount).resets(guestMountResets),
 			)))),
 			slots("network", "network", `"net${trimprefix($id, "net")}"`, guestInterface, each(
 				to("ipv4_address", "ipv4").as(`$ipv4_dhcp == true ? { method = "dhcp" } : $ == null ? null : { address = $, gateway = $ipv4_gateway }`),
 				to("ipv6_address", "ipv6").as(`$ipv6_dhcp == true ? { method = "dhcp" } : $slaac == true ? { method = "auto" } : `+
 					`$ == null ? null : { address = $, gateway = $ipv6_gateway }`),
-			)),
+			)).resets(interfaceOptions+" ipv4 ipv6"),
 			block("networks", "", each(block("net#", "network.@", guestInterface, each(
 				block("ipv4", "ipv4", same("address gateway"), each(to("dhcp", "method").as(`$ ? "dhcp" : null`))),
 				block("ipv6", "ipv6", same("address gateway"), each(to("dhcp", "method").as(`$ == true ? "dhcp" : $slaac == true ? "auto" : null`))),
-			)))),
+			)).resets(interfaceOptions+" ipv4 ipv6"))),
 		)),
 	Reads: reads("name:hostname guest_id:vmid target_node:node current_node:node", containerID),
 }

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"terraform-provider-proxmox/internal/convert/mapping"
+	"terraform-provider-proxmox/internal/convert/renames"
 	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/provider"
 )
@@ -47,7 +47,7 @@ func BenchmarkKeys(b *testing.B) {
 	for b.Loop() {
 		schema, err := keycheck.ReadSchema(b.Context(), server)
 		must(b, err)
-		findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema, NewNames: mapping.NewNames})
+		findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema, NewNames: renames.NewNames})
 		if must(b, err); len(findings) != files {
 			b.Fatalf("%d findings, want %d", len(findings), files)
 		}

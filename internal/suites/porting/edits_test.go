@@ -25,6 +25,19 @@ const diskImage = "local:import/debian-13-genericcloud-amd64.qcow2"
 // line. It returns the guest's type, and its step before and after var.edited and all files change.
 func converted(t *testing.T, text string, state []byte) (kind string, before, after protocol.Step) {
 	t.Helper()
+	c := convertGuest(t, text, state)
+	return c.kind, c.before, c.after
+}
+
+type conversion struct {
+	kind          string
+	before, after protocol.Step
+	findings      []convert.Finding
+}
+
+// convertGuest is [converted] with the report.
+func convertGuest(t *testing.T, text string, state []byte) conversion {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "main.tf")
 	protocol.Must(t, os.WriteFile(file, []byte(strings.NewReplacer("@", bpg, "; ", "\n").Replace(text)+"\n"), 0o600))
 	result, err := convert.Convert(filepath.Dir(file), convert.Options{Source: "holdfast/proxmox", State: state})
@@ -34,7 +47,7 @@ func converted(t *testing.T, text string, state []byte) (kind string, before, af
 	protocol.Must(t, err)
 	body, err := hclinput.Parse(file, source)
 	protocol.Must(t, err)
-	return body.Blocks[len(body.Blocks)-1].Labels[0], stepOf(t, source, body, false), stepOf(t, source, body, true)
+	return conversion{body.Blocks[len(body.Blocks)-1].Labels[0], stepOf(t, source, body, false), stepOf(t, source, body, true), result.Findings}
 }
 
 func stepOf(t *testing.T, source []byte, body *hclsyntax.Body, edited bool) (step protocol.Step) {

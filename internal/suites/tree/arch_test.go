@@ -28,8 +28,8 @@ var arrows = map[string][]string{
 	"main":        {"provider"},
 	"cmd":         {"pvelab", "scripts"},
 	"pveconvert":  {"convert", "keycheck", "provider"},
-	"convert":     {"mapping", "keycheck", "server", "seed"},
-	"mapping":     {"functions"},
+	"convert":     {"renames", "keycheck", "server", "seed", "functions"},
+	"renames":     {},
 	"keycheck":    {"server"},
 	"storm":       {"acctest", "pvelab"},
 	"history":     {},
@@ -48,7 +48,7 @@ var arrows = map[string][]string{
 	"manual":      {},
 	"quiet":       {},
 	"functions":   {},
-	"provider":    {"keycheck", "mapping", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
+	"provider":    {"keycheck", "renames", "resources", "datasources", "actions", "functions", "server", "engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "privileges", "proxmox"},
 	"resources":   {"engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},
 	"datasources": {"engine", "tfbase", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox"},
 	"actions":     {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
@@ -238,8 +238,8 @@ func layerOf(dir string) string {
 		return "main"
 	case dir == "cmd/pveconvert":
 		return "pveconvert"
-	case dir == "internal/convert/mapping" || dir == "internal/convert/expr": // The provider uses the table too.
-		return "mapping"
+	case dir == "internal/convert/renames": // The provider uses it too.
+		return "renames"
 	case parts[0] == "internal" && len(parts) > 2 && (parts[1] == "proxmox" || parts[1] == "suites"):
 		return parts[2]
 	case parts[0] == "internal" && len(parts) > 1:
