@@ -41,6 +41,8 @@ type guest struct {
 	run          *guestProcess
 	// customized is the instance ID of a customization that has begun on the guest's disk.
 	customized string
+	// unparsedCPU is set after the deletion of its CPU model.
+	unparsedCPU unparsedCPU
 }
 
 // guestProcess is the state that PVE reads from a guest's QEMU process.

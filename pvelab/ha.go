@@ -24,6 +24,8 @@ type haManager struct {
 	resources     map[string]*haResource
 	groups, rules map[string]section
 	ruleOrder     []string
+	// notUpgraded are the nodes that hold back the conversion of groups: see [Faults.Upgrade].
+	notUpgraded []string
 	// conflicts are those of the rules during a round of the manager, which needs them often, and otherwise nil.
 	conflicts map[string][]string
 	// services is the manager's status for each resource that it has picked up.
@@ -242,13 +244,13 @@ func (c *call) applyParams(conf section, except ...string) {
 	}
 }
 
-// checkGroup rejects any group on versions that have replaced groups with rules, and a nonexistent
-// group in an update.
+// checkGroup rejects any group once rules have replaced the groups, and a nonexistent group in an
+// update.
 func (c *call) checkGroup() error {
 	if !c.params.has("group") {
 		return nil
 	}
-	if c.lab.has(haRules) {
+	if !c.lab.hasHAGroups() {
 		return fail("invalid parameter 'group': ha groups have been migrated to rules")
 	}
 	group := c.params.str("group")

@@ -84,6 +84,7 @@ func (l *Lab) haStep() {
 		return
 	}
 	l.mu.catchUp()
+	l.convertHAGroups()
 	m.conflicts = l.ruleConflicts()
 	defer func() { m.conflicts = nil }()
 	l.electMaster()

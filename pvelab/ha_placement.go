@@ -19,16 +19,16 @@ func (l *Lab) routeHAPlacement() {
 	l.handle("GET", groups+"/{group}", haGroupCall("read group", haGroupRead))
 	l.handle("PUT", groups+"/{group}", haGroupCall("update group", haGroupUpdate))
 	l.handle("DELETE", groups+"/{group}", haGroupCall("delete group", haGroupDelete))
-	l.handle("GET", rules, haRuleList)
-	l.handle("POST", rules, haRuleCreate)
-	l.handle("GET", rules+"/{rule}", haRuleRead)
-	l.handle("PUT", rules+"/{rule}", haRuleUpdate)
+	l.handle("GET", rules, haRuleCall("", haRuleList))
+	l.handle("POST", rules, haRuleCall("create", haRuleCreate))
+	l.handle("GET", rules+"/{rule}", haRuleCall("", haRuleRead))
+	l.handle("PUT", rules+"/{rule}", haRuleCall("update", haRuleUpdate))
 	l.handle("DELETE", rules+"/{rule}", haRuleDelete)
 }
 
 func haGroupCall(what string, h handler) handler {
 	return func(c *call) (any, error) {
-		if c.lab.has(haRules) {
+		if !c.lab.hasHAGroups() {
 			return nil, fail("cannot %s: ha groups have been migrated to rules", what)
 		}
 		return h(c)

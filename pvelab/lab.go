@@ -90,10 +90,7 @@ func New(o Options) (*Lab, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
-	plays := releases[o.Version]
-	if o.hasUpdatedHA() {
-		plays.api = schemaWithUpdatedHA
-	}
+	plays := o.release()
 	s, err := plays.api()
 	if err != nil {
 		return nil, err

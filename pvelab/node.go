@@ -95,7 +95,7 @@ func (l *Lab) routeNodes() {
 	l.handle("GET", "/nodes/{node}", nodeIndex)
 	l.handle("GET", "/nodes/{node}/status", nodeStatus)
 	l.handle("GET", "/nodes/{node}/version", versionRead)
-	l.handle("GET", "/nodes/{node}/capabilities/qemu/cpu", nodeCPUModels)
+	l.handle("GET", "/nodes/{node}/capabilities/qemu/cpu", withCustomCPUModels(nodeCPUModels))
 	l.handle("GET", "/nodes/{node}/capabilities/qemu/machines", nodeMachineTypes)
 	l.routeNodeSettings()
 }
@@ -117,7 +117,7 @@ func nodeIndex(c *call) (any, error) {
 	return subdirs("name", c.lab.index(names, ociImages, "query-oci-repo-tags")...), nil
 }
 
-// nodeCPUModels lists the CPU models for VMs. There are no custom models.
+// nodeCPUModels lists the built-in CPU models for VMs.
 func nodeCPUModels(*call) (any, error) {
 	out := []map[string]any{}
 	for _, model := range formats.CPUModels {

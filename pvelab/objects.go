@@ -141,6 +141,7 @@ func (l *Lab) routeObjects() {
 	l.routeBackupJobs()
 	l.routeMetrics()
 	l.routeMappings()
+	l.routeCPUModels()
 	l.routeSDN()
 	l.routeNotifications()
 	l.routeACME()

@@ -90,6 +90,9 @@ func (cl *cloning) loadAndCheck() error {
 	if err := c.checkBridges(cl.source); err != nil {
 		return err
 	}
+	if err := c.checkCPUModel(cl.source["cpu"], ""); err != nil {
+		return err
+	}
 	if cl.target != "" && !shared {
 		return fail("can't clone VM to node '%s' (VM uses local storage)", cl.target)
 	}

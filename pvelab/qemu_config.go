@@ -154,6 +154,13 @@ func (c *call) parseChange(deleted []string) (*configChange, error) {
 	if err := c.checkStorageAccess(ch.vmid, ch.set, ""); err != nil {
 		return nil, err
 	}
+	former := ""
+	if g := c.lab.guests[ch.vmid]; g != nil {
+		former = g.conf["cpu"]
+	}
+	if err := c.checkCPUModel(ch.set["cpu"], former); err != nil {
+		return nil, err
+	}
 	return ch, c.checkBridges(ch.set)
 }
 

@@ -94,6 +94,9 @@ func (cr *creation) check(archive string) error {
 	if err := cr.checkDevices(); err != nil {
 		return err
 	}
+	if err := c.checkCPUModel(cr.set["cpu"], ""); err != nil {
+		return err
+	}
 	if err := c.checkBridges(cr.set); err != nil {
 		return err
 	}

@@ -157,6 +157,15 @@ func schemaIn(major int, v version) func() (*apischema.Schema, error) {
 // hasUpdatedHA reports whether HA is that of pve-ha-manager 5.2.5, which PVE requires since 9.2.6.
 func (o *Options) hasUpdatedHA() bool { return releases[o.Version].version >= pve92 && !o.EarlyHA }
 
+// release returns the version that the options select.
+func (o *Options) release() release {
+	selected := releases[o.Version]
+	if o.hasUpdatedHA() {
+		selected.api = schemaWithUpdatedHA
+	}
+	return selected
+}
+
 var schemaWithUpdatedHA = sync.OnceValues(func() (*apischema.Schema, error) {
 	s, err := apischema.Read(9, pve92.dialect())
 	if err == nil {

@@ -155,7 +155,6 @@ func TestNamedFormats(t *testing.T) {
 		{"pve-qm-ipconfig", "gw=10.0.0.1", "format error\nx.ip: missing property required by 'x.gw'"},
 		{"pve-vm-cpu-conf", "host,flags=+aes;-pcid", ""},
 		{"pve-vm-cpu-conf", "foo", "Built-in cputype 'foo' is not defined (missing 'custom-' prefix?)"},
-		{"pve-vm-cpu-conf", "custom-foo", "Custom cputype 'foo' not found"},
 		{"pve-vm-cpu-conf@older", "host,flags=+nested-virt", "VM-specific CPU flags must be a subset of: pcid, spec-ctrl, " +
 			"ibpb, ssbd, virt-ssbd, amd-ssbd, amd-no-ssb, pdpe1gb, md-clear, hv-tlbflush, hv-evmcs, aes"},
 		{"pve-qm-boot", "order=scsi0;net0", ""},

@@ -102,10 +102,8 @@ func checkCPU(cpu map[string]string, allowed []string) error {
 	if model == "" {
 		return errors.New("CPU is missing cputype")
 	}
-	if custom, ok := strings.CutPrefix(model, "custom-"); ok {
-		return valueError("Custom cputype '%s' not found", custom)
-	}
-	if !slices.Contains(CPUModels, model) {
+	// Whether a custom model exists depends on the cluster, so the handlers check that.
+	if !strings.HasPrefix(model, "custom-") && !slices.Contains(CPUModels, model) {
 		return valueError("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
 	}
 	for _, flag := range strings.Split(cpu["flags"], ";") {
