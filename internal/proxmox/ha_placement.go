@@ -135,8 +135,8 @@ func (r HARule) Preferred() []string {
 	return HABinding{Priorities: r.Priorities}.Preferred(slices.Collect(maps.Keys(r.Priorities)))
 }
 
-// Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call, because it has
-// migrated groups to rules.
+// Groups lists the HA groups. It needs Sys.Audit on /. PVE 9 rejects the call once it has
+// converted the groups to rules.
 func (s *HAService) Groups(ctx context.Context) ([]HAGroup, error) {
 	var groups []HAGroup
 	err := s.c.get(ctx, at("cluster", "ha", "groups"), nil, &groups)

@@ -31,7 +31,7 @@ type HARule struct {
 	Conflicts bool
 }
 
-// Rules lists the HA rules, or the groups before PVE 9. It needs Sys.Audit on /.
+// Rules lists the HA rules, or the groups until PVE 9 has converted them. It needs Sys.Audit on /.
 func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
 	var listed []struct {
 		Name      string     `json:"rule"`
@@ -54,7 +54,10 @@ func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
 			rules[i].Priorities, rules[i].Affinity, rules[i].Avoids = haPriorities(each.Nodes), "", each.Affinity == HANegative
 		}
 	}
-	return rules, err
+	if err != nil {
+		return nil, err
+	}
+	return s.orUnconvertedGroups(ctx, rules)
 }
 
 // HARules is the cached form of [HAService.Rules].

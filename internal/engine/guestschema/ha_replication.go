@@ -56,7 +56,7 @@ var HA = &settings.Group{
 		},
 		{
 			Name: "group", Key: "group", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine},
-			Doc: "The HA group that selects the guest's nodes. PVE 8 only: PVE 9 replaces groups with HA rules, and rejects this.",
+			Doc: "The HA group that selects the guest's nodes. PVE 8 only: PVE 9 converts groups to HA rules, and then rejects this.",
 		},
 	},
 }

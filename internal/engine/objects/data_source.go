@@ -77,8 +77,8 @@ func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
 // list returns the objects, each read by itself if the list of PVE lacks settings. An object that the
 // token may only list keeps what the list has.
 func (d *DataSource) list(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
-	if until := d.kind.Versions.Until; until > 0 {
-		if version, err := client.Cluster.Version(ctx); err != nil || version.Major > until {
+	if d.kind.Versions.Until > 0 {
+		if version, err := client.Cluster.Version(ctx); err != nil || d.kind.isRetired(ctx, client, version) {
 			return nil, err
 		}
 	}

@@ -156,13 +156,6 @@ type Request struct {
 	Sent map[string]bool
 }
 
-// Versions is a range of major versions of PVE; 0 means no limit.
-type Versions struct {
-	Since, Until int
-	// Instead is a sentence on what to use with other versions.
-	Instead string
-}
-
 // Lookup selects the path that an object is read from.
 type Lookup int
 

@@ -99,7 +99,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	}
 	change.Client = r.Client(change.Diags)
 	r.Kind.recordStagedPlan(change)
-	if r.Kind.Versions.Since+r.Kind.Versions.Until > 0 && !r.isSupported(ctx, change) {
+	if !r.Kind.isSupported(ctx, change) {
 		return
 	}
 	if !r.Kind.checkMember(ctx, change) {
@@ -149,24 +149,6 @@ func (k *Kind) use(object settings.Document) tfbase.Use {
 		return need.OnlyFor != "" && settings.IsNull(object.Values[need.OnlyFor])
 	}
 	return use
-}
-
-// isSupported reports whether the cluster's version supports the kind, and adds an error if not.
-func (r *Resource) isSupported(ctx context.Context, change *Change) bool {
-	version, err := change.Client.Cluster.Version(ctx)
-	if err != nil {
-		explain.AddError(change.Diags, "read the version of Proxmox VE", err)
-		return false
-	}
-	if version.Major >= r.Kind.Versions.Since && (r.Kind.Versions.Until == 0 || version.Major <= r.Kind.Versions.Until) {
-		return true
-	}
-	have := fmt.Sprintf("Proxmox VE %d or later", r.Kind.Versions.Since)
-	if r.Kind.Versions.Until > 0 {
-		have = fmt.Sprintf("Proxmox VE %d or earlier", r.Kind.Versions.Until)
-	}
-	change.Diags.AddError("This version of Proxmox VE has no "+r.Kind.plural(), fmt.Sprintf("This resource needs %s, and the cluster runs %s. %s", have, version, r.Kind.Versions.Instead))
-	return false
 }
 
 // checkVersions rejects attributes that the cluster's version does not support.

@@ -63,9 +63,9 @@ var ruleSettings = []settings.Setting{
 
 var haGroup = objects.Kind{
 	Name: "ha_group", Noun: "HA group", Plural: "ha_groups", ID: "{name}",
-	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules: see `proxmox_ha_rule`.",
+	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules, and the plan then prints the `proxmox_ha_rule` that replaces this resource.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
-	Versions: objects.Versions{Until: 8, Instead: "The upgrade to Proxmox VE 9 has converted groups to rules: replace this resource with a proxmox_ha_rule, and import the converted rule."},
+	Versions: groupVersions,
 	Encode:   encodeHAGroup, Planned: plannedRule(groupSettings), Check: checkHAGroup, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(guestsOfHAGroup)}},
 	Settings: settings.Group{Settings: groupSettings},
 }
@@ -221,6 +221,7 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 }
 
 func checkRule(ctx context.Context, c *objects.Change) {
+	checkGroupsAreConverted(ctx, c)
 	checkAffinity(c)
 	checkAvoidedNodes(ctx, c)
 	checkMoves(ctx, c, ruleSettings)

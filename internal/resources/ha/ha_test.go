@@ -28,7 +28,7 @@ func TestHAPlans(t *testing.T) {
 		diagnostics.Single(t, test.want)
 	}
 	_, diagnostics := lab.Manage(t, "proxmox_ha_group").Plan(t, objecttest.GroupHACourse.Config)
-	diagnostics.Single(t, "has no HA groups", "replace this resource with a proxmox_ha_rule")
+	diagnostics.Single(t, "has no HA groups", "use a proxmox_ha_rule")
 
 	for _, call := range objecttest.UnderHA {
 		call.Send(t, lab)

@@ -1,0 +1,61 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// Versions is a range of versions of PVE; 0 means no limit.
+type Versions struct {
+	// Since and Until are major versions. SinceMinor narrows Since.
+	Since, SinceMinor, Until int
+	// Instead is a sentence on what to use with other versions.
+	Instead string
+	// Converted, if set, returns what replaces Instead for an object that an upgrade has converted, or "".
+	Converted func(context.Context, *Change) string
+}
+
+// isRetired reports whether an upgrade has ended the kind. A newer version serves its objects until all nodes are upgraded.
+func (k *Kind) isRetired(ctx context.Context, client *proxmox.Client, version proxmox.Version) bool {
+	if k.Versions.Until == 0 || version.Major <= k.Versions.Until {
+		return false
+	}
+	_, err := client.View.List(ctx, k.List, nil, k.Query) // The caller's own read reports any other error.
+	return apierrors.IsNotFound(err) || apierrors.IsNotImplemented(err)
+}
+
+// isSupported reports whether the cluster has such objects. If not, it adds an error, except to the destroy of a retired object, which is gone.
+func (k *Kind) isSupported(ctx context.Context, c *Change) bool {
+	if k.Versions.Since+k.Versions.Until == 0 {
+		return true
+	}
+	version, err := c.Client.Cluster.Version(ctx)
+	if err != nil {
+		explain.AddError(c.Diags, "read the version of Proxmox VE", err)
+		return false
+	}
+	var needed string
+	switch {
+	case !version.AtLeast(k.Versions.Since, k.Versions.SinceMinor):
+		needed = strings.TrimSuffix(fmt.Sprintf("%d.%d", k.Versions.Since, k.Versions.SinceMinor), ".0") + " or later"
+	case !k.isRetired(ctx, c.Client, version):
+		return true
+	case !c.Plan.Exists():
+		return false
+	default:
+		needed = fmt.Sprintf("%d or earlier", k.Versions.Until)
+	}
+	instead := k.Versions.Instead
+	if k.Versions.Converted != nil {
+		if converted := k.Versions.Converted(ctx, c); converted != "" {
+			instead = converted
+		}
+	}
+	c.Diags.AddError("This version of Proxmox VE has no "+k.plural(), fmt.Sprintf("This resource needs Proxmox VE %s, and the cluster runs %s. %s", needed, version, instead))
+	return false
+}
