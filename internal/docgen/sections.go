@@ -21,7 +21,7 @@ var subcategories = []struct{ name, pattern string }{
 	{"Access control", `acl|groups?|pools?|pool_storage|realm|realm_sync|roles?|users?|user_token|ticket`},
 	{"Certificates", `certificate|acme_.*`},
 	{"Notifications and metrics", `notification_.*|metric_servers?`},
-	{"Cluster and nodes", `connection|cluster_options|nodes?|node_settings|apt_repository|.*_mappings?|pci_devices`},
+	{"Cluster and nodes", `connection|cluster_options|cpu_model|nodes?|node_settings|apt_repository|.*_mappings?|pci_devices`},
 }
 
 func subcategoryOf(name string) (string, error) {

@@ -12,6 +12,8 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
 	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, and iSCSI sessions",
 	"resources/proxmox_zfs_pool":             thisResource,
+	"resources/proxmox_cpu_model":            thisResource,
+	"resources/proxmox_ha_group":             "the upgrade to Proxmox VE 9",
 	"resources/proxmox_realm_sync":           "Active Directory",
 	"resources/proxmox_firewall":             "traffic through the firewall of a VNet",
 	"resources/proxmox_ha_rule":              "failback, negative node rules, and the plan's check of a new rule",

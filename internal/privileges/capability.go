@@ -27,6 +27,8 @@ type Need struct {
 	Privilege, Privilege8 string
 	// Path8 is the path that PVE 8 checks, or "" if it is the same.
 	Path8 string
+	// SinceMinor is the first minor version of PVE 9 that differs from PVE 8.
+	SinceMinor int
 	// Alternative is an alternative privilege that PVE also accepts, or "".
 	Alternative string
 	// OnlyFor is the guest attribute that requires the privilege, or "" if it is always required.
@@ -37,7 +39,7 @@ type Need struct {
 
 // In returns the privilege's name in a PVE version.
 func (n Need) In(v proxmox.Version) string {
-	if n.Privilege8 != "" && v.Major < 9 {
+	if n.Privilege8 != "" && !v.AtLeast(9, n.SinceMinor) {
 		return n.Privilege8
 	}
 	return n.Privilege
@@ -46,7 +48,7 @@ func (n Need) In(v proxmox.Version) string {
 // For returns the need with the privilege and path of a PVE version.
 func (n Need) For(v proxmox.Version) Need {
 	n.Privilege, n.Privilege8 = n.In(v), ""
-	if n.Path8 != "" && v.Major < 9 {
+	if n.Path8 != "" && !v.AtLeast(9, n.SinceMinor) {
 		n.Path = n.Path8
 	}
 	return n
@@ -57,6 +59,8 @@ func (n Need) In8() string {
 	switch {
 	case n.Privilege8 == "":
 		return ""
+	case n.SinceMinor > 0:
+		return fmt.Sprintf(" (before 9.%d: `%s` on `%s`)", n.SinceMinor, n.Privilege8, cmp.Or(n.Path8, n.Path))
 	case n.Path8 == "":
 		return " (8: `" + n.Privilege8 + "`)"
 	}

@@ -40,6 +40,7 @@ func (p Proof) String() string { return [...]string{"missing", "inferred", "prov
 //	          a storage for that content
 //	usb, pci, dir
 //	          a resource mapping of that kind
+//	cpu       a custom CPU model
 //
 // A missing key stands for any object of its kind.
 type Scope map[string][]string

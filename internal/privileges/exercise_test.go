@@ -43,6 +43,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"vm.usb":                   exerciseSettings(map[string]string{"usb0": "mapping=dongle"}),
 	"vm.pci":                   exerciseSettings(map[string]string{"hostpci0": "mapping=gpu"}),
 	"vm.virtiofs":              exerciseSettings(map[string]string{"virtiofs0": "share"}),
+	"vm.cpu-model":             exerciseSettings(map[string]string{"cpu": "custom-fleet"}),
 	"vm.hwrng":                 exerciseSettings(map[string]string{"rng0": "source=/dev/hwrng"}),
 	"vm.startup-order":         exerciseSettings(map[string]string{"startup": "order=1"}),
 	"vm.migrate":               exerciseMigrate,

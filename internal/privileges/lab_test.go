@@ -42,7 +42,7 @@ func TestCapabilities(t *testing.T) {
 			if capability.IsObject() {
 				continue // These are tested with their resources.
 			}
-			if capability.Name == "image.oci" && !b.version.AtLeast(9, 1) {
+			if capability.Name == "image.oci" && !b.version.AtLeast(9, 1) || capability.Name == "vm.cpu-model" && !b.version.AtLeast(9, 2) {
 				continue
 			}
 			t.Run(capability.Name, func(t *testing.T) {
@@ -88,6 +88,9 @@ func newBench(t *testing.T, version string) *bench {
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPut, "/cluster/sdn", nil))
 	pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPost, "/storage", byhand.Params{"storage": "san", "type": "iscsi", "portal": "192.0.2.9", "target": "iqn.2003-01.org.example:a"}, nil))
 	pvetest.NoError(t, lab.AddLUN(benchLUN, 1<<30))
+	if parsed.AtLeast(9, 2) {
+		pvetest.NoError(t, b.admin.Call(t.Context(), http.MethodPost, string(proxmox.CPUModelsPath), byhand.Params{"cputype": "fleet", "reported-model": "EPYC"}, nil))
+	}
 	b.last.Store(20000)
 	return b
 }
@@ -165,7 +168,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 	s := &subject{bench: b, vmid: vmid, scope: privileges.Scope{
 		"vmid": {strconv.Itoa(vmid), strconv.Itoa(vmid + 1)}, "template": {strconv.Itoa(benchTemplate)}, "pool": {"terraform"}, "bridge": {"vmbr0"},
 		"node": {"pve1"}, "images": {"shared-nfs"}, "rootdir": {"local-lvm"}, "vztmpl": {"local"}, "iso": {"seeds"}, "import": {"local"}, "source": {strconv.Itoa(benchTemplate)}, "storage": {"shared-nfs"},
-		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"}, "zone/vnet": {"lab/web"},
+		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"}, "cpu": {"fleet"}, "zone/vnet": {"lab/web"},
 	}}
 	if talks(capability.Name) {
 		s.scope["vmid"] = []string{strconv.Itoa(b.agentVMID)}

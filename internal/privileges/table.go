@@ -22,6 +22,7 @@ const (
 	usbPath      = "/mapping/usb/{usb}"
 	pciPath      = "/mapping/pci/{pci}"
 	dirPath      = "/mapping/dir/{dir}"
+	cpuPath      = "/mapping/cpu/{cpu}"
 	rngPath      = "/mapping/hwrng"
 )
 
@@ -168,6 +169,14 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.Disk", Why: "share a directory with the guest"},
 			needMapping(dirPath), needAudit,
+		},
+	},
+	{
+		Name: "vm.cpu-model", Doc: "Give a VM a custom CPU model: `cpu.type = \"custom-…\"`",
+		Needs: []Need{
+			{Path: guestPath, Privilege: "VM.Config.CPU", Why: needCPU.Why},
+			{Path: cpuPath, Privilege: "Mapping.Use", Path8: "/nodes", Privilege8: "Sys.Audit", SinceMinor: 2, Why: "use the custom CPU model"},
+			needAudit,
 		},
 	},
 	{

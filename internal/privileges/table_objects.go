@@ -57,6 +57,10 @@ var objects = []Capability{
 		},
 	},
 	{
+		Name: "cpu_model", Doc: "Create, change and delete custom CPU models: `proxmox_cpu_model`",
+		Needs: []Need{{Path: "/mapping/cpu", Privilege: "Mapping.Modify", Why: "create, change and delete the model"}},
+	},
+	{
 		Name: "directory_mapping", Doc: "Create, change and delete directory mappings: `proxmox_directory_mapping`",
 		Needs: []Need{{Path: "/mapping/dir", Privilege: "Mapping.Modify", Why: "create, change and delete the mapping"}},
 	},

@@ -35,7 +35,7 @@ type Object map[string]string
 func (p ObjectPath) route(names map[string]string) (wire.Route, url.Values, error) {
 	path, query, _ := strings.Cut(string(p), "?")
 	for _, ofGuests := range []string{"/qemu", "/lxc"} {
-		if strings.Contains(path, ofGuests) {
+		if strings.Contains(path, ofGuests) && !p.isOfCPUModels() {
 			return wire.At(), nil, fmt.Errorf("%s is a guest path and cannot be accessed as an object: this is a bug in the provider", path)
 		}
 	}

@@ -91,7 +91,7 @@ var Courses = []Course{
 	GroupHACourse, RuleCourse, AffinityRuleCourse,
 	nodeCourse, RepositoryCourse, AccountCourse, pluginCourse, CertificateCourse,
 	PCICourse, USBCourse, DirectoryMappingCourse,
-	optionsCourse, matcherCourse, metricCourse, targetCourse,
+	optionsCourse, CPUModelCourse, matcherCourse, metricCourse, targetCourse,
 	zfsPoolCourse, realmSyncCourse,
 }
 

@@ -42,3 +42,13 @@ var optionsCourse = Course{
 	},
 	drift: Call{http.MethodPut, "/cluster/options", byhand.Params{"keyboard": "fr"}}, driftAttribute: "keyboard",
 }
+
+// CPUModelCourse is the course of a custom CPU model.
+var CPUModelCourse = Course{
+	Kind: "proxmox_cpu_model", ID: "fleet", Versions: []string{"9.2"},
+	Config: protocol.Object{"name": "fleet", "reported_model": "EPYC-Rome", "flags": []any{"+avx2", "-hle"}},
+	changes: []protocol.Object{
+		{"reported_model": "host", "hidden": true, "hv_vendor_id": "fleet", "phys_bits": "host", "guest_phys_bits": 40, "level": 30}, {"flags": nil, "level": 0},
+	},
+	drift: Call{http.MethodPut, "/cluster/qemu/custom-cpu-models/fleet", byhand.Params{"flags": "+avx"}}, driftAttribute: "flags",
+}

@@ -51,6 +51,9 @@ func SourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	if slices.ContainsFunc(strings.Split(source.Get("rng0"), ","), func(property string) bool { return strings.TrimPrefix(property, "source=") == "/dev/hwrng" }) {
 		needs = append(needs, privileges.Need{Path: "/mapping/hwrng", Privilege: "Mapping.Use", Why: "inherit the node's source of random numbers"})
 	}
+	if cloned {
+		needs = append(needs, needsOfCPUModel(ctx, c, source)...)
+	}
 	var ports []guestnet.Port
 	for key, value := range source.Current {
 		if guestconfig.NetworkSlots.Has(key) {
@@ -73,6 +76,19 @@ func needsOfMappings(source *guestconfig.Config) (needs []privileges.Need) {
 		}
 	}
 	return needs
+}
+
+// needsOfCPUModel returns the privilege on a VM's custom CPU model, which a clone needs since PVE 9.2.
+func needsOfCPUModel(ctx context.Context, c *guestplan.Change, source *guestconfig.Config) []privileges.Need {
+	cpuType, _ := settings.Prop{Name: "cputype", Bare: true}.Get(source.Get("cpu"))
+	name := proxmox.CustomCPUModel(cpuType)
+	if name == "" {
+		return nil
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 2) {
+		return nil
+	}
+	return []privileges.Need{{Path: "/mapping/cpu/" + name, Privilege: "Mapping.Use", Why: "inherit the custom CPU model"}}
 }
 
 // storageIsUnknown reports whether the storage of a VM or of a container's root volume is unknown.

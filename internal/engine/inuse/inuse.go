@@ -30,6 +30,8 @@ type GuestUse struct {
 	OnNode func(node string) bool
 	// OnlyRunning leaves out the guests that are stopped.
 	OnlyRunning bool
+	// OnlyVMs saves reading the containers.
+	OnlyVMs bool
 	// Matches, if set, selects guests in place of Slot, Property and Names.
 	Matches func(*guestconfig.Config) bool
 	// Strands, if set, selects those of the guests that keep the object from being deleted.
@@ -73,7 +75,7 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
-		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && guest.Status != "running" {
+		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && guest.Status != "running" || u.OnlyVMs && guestconfig.Kind(guest.Type) != guestconfig.KindVM {
 			continue
 		}
 		reads.Go(func() error {

@@ -33,6 +33,7 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 			configured{"usb_mapping", o{"name": "stick", "devices": []any{o{"node": "pve1", "id": "0627:0001"}}}},
 			vm(o{"usb": o{"usb0": o{"mapping": "stick"}}}), "20000 (web)",
 		},
+		"CPU model":      {configured{"cpu_model", o{"name": "fleet", "reported_model": "EPYC"}}, vm(o{"cpu": o{"type": "custom-fleet"}}), "20000"},
 		"bridge guest":   {bridge, vm(o{"network": o{"net0": o{"bridge": "vmbr7"}}}), "20000 (web)"},
 		"bridge zone":    {bridge, configured{"sdn_zone", o{"name": "lab", "vlan": o{"bridge": "vmbr7"}}}, "lab"},
 		"storage disk":   {storage, vm(o{"disks": o{"scsi1": o{"storage": "ops", "size_gib": 1}}}), "20000"},

@@ -25,6 +25,7 @@ var (
 	// textNoVolume matches the error of a volume list when a volume is deleted while it is being
 	// listed.
 	textNoVolume    = regexp.MustCompile(`Could not open '|No such file or directory`)
+	textNoCPUModel  = regexp.MustCompile(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
 	textLocked      = regexp.MustCompile(`\b(VM|CT)( \d+)? is locked\b`)
 	textLockTimeout = regexp.MustCompile(`can't lock file '[^']*' - got timeout|got lock request timeout`)
 	// A worker that writes the configuration for a VMID that is taken on another node fails with
@@ -142,7 +143,13 @@ func matchesAny(texts []string, pattern *regexp.Regexp) bool {
 // IsNotFound reports whether PVE said that something does not exist. That may be the object itself
 // or another one named in the call, but never an unrelated guest: see [IsAboutOtherGuest].
 func IsNotFound(err error) bool {
-	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err)
+	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err) || isMissingCPUModel(err)
+}
+
+// isMissingCPUModel counts only the calls for a model. A VM that refers to a missing one fails with the same text, but exists.
+func isMissingCPUModel(err error) bool {
+	e, ok := AsResponse(err)
+	return ok && strings.Contains(e.Path, "/cluster/qemu/custom-cpu-models/") && matchesAny(reasons(err), textNoCPUModel)
 }
 
 // IsVNetNotApplied reports whether a call to a VNet's firewall failed because the applied SDN

@@ -112,6 +112,8 @@ var unrecorded = []string{
 	`service '([^']*)' in error state`,
 	// Real nodes of 8.4 and 9.2 end a snapshot task with this text.
 	`snapshot feature is not available`,
+	`Custom cputype '[^']*' not found`,
+	`custom CPU model '[^']*' does not exist`,
 }
 
 // TestTextsAreRecorded requires a recording for each text that this package matches.
@@ -131,6 +133,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError, textNoSnapshots,
+		textNoCPUModel,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, regexp.MustCompile(alternative)) {
@@ -182,6 +185,15 @@ func TestNotFoundNamesMissingObject(t *testing.T) {
 	} {
 		if got, recorded := named[asked]; !recorded || got != want {
 			t.Errorf("%s: %q, want %q (recorded: %t)", asked, got, want, recorded)
+		}
+	}
+}
+
+func TestVMWithAMissingCPUModelIsNotGone(t *testing.T) {
+	t.Parallel()
+	for path, want := range map[string]bool{"/cluster/qemu/custom-cpu-models/fleet": true, "/nodes/pve1/qemu/100/config": false} {
+		if got := IsNotFound(&Error{Status: 500, Message: "Custom cputype 'fleet' not found", Path: path}); got != want {
+			t.Errorf("%s: IsNotFound is %t, want %t", path, got, want)
 		}
 	}
 }

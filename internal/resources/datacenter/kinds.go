@@ -1,5 +1,5 @@
-// Package datacenter has the resources for cluster options, notification targets and matchers, and
-// metric servers. Each is an [objects.Kind].
+// Package datacenter has the resources for cluster options, custom CPU models, notification targets and
+// matchers, and metric servers. Each is an [objects.Kind].
 package datacenter
 
 import "terraform-provider-proxmox/internal/engine/objects"
@@ -8,6 +8,7 @@ import "terraform-provider-proxmox/internal/engine/objects"
 func Kinds() []*objects.Kind {
 	return []*objects.Kind{
 		&clusterOptions,
+		&cpuModel,
 		&metricServer,
 		&notificationMatcher,
 		&notificationTarget,

@@ -26,7 +26,7 @@ var wideNames = map[string]o{
 	"ha_rule":  {"name": wideID}, "ha_group": {"name": wideID}, "metric_server": {"name": wideID}, "notification_target": {"name": wideID},
 	"notification_matcher": {"name": wideID}, "pci_mapping": {"name": wideID}, "usb_mapping": {"name": wideID}, "directory_mapping": {"name": wideID},
 	"sdn_zone": {"name": "OurZone9"}, "sdn_vnet": {"name": "OurVNet9"}, "sdn_controller": {"name": "Our_Ctl-9"},
-	"sdn_fabric": {"name": "9-Our--F"},
+	"sdn_fabric": {"name": "9-Our--F"}, "cpu_model": {"name": wideID},
 }
 
 // TestEveryResourceAmongStrangers takes each resource, with a wide name, through its life in a

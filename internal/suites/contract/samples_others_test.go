@@ -177,6 +177,8 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"ha_rule.nodes":  {keys: []string{"pve1", "pve2"}, values: []any{2, 3}},
 		"ha_group.nodes": {keys: []string{"pve1", "pve2"}, values: []any{2, 3}, required: true},
 
+		"reported_model": of("EPYC", "host"), "cpu_model.flags": of("+avx2", "-hle"), "cpu_model.hv_vendor_id": of("one", "two"), "cpu_model.phys_bits": of("host", "40"),
+
 		"node_settings.node apt_repository.node": of("pve1", "pve2"), "search_domain": of("example.com", "example.org"),
 		"hosts": of("192.0.2.10 nas", "192.0.2.11 db"), "wake_on_lan_mac": of("bc:24:11:00:00:01", "bc:24:11:00:00:02"),
 		"handle": of("no-subscription", "test"), "dns.api": of("cf", "aws"), "data_wo": of("CF_Token=one", "CF_Token=two"),

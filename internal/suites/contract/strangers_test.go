@@ -120,6 +120,11 @@ var strangeServices = all(
 	post("/cluster/mapping/pci", "id="+oddID, "map=node=pve3,path=0000:0a:00,id=10de:2204", "description="+oddText),
 	post("/cluster/mapping/usb", "id="+oddID, "map=node=pve3,id=1a86:7523", "description=0"),
 	post("/cluster/mapping/dir", "id="+oddID, "map=node=pve3,path=/Odd dir"),
+	func(t testing.TB, lab *protocol.Lab) {
+		if version, _ := get(t, lab, "/version").(map[string]any); !strings.HasPrefix(plain(version["version"]), "8") {
+			post("/cluster/qemu/custom-cpu-models", "cputype=custom-"+oddID, "reported-model=486", "flags=-sse4.1;+lahf_lm", "level=0", "hidden=0")(t, lab)
+		}
+	},
 	post("/cluster/metrics/server/"+oddID, "type=graphite", "server=2001:db8::1", "port=65535", "disable=1"),
 	post("/cluster/acme/plugins", "id=Odd_Plugin-9", "type=dns", "api=1984hosting", "nodes=pve3", "disable=1", "validation-delay=0"),
 	post("/cluster/acme/account", "name="+oddID, "contact=Odd+1@example.com", "directory=https://Odd.example.com:8443/acme/0/directory"),

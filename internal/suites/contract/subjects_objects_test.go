@@ -28,6 +28,7 @@ var objectReads = map[string][]string{
 	"acme_account":   {"/cluster/acme/account/{name}"}, "acme_plugin": {"/cluster/acme/plugins"},
 	"certificate": {"/nodes/{node}/certificates/info", "/nodes/{node}/config"},
 	"pci_mapping": {"/cluster/mapping/pci"}, "usb_mapping": {"/cluster/mapping/usb"}, "directory_mapping": {"/cluster/mapping/dir"},
+	"cpu_model":       {"/cluster/qemu/custom-cpu-models"},
 	"cluster_options": {"/cluster/options"}, "metric_server": {"/cluster/metrics/server/{id}"}, "notification_matcher": {"/cluster/notifications/matchers"},
 	"zfs_pool": {"/nodes/pve1/disks/zfs", "/nodes/pve2/disks/zfs"}, "realm_sync": {"/access/users?full=1", "/access/groups", "/access/acl"},
 	"notification_target": {

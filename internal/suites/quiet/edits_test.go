@@ -31,6 +31,7 @@ var typeEdits = map[string]assignment{
 	"proxmox_cluster_options":      described,
 	"proxmox_connection":           {"templates", "[9000, 9001]"},
 	"proxmox_container":            described,
+	"proxmox_cpu_model":            {"hidden", "true"},
 	"proxmox_directory_mapping":    commented,
 	"proxmox_group":                commented,
 	"proxmox_ha_group":             commented,

@@ -84,6 +84,10 @@ func pairs() map[string]pair {
 			object: named("directory_mapping", `directories = [for node in local.nodes : { node = node, path = "/srv" }]`),
 			user:   vm(moves, stopped, "virtiofs = { virtiofs0 = { mapping = proxmox_directory_mapping.NAME.name } }"),
 		},
+		"CPU model": {
+			object: named("cpu_model", `reported_model = "EPYC"`), isKeptForUser: true,
+			user: vm(`cpu = { type = proxmox_cpu_model.NAME.cpu_type, flags = ["+aes"] }`),
+		},
 		"HA group of a VM": {version: "8.4", object: group, user: vm(moves, "ha = { group = proxmox_ha_group.NAME.name }"), isKeptForUser: true},
 		"HA group of a container": {
 			version: "8.4", object: group, isKeptForUser: true,

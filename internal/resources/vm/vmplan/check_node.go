@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -61,7 +62,7 @@ func checkCPUType(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		guestcheck.ExplainNode(ctx, c, f, err)
 		return
 	}
-	if slices.Contains(models, model) {
+	if slices.Contains(models, model) || c.Client.View.IsPlanned(proxmox.CPUModelsPath, proxmox.CustomCPUModel(model)) {
 		return
 	}
 	detail := "See qm cpu-models or the CPU types in PVE's web interface; the name of a custom model starts with custom-."
@@ -70,7 +71,9 @@ func checkCPUType(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	case i >= 0:
 		detail = "It is spelled " + models[i] + "."
 	case strings.HasPrefix(model, "custom-"):
-		detail = "The cluster has no such custom model, or the token cannot see it: that requires Mapping.Use on /mapping/cpu, and in PVE 8 Sys.Audit on /nodes."
+		f.Append(clustercheck.Missing(c.Client, at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model),
+			"The cluster has no such custom model, or the token cannot see it: that requires Mapping.Use on /mapping/cpu, and before PVE 9.2 Sys.Audit on /nodes."))
+		return
 	}
 	f.AddAttributeError(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail)
 }

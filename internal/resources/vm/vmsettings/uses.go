@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -20,11 +21,19 @@ var (
 	hostCDROM = settings.Use{Capability: "vm.host-cdrom", Action: "give the VM the node's optical drive", If: attributeIsOneOf("volume_id", hostDrive)}
 	// The node's hardware RNG requires a separate privilege.
 	hardwareRNG = settings.Use{Capability: "vm.hwrng", Action: "give the VM the node's hardware RNG", If: attributeIsOneOf("source", "/dev/hwrng")}
-	waitUses    = []settings.Use{
+	customCPU   = settings.Use{
+		Capability: "vm.cpu-model", Action: "give the VM a custom CPU model", Object: "cpu", Name: customCPUModel,
+		If: func(cpu map[string]attr.Value) bool { return customCPUModel(cpu) != "" },
+	}
+	waitUses = []settings.Use{
 		{Capability: "vm.addresses", Action: "wait for the VM's agent", If: attributeIsOneOf("wait_for", WaitAgent, WaitCloudInit, guestschema.WaitAddresses)},
 		{Capability: "vm.cloud-init-status", Action: "wait for cloud-init", If: attributeIsOneOf("wait_for", WaitCloudInit)},
 	}
 )
+
+func customCPUModel(cpu map[string]attr.Value) string {
+	return proxmox.CustomCPUModel(settings.TextOf(cpu["type"]))
+}
 
 // mapped returns the capability for a device from one of the cluster's resource mappings.
 func mapped(capability, action, object string) settings.Use {

@@ -1,0 +1,3 @@
+list "proxmox_cpu_model" "all" {
+  provider = proxmox
+}

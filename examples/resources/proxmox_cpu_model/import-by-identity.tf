@@ -1,0 +1,6 @@
+import {
+  to = proxmox_cpu_model.fleet
+  identity = {
+    name = "fleet"
+  }
+}

@@ -1,0 +1,4 @@
+import {
+  to = proxmox_cpu_model.fleet
+  id = "fleet"
+}
