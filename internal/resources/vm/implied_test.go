@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// The lab has no custom CPU models, so these cases ask the rows.
+// The lab does not apply the settings of a custom CPU model, so these cases ask the rows.
 func TestDefaultsThatDependOnOtherSettings(t *testing.T) {
 	t.Parallel()
 	const gpu = "mapping=gpu,x-vga=1"
