@@ -110,7 +110,7 @@ func load(dir string, options Options, asTerraform bool) (*config, error) {
 
 // CheckOptions returns the options of a check that knows the names of the other providers.
 func CheckOptions(source string, schema keycheck.Schema) keycheck.Options {
-	return keycheck.Options{Source: source, Schema: schema, NewNames: renames.NewNames, DataDir: os.Getenv("TF_DATA_DIR")}
+	return keycheck.Options{Source: source, Schema: schema.Whole, NewNames: renames.NewNames, DataDir: os.Getenv("TF_DATA_DIR")}
 }
 
 func (c *config) loadModule(dir, name string, depth int) (*module, error) {

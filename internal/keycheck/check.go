@@ -18,7 +18,8 @@ import (
 type Options struct {
 	// Source is this provider's namespace and type.
 	Source string
-	Schema Schema
+	// Schema returns a schema that has at least those of some types that the provider knows.
+	Schema func(types map[string]bool) (Schema, error)
 	// NewNames, if set, returns what an argument of another provider is called in one of our types.
 	NewNames func(typ, old string) []string
 	// DataDir is the CLI's TF_DATA_DIR, which has the installed modules. It defaults to .terraform.
@@ -59,7 +60,7 @@ func Check(dir string, options Options) ([]Finding, error) {
 		return nil, err
 	}
 	c := newChecker(config)
-	for _, object := range options.Schema {
+	for _, object := range config.schema {
 		object.addDecoyNames(c.decoyNames)
 	}
 	for _, m := range config.modules {
@@ -89,7 +90,7 @@ func (c *Config) CheckBlock(dir string, block *hclsyntax.Block) []Finding {
 	actual, _ := realPath(c.resolve(dir))
 	one := newChecker(c)
 	top := one.enter(instance{module: cmp.Or(c.byDir[actual], &module{})})
-	one.checkBlock(top.inBlock(block), block, c.options.Schema[typeOf(block)])
+	one.checkBlock(top.inBlock(block), block, c.schema[typeOf(block)])
 	return one.sorted(nil)
 }
 

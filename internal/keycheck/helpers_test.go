@@ -36,7 +36,7 @@ func options() keycheck.Options {
 		"rules":  {Nested: cpu, Collection: true},
 		"memory": {Nested: keycheck.Object{"mib": {}, "balloon_mib": {}}},
 		"disks":  {Nested: keycheck.Object{"size_gib": {}, "size": {Decoy: "Use size_gib."}}, Collection: true},
-	}}}
+	}}.Whole}
 }
 
 // vm returns a VM. "; " separates lines.

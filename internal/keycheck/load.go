@@ -18,6 +18,7 @@ import (
 // Config is a root module with its local and installed modules.
 type Config struct {
 	options Options
+	schema  Schema
 	// dir is the root module's, without symbolic links.
 	dir string
 	// modules starts with the root.
@@ -74,7 +75,24 @@ func Load(dir string, options Options) (*Config, error) {
 	if c.files == 0 && len(c.unread) == 0 {
 		return nil, fmt.Errorf("%s has no .tf files: name the directory of a root module", dir)
 	}
+	if c.schema, err = options.Schema(c.types()); err != nil {
+		return nil, err
+	}
+	for _, m := range c.modules {
+		m.findOurs(options.Source, c.schema)
+	}
 	return c, nil
+}
+
+// types returns the keys that the blocks of all modules would have in a [Schema].
+func (c *Config) types() map[string]bool {
+	types := map[string]bool{}
+	for _, m := range c.modules {
+		for _, block := range m.blocks {
+			types[typeOf(block)] = true
+		}
+	}
+	return types
 }
 
 func realPath(dir string) (string, error) {
@@ -135,7 +153,6 @@ func (c *Config) loadModule(dir, prefix string) (*module, error) {
 			m.add(block, f.role == override)
 		}
 	}
-	m.findOurs(c.options)
 	for _, block := range m.blocks {
 		if block.Type != "module" || len(block.Labels) != 1 {
 			continue
@@ -189,19 +206,19 @@ func (m *module) add(block *hclsyntax.Block, overrides bool) {
 }
 
 // findOurs finds the blocks of this provider. Other providers have types of the same names.
-func (m *module) findOurs(options Options) {
+func (m *module) findOurs(source string, schema Schema) {
 	sources := m.providerSources()
 	// A copy under another address has the usual name, and no type that this provider lacks.
 	isCopy := !slices.Contains([]string{"bpg/proxmox", "telmate/proxmox"}, sources[localName])
 	for _, block := range m.blocks {
-		if providerOf(block) == localName && options.Schema[typeOf(block)] == nil && sources[localName] != "" {
+		if providerOf(block) == localName && schema[typeOf(block)] == nil && sources[localName] != "" {
 			isCopy = false
 		}
 	}
 	m.ours = map[*hclsyntax.Block]Object{}
 	for _, block := range m.blocks {
-		name, object := providerOf(block), options.Schema[typeOf(block)]
-		if object != nil && (sources[name] == strings.ToLower(options.Source) || name == localName && isCopy) {
+		name, object := providerOf(block), schema[typeOf(block)]
+		if object != nil && (sources[name] == strings.ToLower(source) || name == localName && isCopy) {
 			m.ours[block] = object
 		}
 	}

@@ -14,6 +14,9 @@ import (
 // Schema has this provider's blocks by kind and type, such as "resource.proxmox_vm" and "provider.proxmox".
 type Schema map[string]Object
 
+// Whole returns the schema for any types. It is an [Options.Schema] for a caller that has read all of it.
+func (s Schema) Whole(map[string]bool) (Schema, error) { return s, nil }
+
 // Object has the attributes of a block or of a nested attribute.
 type Object map[string]Attribute
 

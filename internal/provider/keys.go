@@ -12,7 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/convert/renames"
 	"terraform-provider-proxmox/internal/keycheck"
-	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -24,13 +24,6 @@ const (
 	maxKeysText = 10_000
 )
 
-// rootModule is the configuration that the CLI runs.
-type rootModule struct {
-	dir string
-	// server has the schemas as the CLI sees them, with decoys.
-	server rawvalue.Server
-}
-
 // warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
 // setting, so it also runs while those are unknown.
 func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.ConfigureRequest, diags *diag.Diagnostics) {
@@ -41,7 +34,7 @@ func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.Configure
 		check = root(checkKeysAttribute, checkKeysVariable, boolText(configured.ValueBoolPointer()))
 	}
 	fill(p.env, check)
-	if turnedOff := check.isSet() && !check.readBool(diags); turnedOff || p.module == nil {
+	if turnedOff := check.isSet() && !check.readBool(diags); turnedOff || p.moduleDir == "" {
 		return
 	}
 	findings, err := p.checkKeys(ctx, req.TerraformVersion)
@@ -59,13 +52,12 @@ func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.Configure
 }
 
 func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]keycheck.Finding, error) {
-	schema, err := keycheck.ReadSchema(ctx, p.module.server)
-	if err != nil {
-		return nil, err
+	schema := func(types map[string]bool) (keycheck.Schema, error) {
+		return keycheck.ReadSchema(ctx, server.Serve(ctx, narrowed{p, types}))
 	}
 	_, source, _ := strings.Cut(Address, "/")
 	dataDir, _ := p.env("TF_DATA_DIR")
-	return keycheck.Check(p.module.dir, keycheck.Options{
+	return keycheck.Check(p.moduleDir, keycheck.Options{
 		Source: source, Schema: schema, NewNames: renames.NewNames, DataDir: dataDir, WithoutTofuFiles: !replan.MayBeOpenTofu(cliVersion),
 	})
 }

@@ -107,7 +107,7 @@ func TestNoExampleHasAWrongKey(t *testing.T) {
 	protocol.Must(t, filepath.WalkDir("../../examples", func(name string, _ fs.DirEntry, err error) error {
 		if dir := filepath.Dir(name); err == nil && filepath.Ext(name) == ".tf" && !checked[dir] {
 			checked[dir] = true
-			if findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema}); err != nil || len(findings) > 0 {
+			if findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema.Whole}); err != nil || len(findings) > 0 {
 				t.Errorf("%s: %v %v", dir, findings, err)
 			}
 		}

@@ -40,8 +40,8 @@ type proxmoxProvider struct {
 	clock proxmox.Clock
 	// transport is nil for the network.
 	transport http.RoundTripper
-	// module is nil unless the CLI started this process, in the root module's directory.
-	module *rootModule
+	// moduleDir is the root module's directory, or "" unless the CLI started this process there.
+	moduleDir string
 }
 
 var (
@@ -74,8 +74,8 @@ func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
 
 // serveIn returns the server of a provider that checks the root module in dir.
 func serveIn(ctx context.Context, dir string, p *proxmoxProvider) rawvalue.Server {
-	p.module = &rootModule{dir: dir, server: server.Serve(ctx, p)}
-	return p.module.server
+	p.moduleDir = dir
+	return server.Serve(ctx, p)
 }
 
 // typeName starts the name of each of the provider's types.

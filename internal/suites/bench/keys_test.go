@@ -32,7 +32,7 @@ output "size_%[1]d" {
 }
 `
 
-// BenchmarkKeys checks 200 files with one wrong key each, as a new process of the provider does.
+// BenchmarkKeys checks 200 files with one wrong key each. It builds the schemas of all types, where the provider builds only those in use.
 func BenchmarkKeys(b *testing.B) {
 	const files = 200
 	dir := b.TempDir()
@@ -47,7 +47,7 @@ func BenchmarkKeys(b *testing.B) {
 	for b.Loop() {
 		schema, err := keycheck.ReadSchema(b.Context(), server)
 		must(b, err)
-		findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema, NewNames: renames.NewNames})
+		findings, err := keycheck.Check(dir, keycheck.Options{Source: "holdfast/proxmox", Schema: schema.Whole, NewNames: renames.NewNames})
 		if must(b, err); len(findings) != files {
 			b.Fatalf("%d findings, want %d", len(findings), files)
 		}
