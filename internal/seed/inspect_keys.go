@@ -21,18 +21,46 @@ var (
 	baseSixty = regexp.MustCompile(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
 )
 
-// misspelled warns about keys that differ from a known one only in case, separators or a plural.
-func (in *inspection) misspelled(root *yaml.Node, known []string) {
+// misspelled warns about keys that are not known, but whose stem resembles that of a known one. A stem ignores case,
+// separators and a plural. Of several such keys, the last is suggested.
+func (in *inspection) misspelled(root *yaml.Node, known []string, resembles func(a, b string) bool) {
 	stem := func(key string) string { return strings.TrimSuffix(separators.Replace(strings.ToLower(key)), "s") }
-	meant := map[string]string{}
+	var stems []string
 	for _, key := range known {
-		meant[stem(key)] = key
+		stems = append(stems, stem(key))
 	}
-	for i := 0; i < len(root.Content); i += 2 {
-		if key := root.Content[i]; meant[stem(key.Value)] != "" && !slices.Contains(known, key.Value) {
-			in.warn(key.Line, "cloud-init does not know the key "+key.Value+" and ignores it", "Use "+meant[stem(key.Value)])
+	for i := 0; i+1 < len(root.Content); i += 2 {
+		key := root.Content[i]
+		if slices.Contains(known, key.Value) || root.Content[i+1].Anchor != "" { // The key of an anchor is meant to be ignored.
+			continue
+		}
+		typed := stem(key.Value)
+		for j, meant := range slices.Backward(stems) {
+			if resembles(typed, meant) {
+				in.warn(key.Line, "cloud-init does not know the key "+key.Value+" and ignores it", "Use "+known[j])
+				break
+			}
 		}
 	}
+}
+
+func isSame(a, b string) bool { return a == b }
+
+// isTypo reports whether two words differ at most in one letter that is missing, added, replaced or swapped with the
+// next. Short words must be the same, because unrelated ones are often that close.
+func isTypo(a, b string) bool {
+	const shortest = 4
+	if min(len(a), len(b)) < shortest {
+		return a == b
+	}
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	isSwap := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+	return isSwap || max(len(a), len(b)) <= 1
 }
 
 // cloudConfig inspects one cloud-config.
@@ -49,7 +77,7 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		return
 	}
 	in.configs = append(in.configs, root)
-	in.misspelled(root, configKeys)
+	in.misspelled(root, configKeys, isTypo)
 	merges := mergeType != "" || valueOf(root, "merge_how") != nil || valueOf(root, "merge_type") != nil
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], root.Content[i+1]
@@ -65,8 +93,25 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 			if value.Kind == yaml.ScalarNode && value.Value != "" && value.Tag != "!!null" {
 				in.warn(key.Line, "ssh_authorized_keys is not a list, so none of it is applied", `Begin each key with "- "`)
 			}
+		case "chpasswd":
+			in.passwordTypes(value)
 		case "network":
 			in.warn(key.Line, "cloud-init does not read the network configuration from a cloud-config", "Use the seed's network_config or interfaces attribute instead")
+		}
+	}
+}
+
+// passwordTypes warns of the entries of chpasswd.users that cloud-init skips. It does not quote a type, which may be a
+// misplaced password.
+func (in *inspection) passwordTypes(chpasswd *yaml.Node) {
+	users := valueOf(chpasswd, "users")
+	if chpasswd.Kind != yaml.MappingNode || users == nil {
+		return
+	}
+	for _, entry := range users.Content {
+		kind := valueOf(entry, "type")
+		if entry.Kind == yaml.MappingNode && kind != nil && kind.Kind != yaml.AliasNode && !slices.Contains([]string{"text", "hash", "RANDOM"}, kind.Value) {
+			in.warn(kind.Line, "the type of an entry of chpasswd.users is unknown, so its password is not set", "Use text, hash or RANDOM")
 		}
 	}
 }
@@ -95,7 +140,7 @@ func (in *inspection) list(key, value *yaml.Node) {
 func InspectMetaData(content string) Report {
 	in := newInspection()
 	if root := in.yaml(content); root != nil && root.Kind == yaml.MappingNode {
-		in.misspelled(root, []string{"instance-id", "local-hostname", "public-keys", "network-interfaces"})
+		in.misspelled(root, []string{"instance-id", "local-hostname", "public-keys", "network-interfaces"}, isSame) // It may have keys of the user's own.
 	}
 	return in.Report
 }
@@ -123,7 +168,7 @@ func InspectNetworkConfig(content string) Report {
 	case version.Value == "2" && valueOf(root, "config") != nil:
 		in.warn(version.Line, "version 2 does not use the config key, so the entries under config are ignored", "If you use a config list, set version: 1")
 	default:
-		in.misspelled(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"})
+		in.misspelled(root, []string{"ethernets", "bonds", "bridges", "vlans", "wifis"}, isTypo)
 	}
 	walk(root, nil, func(node, _ *yaml.Node) {
 		if isPlain(node) && baseSixty.MatchString(node.Value) {
