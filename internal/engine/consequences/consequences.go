@@ -20,6 +20,7 @@ type Consequence int
 const (
 	Restart Consequence = iota
 	Shutdown
+	Pause
 	LiveMigration
 	MigrationWithDowntime
 	Disconnection
@@ -30,10 +31,12 @@ const (
 )
 
 // summaries has the summary of each consequence if it is certain, and if it is not. None is in the future tense,
-// because the CLI may print it after the work.
+// because the CLI may print it after the work. Pipelines match these texts, so they never change: the manual promises
+// that, and internal/suites/manual pins them.
 var summaries = [...]struct{ will, may string }{
 	Restart:               {"{Guest} is restarted by this apply", "{Guest} may be restarted"},
 	Shutdown:              {"{Guest} is shut down by this apply", "{Guest} may be shut down"},
+	Pause:                 {"{Guest} is paused by this apply", "{Guest} may be paused"},
 	LiveMigration:         {"A VM is migrated live by this apply", "A VM may be migrated live"},
 	MigrationWithDowntime: {"{Guest} is migrated with downtime by this apply", "{Guest} may be migrated with downtime"},
 	Disconnection:         {"{Guest} is disconnected from a network by this apply", "{Guest} may be disconnected from a network"},

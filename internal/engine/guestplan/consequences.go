@@ -49,7 +49,7 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	var others []consequences.Statement
 	if guests.WasSeenUp(a.State) {
 		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())
-		others = []consequences.Statement{a.shutdown(), a.liveMigration(), a.pendingChanges()}
+		others = []consequences.Statement{a.shutdown(), a.pause(), a.liveMigration(), a.pendingChanges()}
 	}
 	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
 		outages[i].Detail += a.describeTurn()
@@ -129,6 +129,16 @@ func (a announcement) shutdown() consequences.Statement {
 		s.Detail = `It stays down until power is "running" again.`
 	default:
 		s.Detail = `It was started although power is "stopped". To keep it running, set power = "running".`
+	}
+	return s
+}
+
+// pause is silent for an unknown power, for which the plan says that the guest may be shut down.
+func (a announcement) pause() consequences.Statement {
+	s := consequences.Statement{Of: consequences.Pause, At: settings.At("power"), Detail: `It does not respond until power is "running" again.`}
+	if a.Plan.Power() == guests.PowerPaused && a.State.Status() != guests.PowerPaused {
+		pauses := guests.ChangesPower(a.Plan, a.State)
+		s.Holds = predict.Known(pauses).Unless(!pauses && a.HasUnknown("enforce_power"))
 	}
 	return s
 }
