@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"encoding/json"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -47,6 +48,8 @@ type Saved struct {
 	Verb Verb
 	// Before is the refreshed state and After the planned one. Each is nil if there is no resource.
 	Before, After Object
+	// Refreshed lists what the refresh has changed: paths of attributes, and keys of private state as "private.key".
+	Refreshed []string
 	// Forcing lists the attributes that force replacement.
 	Forcing []string
 	// Planning has the diagnostics of the refresh, the validation and the plan. Applying has those
@@ -130,6 +133,7 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 	}
 	if !step.NoRefresh && !r.state.IsNull() {
 		saved.Planning = r.Refresh(t)
+		saved.Refreshed = Differences(stored.withPrivate(t), r.withPrivate(t))
 		if r.state.IsNull() && !stored.Tainted {
 			stored.showState(t)
 		}
@@ -146,6 +150,22 @@ func (r *Resource) Save(t testing.TB, step Step) *Saved {
 	}
 	saved.After = saved.plan.After
 	return saved
+}
+
+// withPrivate returns the state with the private state as one more attribute.
+func (r *Resource) withPrivate(t testing.TB) Object {
+	t.Helper()
+
+	keys, private := map[string][]byte{}, Object{}
+	if len(r.private) > 0 {
+		Must(t, json.Unmarshal(r.private, &keys))
+	}
+	for key, value := range keys {
+		private[key] = string(value)
+	}
+	all := Object{"private": private}
+	maps.Copy(all, r.State)
+	return all
 }
 
 // showState has the provider decode the stored state, as the CLI does before each plan. Only for a

@@ -71,7 +71,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
-	privateImported.Set(ctx, resp.Private, false, &resp.Diagnostics)
+	if imported { // Terraform counts any change of private state as drift in a refresh-only plan.
+		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)
+	}
 }
 
 // errNoGroup means that a security group was deleted.

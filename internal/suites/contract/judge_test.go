@@ -125,7 +125,7 @@ func (r *round) judge(a *attribute, c change) (faults []string) {
 		}
 		return faults
 	}
-	faults = append(r.judgeNextPlan(), r.judgeGuests()...)
+	faults = slices.Concat(r.judgeNextPlan(), r.judgeNextRefresh(), r.judgeGuests())
 	switch {
 	case c.from == noResource:
 
@@ -179,6 +179,17 @@ func (r *round) judgeNextPlan() []string {
 		return []string{"the next plan replaces, as the plan warned"}
 	}
 	return []string{fmt.Sprintf("the next plan is not empty: %s %v %s", r.next.Verb, protocol.Differences(r.next.Before, r.next.After), r.next.Planning.Errors())}
+}
+
+// reportedByGuests matches the attributes that examples/ci/drift-report.sh ignores.
+var reportedByGuests = regexp.MustCompile(`^(addresses|addresses_stale|ipv[46]_address)\b`)
+
+// judgeNextRefresh finds what a refresh-only plan would report as drift, although nobody has changed anything.
+func (r *round) judgeNextRefresh() []string {
+	if changed := slices.DeleteFunc(slices.Clone(r.next.Refreshed), reportedByGuests.MatchString); len(changed) != 0 {
+		return []string{fmt.Sprint("the next refresh changes ", changed)}
+	}
+	return nil
 }
 
 func (r *round) judgeIgnored(a *attribute) (faults []string) {
