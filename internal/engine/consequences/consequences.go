@@ -28,12 +28,14 @@ const (
 	Reinstall
 	Deletion
 	UserDataRun
+	// Count is the number of consequences.
+	Count
 )
 
 // summaries has the summary of each consequence if it is certain, and if it is not. None is in the future tense,
 // because the CLI may print it after the work. Pipelines match these texts, so they never change: the manual promises
 // that, and internal/suites/manual pins them.
-var summaries = [...]struct{ will, may string }{
+var summaries = [Count]struct{ will, may string }{
 	Restart:               {"{Guest} is restarted by this apply", "{Guest} may be restarted"},
 	Shutdown:              {"{Guest} is shut down by this apply", "{Guest} may be shut down"},
 	Pause:                 {"{Guest} is paused by this apply", "{Guest} may be paused"},

@@ -71,7 +71,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
-	if imported { // Terraform counts any change of private state as drift in a refresh-only plan.
+	if imported { // The CLI counts any change of private state as drift in a refresh-only plan.
 		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
