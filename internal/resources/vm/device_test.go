@@ -53,6 +53,7 @@ func (d *device) apply(t *testing.T, config block) {
 			strings.HasSuffix(said.Summary, "stays in the guest") || strings.HasSuffix(said.Summary, "stays valid in the guest") ||
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
 			strings.HasPrefix(said.Summary, "A removed attribute keeps") ||
+			strings.HasSuffix(said.Summary, "is paused by this apply") || strings.HasPrefix(said.Summary, "iothread has no effect") ||
 			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
