@@ -204,7 +204,7 @@ resource "proxmox_vm" "app" {
 }`, strings.ReplaceAll(line, "var.data", "each.value"))))
 		return workspace.Run(t.Context(), "plan", "-no-color")
 	}
-	for line := range strings.Lines(blockWith(t, settingsGuide, "hcl", "merge(")) {
+	for line := range strings.Lines(blockWith(t, settingsGuide, "hcl", ": null") + blockWith(t, settingsGuide, "hcl", "merge(")) {
 		if output, err := plan(line); err != nil || !strings.Contains(output, "2 to add") {
 			t.Errorf("%s%v\n%s", line, err, output)
 		}
