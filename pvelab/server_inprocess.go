@@ -33,6 +33,11 @@ func (p inProcess) RoundTrip(req *http.Request) (*http.Response, error) {
 	if e == nil || !p.server.lab.responds(e.node) {
 		return nil, fmt.Errorf("no node responds at %s", req.URL.Host)
 	}
+	if _, frozen := e.daemons(); frozen != nil {
+		if err := frozen.waitForRelease(req.Context()); err != nil {
+			return nil, err
+		}
+	}
 	return p.deliver(e, req, received)
 }
 

@@ -260,7 +260,7 @@ func proveStopped(ctx context.Context, c *proxmox.Client, f Request) (Proof, err
 // on it, or an operation that may start it is running. seen receives the VM's activity, and is nil
 // in a refresh.
 func checkStopped(ctx context.Context, c *proxmox.Client, f Request, seen *proxmox.Activity) (proof *Proof, settled bool, err error) {
-	proof, ctx = newProof(c), c.RequireQuorum(ctx)
+	proof, ctx = newProof(c), c.ForFence(ctx)
 	config, err := locateVM(ctx, c, f, proof)
 	if config == nil || err != nil {
 		return proof, true, err
@@ -399,7 +399,7 @@ func setLinks(ctx context.Context, c *proxmox.Client, f Request, permit proxmox.
 // proveLinks checks the current, not pending, network devices. PVE writes a link state to a running
 // VM's configuration only after QEMU has applied it.
 func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error) {
-	proof, ctx := newProof(c), c.RequireQuorum(ctx)
+	proof, ctx := newProof(c), c.ForFence(ctx)
 	config, err := locateVM(ctx, c, f, proof)
 	if config == nil || err != nil {
 		return *proof, err

@@ -63,7 +63,7 @@ func (a allocationCalls) InUse(ctx context.Context) (vmids.InUse, error) {
 }
 
 func (a allocationCalls) IsFree(ctx context.Context, vmid int) (bool, error) {
-	return a.c.Cluster.VMIDFree(ctx, vmid)
+	return a.c.Cluster.VMIDAvailable(a.c.withQuorum(ctx), vmid)
 }
 
 func (a allocationCalls) Pools(ctx context.Context) ([]string, error) {

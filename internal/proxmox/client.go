@@ -64,7 +64,7 @@ func New(o Options) (*Client, error) {
 	o.Limits.Requests = cmp.Or(o.Limits.Requests, defaultRequests)
 	c := &Client{Facts: &runfacts.Store{}, options: o, limits: limiter.New(o.Limits), quorum: &quorumCache{}, watches: &taskWatches{}}
 	var p wire.Problems
-	c.wire = wire.New(o.Connection, o.Limits.Requests, c.checkMembership, &p)
+	c.wire = wire.New(o.Connection, o.Limits.Requests, c.checkMembership, o.Notes, &p)
 	o.check(&p)
 	if err := p.Err(); err != nil {
 		return nil, err
@@ -169,8 +169,9 @@ func (c *Client) StatusAtLogin(ctx context.Context) (status ClusterStatus, err e
 	return status, err
 }
 
-// loginCheckTimeout is the timeout of [Client.CheckLogin]. PVE takes three seconds to reject a token.
-const loginCheckTimeout = 10 * time.Second
+// loginCheckTimeout is the timeout of [Client.CheckLogin]. PVE takes three seconds to reject a token,
+// and a connection times out after ten, which leaves time for a fallback endpoint.
+const loginCheckTimeout = 15 * time.Second
 
 // VMIDRange returns the client's VMID range.
 func (c *Client) VMIDRange() VMIDRange { return c.options.VMIDRange }

@@ -237,41 +237,27 @@ func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 	return status.Identity(), err
 }
 
-// Resources lists the resources that the token can see, of one kind ("vm", "node", "storage",
-// "sdn") or, if kind is "", of all kinds.
-func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
-	query := url.Values{}
-	setNonEmpty(query, "type", kind)
-	var entries []struct {
-		Resource
-		Name     string     `json:"name"`
-		Template codec.Bool `json:"template"`
-	}
-	err := s.c.get(ctx, at("cluster", "resources"), query, &entries)
-	resources := make([]Resource, len(entries))
-	for i, entry := range entries {
-		resources[i] = entry.Resource
-		resources[i].name, resources[i].template = entry.Name, bool(entry.Template)
-	}
-	return resources, err
-}
-
 // VMIDFree reports whether no guest in the cluster has the VMID. It needs no privilege, which makes
 // it the only proof that a guest does not exist: a 403 or a missing list entry proves nothing.
 func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
-	query := url.Values{"vmid": {strconv.Itoa(vmid)}}
-	err := s.c.get(s.c.RequireQuorum(ctx), at("cluster", "nextid"), query, nil)
+	isTaken, err := s.c.FindToChange(ctx, func(ctx context.Context) (bool, error) { return s.isTaken(ctx, vmid) })
+	return !isTaken && err == nil, err
+}
+
+func (s *ClusterService) isTaken(ctx context.Context, vmid int) (bool, error) {
+	err := s.c.get(ctx, at("cluster", "nextid"), url.Values{"vmid": {strconv.Itoa(vmid)}}, nil)
 	if apierrors.IsExists(err) {
-		return false, nil
+		return true, nil
 	}
-	return err == nil, err
+	return false, err
 }
 
 // VMIDAvailable is [ClusterService.VMIDFree] for the VMID of a guest that is yet to be created. It is no
 // proof that a guest is gone, and needs none, because PVE rejects the creation if the VMID is taken or the
 // node has no quorum. So all calls within a few seconds share one check of the quorum.
 func (s *ClusterService) VMIDAvailable(ctx context.Context, vmid int) (bool, error) {
-	return s.VMIDFree(wire.RequireRecentQuorum(ctx), vmid)
+	isTaken, err := s.isTaken(wire.RequireRecentQuorum(ctx), vmid)
+	return !isTaken && err == nil, err
 }
 
 // WithoutBackupJob lists the guests that no backup job covers, whether enabled or not. It needs

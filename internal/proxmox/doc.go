@@ -34,8 +34,8 @@
 // hidden from the token. The guests of a silent node also lose their names in the cluster's list. So
 // only a [KnownGuest] has a name, and a lookup by name uses [View.Search].
 //
-// Only a node with quorum can confirm that another node was removed, and is not just offline
-// (node_loss.go).
+// Only absence needs proof, and proof.go has the only ways to get it. Only a node with quorum can confirm that
+// another node was removed, and is not just offline (node_loss.go).
 //
 // # Adding a call
 //

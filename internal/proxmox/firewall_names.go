@@ -125,7 +125,8 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
 	scopes := []FirewallScope{scope}
 	if !scope.IsGuest() {
-		ctx = s.c.RequireQuorum(ctx) // The caller relies on an empty result.
+		// The caller relies on an empty result. There is none while a node is offline, because that node's firewall cannot be read.
+		ctx = s.c.withQuorum(ctx)
 		var err error
 		if scopes, err = s.scopes(ctx); err != nil {
 			return nil, err

@@ -209,7 +209,7 @@ func permit(seen grant, config *guestconfig.Config) *Owned {
 
 // Refusal returns the [*OwnershipError] for an observation.
 func (g *Gate) Refusal(guest Guest, s Observation) error {
-	return &OwnershipError{Ownership: s.ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail, NodeRemoved: s.nodeRemoved, Found: s.config}
+	return &OwnershipError{Ownership: s.ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.node, UID: guest.UID, Detail: s.detail, NodeRemoved: s.nodeRemoved, NoQuorum: s.noQuorum, Found: s.config}
 }
 
 // Permission returns the permission for one call with a digest, or nil if c is nil.

@@ -19,14 +19,17 @@ func (g *Gate) Observe(ctx context.Context, guest Guest) (Observation, error) {
 	s, err := g.find(ctx, guest)
 	if err == nil && (s.ownership == Unmanaged || s.ownership == Unreadable) && !g.c.wire.LastReadHadQuorum(ctx) {
 		// A node without quorum may list a different guest under the VMID, or none.
-		s, err = g.find(g.c.RequireQuorum(ctx), guest)
+		_, err = g.c.FindToChange(ctx, func(ctx context.Context) (there bool, err error) {
+			s, err = g.find(ctx, guest)
+			return s.config != nil && (s.ownership != Unmanaged || guest.UID == ""), err // Without a UID, any guest is the one that is meant.
+		})
 	}
 	if apierrors.IsNoQuorum(err) {
-		return Observation{ownership: Unreachable, node: guest.Node, detail: err.Error()}, nil
+		return Observation{ownership: Unreachable, node: guest.Node, detail: err.Error(), noQuorum: err}, nil
 	}
 	s.read = g.c.Clock.Now()
 	lost := s.ownership == Gone || s.ownership == Unmanaged && guest.UID != ""
-	if proves := lost || s.config != nil && wire.RequiresQuorum(ctx); err != nil || !proves {
+	if proves := lost || s.config != nil && wire.NeedOf(ctx) != wire.NeedsNothing; err != nil || !proves {
 		return s, err
 	}
 	if doubt, err := g.c.crossCheck(ctx, guest, s.node); err != nil || doubt != "" {
@@ -44,7 +47,7 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Observation, error) {
 			if err == nil {
 				return classify(guest, config), nil
 			}
-			if !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) && !apierrors.IsUnavailable(err) {
+			if apierrors.IsBalanced(err) || !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) && !apierrors.IsUnavailable(err) {
 				return Observation{}, err
 			}
 			missed = err

@@ -34,7 +34,8 @@ const (
 	Gone
 	// Unreadable is a guest that exists, but that the token cannot read (VM.Audit).
 	Unreadable
-	// Unreachable is a guest on a node that does not respond.
+	// Unreachable is a guest on a node that does not respond, or one that no endpoint can vouch for: see
+	// [OwnershipError.NoQuorum].
 	Unreachable
 	// OutOfRange is a guest whose VMID is outside the client's range.
 	OutOfRange
@@ -71,6 +72,8 @@ type OwnershipError struct {
 	Detail string
 	// NodeRemoved is set if the guest is [Unreachable] because its node has left the cluster.
 	NodeRemoved bool
+	// NoQuorum is set if the guest is [Unreachable] because of the endpoint, and not because of its node.
+	NoQuorum error
 	// Found is the configuration of the guest that has the VMID, if it was read.
 	Found *guestconfig.Config
 }
@@ -105,6 +108,9 @@ func (e *OwnershipError) text() string {
 	case Unreadable:
 		return guest + " exists, but the token may not read it (VM.Audit), so its ownership cannot be checked; it is left alone"
 	case Unreachable:
+		if e.NoQuorum != nil {
+			return "the provider cannot confirm whether " + guest + " still exists; it is left alone"
+		}
 		return guest + " cannot be reached, so its ownership cannot be checked; it is left alone"
 	case OutOfRange:
 		return guest + " is outside the VMID range that the provider may change; it is left alone"
@@ -141,8 +147,9 @@ type Observation struct {
 	node      string
 	config    *guestconfig.Config
 	detail    string
-	// nodeRemoved is [OwnershipError.NodeRemoved].
+	// nodeRemoved is [OwnershipError.NodeRemoved], and noQuorum [OwnershipError.NoQuorum].
 	nodeRemoved bool
+	noQuorum    error
 	// seen is the guest that was read. used is set once a permission has been granted: each
 	// observation yields at most one.
 	seen grant

@@ -24,13 +24,14 @@ type Inspection struct {
 	Status GuestStatus
 	// Detail describes what was found, for use in messages.
 	Detail string
-	// NodeRemoved is [OwnershipError.NodeRemoved].
+	// NodeRemoved is [OwnershipError.NodeRemoved], and NoQuorum [OwnershipError.NoQuorum].
 	NodeRemoved bool
+	NoQuorum    error
 }
 
 // Err returns the error that the gate would return for this ownership state, for use in messages.
 func (l Inspection) Err(guest Guest) *OwnershipError {
-	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail, NodeRemoved: l.NodeRemoved}
+	return &OwnershipError{Ownership: l.Ownership, Kind: guest.GuestKind(), VMID: guest.VMID, Node: l.Node, UID: guest.UID, Detail: l.Detail, NodeRemoved: l.NodeRemoved, NoQuorum: l.NoQuorum}
 }
 
 // Inspect reads a guest for a refresh. It makes one call in addition to the view's cached lists. A
@@ -39,7 +40,7 @@ func (l Inspection) Err(guest Guest) *OwnershipError {
 func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	resource, listed, err := c.View.Guest(ctx, guest.VMID)
 	if apierrors.IsNoQuorum(err) {
-		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: err.Error()}, nil
+		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: err.Error(), NoQuorum: err}, nil
 	}
 	if err != nil {
 		return Inspection{}, err
@@ -57,7 +58,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	if s.config != nil {
 		cacheValue(c.View, configKey(s.config.Kind, s.config.Node, s.config.VMID), s.config)
 	}
-	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail, NodeRemoved: s.nodeRemoved}
+	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail, NodeRemoved: s.nodeRemoved, NoQuorum: s.noQuorum}
 	if s.ownership.Owned() || s.ownership == Damaged {
 		inspection.Status, err = c.liveStatus(ctx, s.node, guest)
 	}
@@ -100,7 +101,7 @@ func readEach[T any](items []T, read func(T)) {
 // the configuration of every candidate. There is more than one match only if a marker was written
 // manually. It fails if there is no match and some guest could not be read.
 func (c *Client) FindByUID(ctx context.Context, kind guestconfig.Kind, uid string) ([]Guest, error) {
-	ctx = c.RequireQuorum(ctx) // The caller relies on an empty result.
+	ctx = c.withQuorum(ctx) // The caller relies on an empty result.
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err

@@ -109,10 +109,10 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	found.nodes = maps.Clone(nodes)
 	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
-	if !wire.RequiresQuorum(ctx) && !nodes.majorityOnline() {
+	if wire.NeedOf(ctx) == wire.NeedsNothing && !nodes.majorityOnline() {
 		// The responding node may be cut off from the cluster, so repeat the read on a quorate
 		// node.
-		return c.inventory(c.RequireQuorum(ctx))
+		return c.inventory(c.withQuorum(ctx))
 	}
 	return found, nil
 }

@@ -20,7 +20,7 @@ func (v *View) IsRemoved(ctx context.Context, node string) bool {
 		found, err := v.Inventory(ctx)
 		return err == nil && found.nodes.lacks(node)
 	}
-	return node != "" && isUnlisted(ctx) && isUnlisted(v.c.RequireQuorum(ctx))
+	return node != "" && isUnlisted(ctx) && isUnlisted(v.c.withQuorum(ctx))
 }
 
 func (n nodeStatuses) lacks(node string) bool { return len(n) > 0 && n[node] == "" }

@@ -16,7 +16,7 @@ import (
 
 // A node that has lost quorum keeps responding with stale data: it reports a VMID as free that is
 // taken elsewhere, and a guest as stopped that runs on another node. So before a read is used as
-// proof, the endpoint's node is checked for quorum (see [Client.RequireQuorum]). Other calls skip the
+// proof, the endpoint's node is checked for quorum (see proof.go). Other calls skip the
 // check unless there is a sign of trouble: the list that starts every refresh shows which nodes are
 // online, and PVE rejects writes without quorum.
 //
@@ -53,11 +53,11 @@ type checkedStatus struct {
 	checkedAt time.Time
 }
 
-// QuorateStatus is [Client.RequireQuorum] for a proof that starts with the cluster's status. It reuses
+// QuorateStatus is [Client.ForFence] for a proof that starts with the cluster's status. It reuses
 // the status from the quorum check to save a call.
 func (c *Client) QuorateStatus(ctx context.Context) (context.Context, ClusterStatus, error) {
 	began := c.Clock.Now()
-	ctx = c.RequireQuorum(ctx)
+	ctx = c.ForFence(ctx)
 	if err := c.wire.CheckQuorum(ctx); err != nil {
 		return ctx, ClusterStatus{}, err
 	}
@@ -67,11 +67,6 @@ func (c *Client) QuorateStatus(ctx context.Context) (context.Context, ClusterSta
 	status, err := c.Cluster.Status(ctx)
 	return ctx, status, err
 }
-
-// RequireQuorum returns a context for calls whose results serve as proof, for example that a guest is
-// deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
-// was created, or fails with a [*apierrors.NoQuorumError].
-func (c *Client) RequireQuorum(ctx context.Context) context.Context { return c.wire.RequireQuorum(ctx) }
 
 // quorumListKey keeps the resource list for [View.CheckQuorum] although a guest has changed, which
 // says nothing about quorum. Otherwise an apply would list all guests once for each guest.
@@ -87,19 +82,8 @@ func (v *View) CheckQuorum(ctx context.Context) error {
 	return v.c.wire.CheckQuorum(ctx)
 }
 
-// CheckQuorum is like [View.CheckQuorum], but queries the nodes now.
-func (c *Client) CheckQuorum(ctx context.Context) error {
-	return c.wire.CheckQuorum(c.RequireQuorum(ctx))
-}
-
-// FindWithQuorum calls read and, if that finds nothing, calls it again on a quorate node. A node without
-// quorum does not have objects that were created since it was cut off.
-func (c *Client) FindWithQuorum(ctx context.Context, read func(context.Context) (there bool, err error)) (there bool, err error) {
-	if there, err = read(ctx); there || err != nil {
-		return there, err
-	}
-	return read(c.RequireQuorum(ctx))
-}
+// CheckQuorum is like [View.CheckQuorum], but queries the nodes now, and fails unless an endpoint can serve a proof.
+func (c *Client) CheckQuorum(ctx context.Context) error { return c.wire.CheckQuorum(c.ForFence(ctx)) }
 
 // checkMembership checks whether an endpoint's node has quorum and belongs to the configured cluster.
 func (c *Client) checkMembership(ctx context.Context, on wire.Endpoint) (wire.Membership, error) {
@@ -146,6 +130,7 @@ func (s ClusterStatus) responder() (found wire.Responder) {
 		}
 	}
 	slices.Sort(found.Offline)
+	found.IsInMinority = !s.Quorate
 	return found
 }
 
@@ -155,9 +140,13 @@ func responderOfNodes(listed []Node) wire.Responder {
 	for _, node := range listed {
 		nodes[node.Node] = node.Status
 	}
-	found := wire.Responder{Offline: nodes.offline()}
-	if len(nodes) == 1 || !nodes.majorityOnline() {
-		found.Name = "a node of the minority"
+	return nodes.responder()
+}
+
+func (n nodeStatuses) responder() wire.Responder {
+	found := wire.Responder{Offline: n.offline()}
+	if len(n) == 1 || !n.majorityOnline() {
+		found.Name, found.IsInMinority = "a node of the minority", true
 	}
 	return found
 }
@@ -204,7 +193,9 @@ func (c *Client) countNodes(ctx context.Context, on wire.Endpoint, m *wire.Membe
 	if err != nil {
 		return err
 	}
-	m.Offline = nodes.offline()
+	if m.Offline = nodes.offline(); m.Name == "" {
+		m.Responder = nodes.responder()
+	}
 	if _, known := c.quorum.standalone.Load(on.Host); len(nodes) == 1 && !known {
 		var guests []Resource
 		if err := on.Get(ctx, at("cluster", "resources"), &guests); err != nil {
@@ -258,7 +249,7 @@ func (c *Client) hasGuest(ctx context.Context, node string, guest Guest) (bool, 
 	case !apierrors.IsPermission(err):
 		return err == nil, err
 	}
-	guests, err := c.View.LiveGuests(c.RequireQuorum(ctx), node, guest.GuestKind())
+	guests, err := c.View.LiveGuests(c.withQuorum(ctx), node, guest.GuestKind())
 	_, listed := guests[guest.VMID]
 	return listed, err
 }

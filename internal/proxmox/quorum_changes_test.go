@@ -43,7 +43,7 @@ func TestHealthChangesAfterACachedVerdict(t *testing.T) {
 			if free, err := c.Cluster.VMIDFree(ctx, vmid); free || !apierrors.IsNoQuorum(err) {
 				t.Errorf("without quorum: free %t (%v), want a no-quorum error", free, err)
 			}
-			if _, err := c.View.Guests(c.RequireQuorum(ctx)); !apierrors.IsNoQuorum(err) {
+			if _, err := c.View.Guests(c.ForFence(ctx)); !apierrors.IsNoQuorum(err) {
 				t.Errorf("the list from before the loss serves as proof: got %v, want a no-quorum error", err)
 			}
 			if err := c.View.CheckQuorum(ctx); !apierrors.IsNoQuorum(err) {

@@ -15,7 +15,7 @@ func TestLongProofRechecksQuorum(t *testing.T) {
 
 	pve, clock := newRecordedPVE(t).on("GET /cluster/nextid", data(`"100"`)), newFakeClock()
 	c := pve.client(t, func(o *Options) { o.Clock = clock })
-	ctx := c.RequireQuorum(t.Context())
+	ctx := c.ForFence(t.Context())
 	if free, err := c.Cluster.VMIDFree(ctx, 100); !free || err != nil {
 		t.Fatalf("free %t (%v)", free, err)
 	}

@@ -184,7 +184,7 @@ func (s *StorageService) Content(ctx context.Context, node, storage, content str
 		path := at("nodes", node, "storage", storage, "content")
 		err := s.c.get(ctx, path, query, &volumes)
 		if apierrors.IsNoStorage(err) {
-			err = s.c.get(s.c.RequireQuorum(ctx), path, query, &volumes)
+			err = s.c.get(s.c.withQuorum(ctx), path, query, &volumes)
 		}
 		return err
 	})

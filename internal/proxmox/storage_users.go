@@ -58,7 +58,7 @@ const drivesTTL = 5 * time.Second
 // read again if it refers to the volume or is locked, and this client's own changes are seen
 // immediately.
 func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string) ([]VolumeUser, error) {
-	ctx = s.c.RequireQuorum(ctx)
+	ctx = s.c.withQuorum(ctx)
 	guests, err := s.c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 // [StorageService.VolumeUsers], guests that the token may not read are left out, and the
 // response of a VM without such a snapshot is reused for five seconds.
 func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNodes bool, volid string) ([]string, error) {
-	ctx = s.c.RequireQuorum(ctx)
+	ctx = s.c.withQuorum(ctx)
 	guests, err := s.c.Cluster.Resources(ctx, "vm")
 	if err != nil {
 		return nil, err
@@ -212,6 +212,11 @@ func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestc
 func (c *Client) ConfigElsewhere(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
 	where := Guest{Kind: guestconfig.Kind(guest.Type), VMID: guest.VMID}
 	s, err := c.Gate.Observe(ctx, where)
+	if err == nil && apierrors.IsBalanced(s.noQuorum) { // Gone or hidden makes no difference here, and the list proves one of them.
+		if _, isListed, failed := c.Gate.listed(c.withQuorum(ctx), guest.VMID); failed == nil && !isListed {
+			return nil, nil
+		}
+	}
 	if err == nil && s.ownership == Unreachable {
 		err = c.Gate.Refusal(where, s)
 	}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
@@ -63,8 +64,8 @@ type anyKey interface{ of() viewID }
 type viewEntry struct {
 	*sharedread.Read
 	start time.Time
-	// proven is set if the value was read from a node with confirmed quorum.
-	proven bool
+	// met is what the read demanded of its endpoint.
+	met wire.Need
 	// isOutdated is set if the value lacks changes to new guests, and no others: see [IgnoringNewGuests].
 	isOutdated bool
 }
@@ -338,14 +339,18 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	v.mu.Lock()
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
-	proving := wire.RequiresQuorum(ctx)
-	if !ok || !entry.fresh(key, now) || !entry.serves(ctx, now) || entry.Ended() && entry.Err != nil || proving && !entry.proven {
+	need := wire.NeedOf(ctx)
+	if !ok || !entry.fresh(key, now) || !entry.serves(ctx, now) || entry.Ended() && entry.Err != nil || entry.met < need {
 		v.sweep(now)
-		entry = &viewEntry{Read: sharedread.Begin(ctx, nil, load), start: now, proven: proving}
+		entry = &viewEntry{Read: sharedread.Begin(ctx, nil, load), start: now, met: need}
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()
-	return sharedread.Await[T](ctx, entry.Read)
+	value, err := sharedread.Await[T](ctx, entry.Read)
+	if entry.met > need && apierrors.IsBalanced(err) { // The read was for a proof, which this caller does not need.
+		return load(ctx)
+	}
+	return value, err
 }
 
 // sweep removes expired entries, at most once per viewTTL, so that a long-running provider does

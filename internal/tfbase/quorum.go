@@ -16,6 +16,10 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 	if err == nil {
 		return false
 	}
+	if explain.IsDueToBalancer(err) {
+		d.WarnNotRefreshed(diags, "a resource", err)
+		return true
+	}
 	d.Facts.WarnOnce("quorum", func() {
 		diags.AddWarning("Refresh skipped: no reachable node has quorum", explain.Sentence(err.Error())+" The last known state is kept.\n\n"+explain.QuorumRemedy)
 	})
@@ -23,8 +27,17 @@ func (d *ProviderData) KeepsState(ctx context.Context, diags *diag.Diagnostics) 
 }
 
 // WarnNotRefreshed warns of a resource that could not be read, and so keeps its state. The resources of a
-// node that cannot be reached share one warning.
+// node that cannot be reached share one warning, and so do those that a load balancer cannot prove to be gone.
 func (d *ProviderData) WarnNotRefreshed(diags *diag.Diagnostics, what string, err error) {
+	if explain.IsDueToBalancer(err) {
+		d.Facts.WarnOnce("balancer", func() {
+			diags.AddWarning("Resources that seem to be gone stay in the state: the endpoint is a load balancer, and a node is offline",
+				"The provider cannot confirm whether "+what+" still exists, so its last known state is kept. "+explain.BalancerRemedy+"
+
+"+err.Error())
+		})
+		return
+	}
 	node := explain.UnreachableNode(err)
 	if node == "" {
 		explain.AddWarningAs(diags, "Cannot refresh a resource; its last known state is kept", "read "+what, err)

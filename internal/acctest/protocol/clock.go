@@ -1,8 +1,11 @@
 package protocol
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -55,6 +58,32 @@ func (n *fakeNetwork) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	return recorder.Result(), nil
+}
+
+// handshakeTimeout is how long the provider's connections wait for a node that accepts them and does not respond.
+const handshakeTimeout = 10 * time.Second
+
+// connections does for a lab without sockets what net/http does before it sends a request.
+type connections struct{ nodes http.RoundTripper }
+
+// refusedError reports that nothing has accepted a connection.
+type refusedError struct{ error }
+
+// RoundTrip implements [http.RoundTripper].
+func (c connections) RoundTrip(req *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancel(req.Context())
+	defer cancel()
+	timer, isConnected := time.AfterFunc(handshakeTimeout, cancel), false
+	defer timer.Stop()
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected = timer.Stop() }}
+	resp, err := c.nodes.RoundTrip(req.WithContext(httptrace.WithClientTrace(ctx, trace)))
+	switch {
+	case err == nil, isConnected, req.Context().Err() != nil:
+		return resp, err
+	case ctx.Err() != nil:
+		return nil, errors.New("TLS handshake timeout")
+	}
+	return nil, refusedError{err}
 }
 
 // Serve returns a URL at which the provider reaches a handler, such as a guest's health check. It

@@ -53,8 +53,8 @@ func (s *Server) StartLab(t testing.TB, options pvelab.Options, token string, bl
 
 	l := &Lab{Server: s}
 	if _, isFake := onFakeClock.Load(t); isFake {
-		l.network = &fakeNetwork{}
-		l.Lab, l.network.nodes = labtest.StartInProcess(t, options)
+		lab, nodes := labtest.StartInProcess(t, options)
+		l.Lab, l.network = lab, &fakeNetwork{nodes: connections{nodes}}
 		s.useNewNotes(t) // Notes are kept by endpoint, which is the same for all such labs.
 	} else {
 		l.Lab = labtest.Start(t, options)

@@ -122,7 +122,11 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 			return known, true, nil
 		}
 	}
-	return k.find(client.RequireQuorum(ctx), client, state, false)
+	there, err = client.FindToChange(ctx, func(ctx context.Context) (there bool, err error) {
+		found, there, err = k.find(ctx, client, state, false)
+		return there, err
+	})
+	return found, there, err
 }
 
 // mayChange checks the token's privileges. An apply plans each resource again after every change,

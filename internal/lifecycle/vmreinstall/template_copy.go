@@ -69,7 +69,7 @@ func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) er
 // DestroyLeftCopies destroys the temporary clones that earlier runs left for a VM. It returns the VMs on silent
 // nodes that may be one. They are no error, because nothing tells them from the other VMs there.
 func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (unknown []proxmox.Resource, _ error) {
-	resources, err := c.Cluster.Resources(c.RequireQuorum(ctx), "vm")
+	resources, err := c.Cluster.AllGuests(ctx)
 	if err != nil {
 		return nil, err
 	}

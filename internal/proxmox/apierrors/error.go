@@ -187,7 +187,7 @@ type NoQuorumError struct {
 func (e *NoQuorumError) Error() string {
 	if e.IsBalanced {
 		return fmt.Sprintf("several nodes respond at %s, as behind a load balancer, and the cluster has lost contact with %s, "+
-			"so a response may come from a node that has no quorum", e.Endpoint, strings.Join(e.Offline, ", "))
+			"so the endpoint cannot prove that anything is gone or stopped; add a single node to fallback_endpoints", e.Endpoint, strings.Join(e.Offline, ", "))
 	}
 	if e.NoCorosync {
 		return fmt.Sprintf("the node at %s has no quorum: it belongs to a cluster, but corosync does not appear to be running on it", e.Endpoint)

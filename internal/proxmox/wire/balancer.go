@@ -1,19 +1,26 @@
 package wire
 
 import (
+	"cmp"
 	"context"
+	"net/url"
 	"slices"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // A response does not name its node. So behind a load balancer, one node may confirm its quorum, and another, which
 // is cut off, may then report that a guest does not exist. That is harmless while all nodes are in contact.
-// Otherwise an endpoint proves something only if it is one node.
+// Otherwise the endpoint is in doubt, and serves every call except a proof. What it finds can be changed, because
+// PVE rejects a change without quorum, and forwards a call for a node to that very node.
 
 // surveySize is how often an endpoint is asked for its node. A balancer that chooses between two nodes at random
 // goes unnoticed once in 65,536 surveys.
 const surveySize = 16
+
+// BalancerAttempts is how often a request is sent to an endpoint in doubt, so that a node with quorum gets it.
+const BalancerAttempts = 8
 
 // Responder is the node that has responded to one request.
 type Responder struct {
@@ -21,6 +28,8 @@ type Responder struct {
 	Name string
 	// Offline lists the nodes that it has lost contact with, sorted.
 	Offline []string
+	// IsInMinority is set if it reports that it has no quorum.
+	IsInMinority bool
 }
 
 func (r Responder) equal(other Responder) bool {
@@ -28,22 +37,40 @@ func (r Responder) equal(other Responder) bool {
 }
 
 // survey has the responders of one endpoint. It is valid until a check meets another one.
-type survey []Responder
-
-// doubt returns why the endpoint proves nothing, or nil.
-func (s survey) doubt(host string) *apierrors.NoQuorumError {
-	isBalanced := slices.ContainsFunc(s, func(each Responder) bool { return each.Name != s[0].Name })
-	i := slices.IndexFunc(s, func(each Responder) bool { return len(each.Offline) > 0 })
-	if !isBalanced || i < 0 {
-		return nil
-	}
-	return &apierrors.NoQuorumError{Endpoint: host, Offline: s[i].Offline, IsBalanced: true}
+type survey struct {
+	responders []Responder
+	// checkedAt is the time of the check that it began with.
+	checkedAt time.Time
 }
 
-// forProof returns a membership without its quorum if that may belong to another node than the next response.
-// It makes no call for a single node of a healthy cluster.
-func (s *memberships) forProof(ctx context.Context, host string, m Membership) (Membership, error) {
-	if m.NoQuorum != nil || m.Identify == nil {
+// doubt returns why the endpoint proves nothing, or nil. hasMajority is set if a responder with quorum has named
+// the offline nodes.
+func (s survey) doubt(host string) (doubt *apierrors.NoQuorumError, hasMajority bool) {
+	if !slices.ContainsFunc(s.responders, func(each Responder) bool { return each.Name != s.responders[0].Name }) {
+		return nil, false
+	}
+	var ofMajority, ofAll []string
+	for _, each := range s.responders {
+		if ofAll = append(ofAll, each.Offline...); !each.IsInMinority {
+			ofMajority = append(ofMajority, each.Offline...)
+		}
+	}
+	offline := ofMajority
+	if len(offline) == 0 {
+		offline = ofAll
+	}
+	if len(offline) == 0 {
+		return nil, false
+	}
+	slices.Sort(offline)
+	return &apierrors.NoQuorumError{Endpoint: host, Offline: slices.Compact(offline), IsBalanced: true}, len(ofMajority) > 0
+}
+
+// withDoubt returns the membership of the endpoint as a whole, given that of the node that has served its check. Unless
+// mustKnow is set, a balancer is looked for only if that node has no quorum, or to renew a doubt. It makes no call for
+// a single node of a healthy cluster.
+func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, mustKnow bool) (Membership, error) {
+	if m.Identify == nil {
 		return m, nil
 	}
 	of := s.at(host)
@@ -53,28 +80,90 @@ func (s *memberships) forProof(ctx context.Context, host string, m Membership) (
 		return m, ctx.Err()
 	}
 	defer func() { <-of.surveying }()
-	if !slices.ContainsFunc(of.survey, m.Responder.equal) {
-		if len(m.Offline) == 0 && !m.HasOtherResponder {
-			return m, nil
+	earlier, _ := of.survey.doubt(host)
+	// That is also what a node reports whose corosync has stopped.
+	seesAll := m.NoQuorum == nil && len(m.Offline) == 0
+	mayHaveHealed := seesAll && earlier != nil && of.survey.checkedAt.Before(m.CheckedAt)
+	switch {
+	case seesAll && !m.HasOtherResponder && (earlier == nil || mayHaveHealed):
+		if mayHaveHealed {
+			of.survey = survey{}
 		}
+		return m, nil
+	case slices.ContainsFunc(of.survey.responders, m.Responder.equal) && !mayHaveHealed:
+	case mustKnow, m.NoQuorum != nil, earlier != nil:
 		found, err := takeSurvey(ctx, host, m)
+		if err != nil && m.NoQuorum != nil {
+			return m, nil //nolint:nilerr // The check's own result is all that is known.
+		}
 		if err != nil {
 			return m, err
 		}
 		of.survey = found
 	}
-	m.NoQuorum = of.survey.doubt(host)
+	switch doubt, hasMajority := of.survey.doubt(host); {
+	case hasMajority:
+		m.NoQuorum, m.Offline, m.doubt = nil, doubt.Offline, doubt
+	case doubt != nil:
+		m.NoQuorum = cmp.Or(m.NoQuorum, doubt)
+	}
 	return m, nil
 }
 
+// majoritySees reports whether an endpoint is in doubt, and its nodes with quorum are in contact with node. Unless
+// mustKnow is set, it relies on the last survey.
+func (s *memberships) majoritySees(ctx context.Context, host, node string, mustKnow bool) bool {
+	if mustKnow {
+		need := quorumNeed{NeedsQuorum, s.clock.Now().Add(-membershipTTL)}
+		m, err := s.of(context.WithValue(ctx, needKey{}, need), host, "")
+		return err == nil && m.doubt != nil && m.sees(node)
+	}
+	of := s.at(host)
+	select {
+	case of.surveying <- struct{}{}:
+	case <-ctx.Done():
+		return false
+	}
+	defer func() { <-of.surveying }()
+	doubt, hasMajority := of.survey.doubt(host)
+	return hasMajority && !slices.Contains(doubt.Offline, node)
+}
+
+// takeSurvey asks an endpoint for its node. A balancer may still send some of the requests to a node that is down.
 func takeSurvey(ctx context.Context, host string, m Membership) (survey, error) {
-	found := survey{m.Responder}
-	for len(found) <= surveySize && found.doubt(host) == nil {
-		next, err := m.Identify(ctx)
-		if err != nil {
-			return nil, err
+	found := survey{responders: []Responder{m.Responder}, checkedAt: m.CheckedAt}
+	for failures := 0; len(found.responders) <= surveySize; {
+		if _, hasMajority := found.doubt(host); hasMajority {
+			break
 		}
-		found = append(found, next)
+		next, err := m.Identify(ctx)
+		if err == nil {
+			found.responders, failures = append(found.responders, next), 0
+		} else if failures++; failures == surveyFailures || !apierrors.IsConnection(err) {
+			return survey{}, err
+		}
 	}
 	return found, nil
+}
+
+// surveyFailures is how many requests of a survey must fail in a row for it to fail.
+const surveyFailures = 3
+
+type doubtKey struct{}
+
+// GetWithDoubt is [Client.Get] for a response that can show by itself whether it comes from a node with quorum. So an
+// endpoint in doubt serves it even for a proof, and that doubt is returned for the caller to resolve.
+func (c *Client) GetWithDoubt(ctx context.Context, path Route, query url.Values, out any) (doubt *apierrors.NoQuorumError, err error) {
+	if need := needOf(ctx); need.level == NeedsProof {
+		ctx = context.WithValue(ctx, needKey{}, quorumNeed{NeedsQuorum, need.since})
+	}
+	err = c.Get(context.WithValue(ctx, doubtKey{}, &doubt), path, query, out)
+	return doubt, err
+}
+
+// reportDoubt tells [Client.GetWithDoubt] about the endpoint that is about to get its request.
+func reportDoubt(ctx context.Context, doubt *apierrors.NoQuorumError) {
+	if to, isWanted := ctx.Value(doubtKey{}).(**apierrors.NoQuorumError); isWanted {
+		*to = doubt
+	}
 }

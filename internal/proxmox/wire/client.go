@@ -15,6 +15,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 // apiPrefix is the base path of PVE's API.
@@ -26,6 +27,7 @@ const formType = "application/x-www-form-urlencoded"
 type Client struct {
 	options Connection
 	outages *outageTracker
+	hung    *hungNodes
 	// http sends a request with retries. endpoints sends it once, to an endpoint chosen by its
 	// node's cluster membership.
 	http        http.RoundTripper
@@ -38,9 +40,10 @@ type Client struct {
 }
 
 // New builds a client that has at most the given number of requests in flight, and uses probe to
-// check the cluster membership of an endpoint's node. It sends no request. Problems with the
-// options are added to p, in which case the client must not be used.
-func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client {
+// check the cluster membership of an endpoint's node. It sends no request. shared is where the command's
+// processes tell each other what does not respond. Problems with the options are added to p, in
+// which case the client must not be used.
+func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, p *Problems) *Client {
 	o.setDefaults()
 	hosts := o.endpoints(p)
 	c := &Client{options: o, host: hosts[0], outages: newOutageTracker(o.Retry.MaxElapsed)}
@@ -53,7 +56,7 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 	}
 
 	// The layers of a request, innermost first: the path of commands, logging, the limit on requests in flight,
-	// credentials, error conversion, failover, retries.
+	// credentials, error conversion, stalled endpoints, failover, retries.
 	innermost := newTransports(config, requests)
 	innermost.proxy = proxy
 	if o.Transport != nil {
@@ -63,12 +66,14 @@ func New(o Connection, requests int, probe MembershipProbe, p *Problems) *Client
 	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
 	chain = &authTransport{next: chain, credentials: credentials}
-	chain = &errorTransport{next: chain}
+	stalls := newStallTransport(&errorTransport{next: chain}, hosts, o.Clock, commandNotes{shared})
+	chain = stalls
+	c.hung = &hungNodes{c: c, stalls: stalls, notes: commandNotes{shared}, of: map[string]*nodeHealth{}}
 	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", probe: func(ctx context.Context, host string) (Membership, error) {
 		return probe(ctx, Endpoint{Host: host, c: c, chain: chain})
 	}}
-	c.endpoints = &failoverTransport{next: chain, hosts: hosts, memberships: c.memberships}
-	c.http = &retryTransport{next: c.endpoints, policy: o.Retry, clock: o.Clock, outages: c.outages, isOffline: c.isOffline}
+	c.endpoints = &failoverTransport{next: chain, hosts: hosts, memberships: c.memberships, stalls: stalls}
+	c.http = &retryTransport{next: c.endpoints, policy: o.Retry, clock: o.Clock, outages: c.outages, hung: c.hung, isOffline: c.isOffline}
 	if o.WrapTransport != nil {
 		c.http = o.WrapTransport(c.http)
 	}

@@ -8,5 +8,10 @@
 //
 // A response counts as PVE's only if it has PVE's form (form.go). A proxy's own page is a lost response
 // to a change, and no response to a read. While a node is offline, an endpoint at which several nodes
-// respond proves nothing (balancer.go).
+// respond serves every call except a proof of absence (balancer.go).
+//
+// # What does not respond
+//
+// A command waits once for what does not respond. silence.go tracks the timeouts of each target, hung.go
+// keeps a node counted as down until a probe gets a response, and stall.go avoids an endpoint that has timed out.
 package wire

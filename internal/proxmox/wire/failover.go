@@ -1,8 +1,10 @@
 package wire
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -10,11 +12,12 @@ import (
 
 // failoverTransport sends a request to the endpoint that responded last. It tries the others in order if
 // that one is unreachable, has no quorum, or cannot connect to the target node, since it may be cut
-// off without knowing it yet. A read also fails over if its connection is lost.
+// off without knowing it yet. A read also fails over if its connection is lost, but not if its node is hung.
 type failoverTransport struct {
 	next        http.RoundTripper
 	hosts       []string
 	memberships *memberships
+	stalls      *stallTransport
 
 	mu      sync.Mutex
 	current int
@@ -24,17 +27,18 @@ func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	var failures []error
 	order, isDirect := directOrder(req, t.order())
 	for _, index := range order {
-		resp, err := t.sendTo(req, t.hosts[index])
+		host := t.hosts[index]
+		if t.stalls.isStalled(host) && slices.ContainsFunc(failures, isNoConnection) {
+			break // Another endpoint has reported on the target.
+		}
+		resp, err := t.sendToMajority(req, host)
 		if err == nil {
 			if !isDirect {
 				t.prefer(index)
 			}
 			return resp, nil
 		}
-		if apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection) {
-			t.memberships.setSuspect(t.hosts[index], true)
-		}
-		if !canFailOver(req, err) {
+		if !canFailOver(req, err) || t.isTargetHung(req, host, err) {
 			return nil, err
 		}
 		failures = append(failures, err)
@@ -45,6 +49,43 @@ func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	return nil, errors.Join(failures...)
 }
 
+func isNoConnection(err error) bool { return apierrors.HasStatus(err, apierrors.StatusNoConnection) }
+
+// sendToMajority is [failoverTransport.sendTo], and repeats a request that a load balancer has passed to a node that is cut off.
+func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*http.Response, error) {
+	for attempt := 1; ; attempt++ {
+		resp, err := t.sendTo(req, host)
+		if !apierrors.IsNoQuorum(err) && !isNoConnection(err) {
+			return resp, err
+		}
+		t.memberships.setSuspect(host, true)
+		if _, isResponse := apierrors.AsResponse(err); !isResponse || attempt == BalancerAttempts {
+			return nil, err
+		}
+		// Any node that is down causes a 595, so that alone is no reason to look for a balancer.
+		if node := nodeOf(apiPath(req)); !t.memberships.majoritySees(req.Context(), host, node, !isNoConnection(err)) {
+			return nil, err
+		}
+	}
+}
+
+// isTargetHung reports whether an endpoint has waited in vain for the node of a request, and is not cut off from it.
+// Each other endpoint would wait as long.
+func (t *failoverTransport) isTargetHung(req *http.Request, host string, err error) bool {
+	node := targetNode(req)
+	if node == "" || len(t.hosts) == 1 || !apierrors.IsProxyTimeout(err) || apierrors.IsConnection(err) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(Nested(req.Context()), shortPatience)
+	defer cancel()
+	m, failed := t.memberships.since(ctx, host, t.memberships.clock.Now().Add(-membershipTTL))
+	if failed != nil && ctx.Err() != nil && req.Context().Err() == nil {
+		t.stalls.record(host) // It is probably the hung node's own endpoint.
+		return true
+	}
+	return failed == nil && m.sees(node)
+}
+
 // canFailOver reports whether another endpoint may be tried after an error.
 func canFailOver(req *http.Request, err error) bool {
 	if req.Context().Err() != nil {
@@ -53,7 +94,7 @@ func canFailOver(req *http.Request, err error) bool {
 	if isRead(req) {
 		return apierrors.IsUnavailable(err)
 	}
-	return unreached(err) || apierrors.IsNoQuorum(err) || apierrors.HasStatus(err, apierrors.StatusNoConnection)
+	return unreached(err) || apierrors.IsNoQuorum(err) || isNoConnection(err)
 }
 
 // sendTo sends a request to an endpoint, unless its node is known to have no quorum or to have lost
@@ -70,7 +111,10 @@ func (t *failoverTransport) sendTo(req *http.Request, host string) (*http.Respon
 	case !membership.sees(node):
 		text := "node " + node + " is offline"
 		return nil, &apierrors.Error{Status: apierrors.StatusNoConnection, Reason: text, Message: text, Method: req.Method, Path: apiPath(req)}
+	case membership.unmet(req.Context()) != nil:
+		return nil, membership.doubt
 	}
+	reportDoubt(req.Context(), membership.doubt)
 	req, err = cloneRequest(req)
 	if err != nil {
 		return nil, err
@@ -80,7 +124,7 @@ func (t *failoverTransport) sendTo(req *http.Request, host string) (*http.Respon
 	return t.next.RoundTrip(req)
 }
 
-// order lists the endpoints, the current one first.
+// order lists the endpoints, the current one first, and the stalled ones last.
 func (t *failoverTransport) order() []int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -90,7 +134,8 @@ func (t *failoverTransport) order() []int {
 			order = append(order, i)
 		}
 	}
-	return order
+	stalled := slices.DeleteFunc(slices.Clone(order), func(index int) bool { return !t.stalls.isStalled(t.hosts[index]) })
+	return append(slices.DeleteFunc(order, func(index int) bool { return slices.Contains(stalled, index) }), stalled...)
 }
 
 func (t *failoverTransport) prefer(index int) {

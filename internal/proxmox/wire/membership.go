@@ -46,6 +46,8 @@ type Membership struct {
 	HasOtherResponder bool
 	// Identify asks the endpoint for its responder again, in one request.
 	Identify func(context.Context) (Responder, error)
+	// doubt is set for a load balancer while a node is offline. The other fields are then those of the majority.
+	doubt *apierrors.NoQuorumError
 }
 
 // sees reports whether the endpoint's node has quorum and can reach the named node. "" is the
@@ -54,29 +56,64 @@ func (m Membership) sees(node string) bool {
 	return m.NoQuorum == nil && !slices.Contains(m.Offline, node)
 }
 
-type requireQuorumKey struct{}
-
-// RequireQuorum returns a context for calls whose results serve as proof, for example that a guest is
-// deleted or stopped. Each call is served by a node that has confirmed its quorum since the context
-// was created, or fails with a [*apierrors.NoQuorumError].
-func (c *Client) RequireQuorum(ctx context.Context) context.Context {
-	if RequiresQuorum(ctx) {
-		return ctx
+// unmet returns why the endpoint cannot serve the calls of a context, or nil.
+func (m Membership) unmet(ctx context.Context) *apierrors.NoQuorumError {
+	if m.NoQuorum == nil && NeedOf(ctx) == NeedsProof {
+		return m.doubt
 	}
-	return context.WithValue(ctx, requireQuorumKey{}, c.options.Clock.Now())
+	return m.NoQuorum
 }
 
-// RequireRecentQuorum is like [Client.RequireQuorum], but also accepts a confirmation from the last
-// membershipTTL before the context was created, and one through a load balancer. Its results are no proof.
+// Need is what a call demands of the endpoint that serves it. Each level includes the lower ones.
+type Need int
+
+const (
+	// NeedsNothing accepts any endpoint that is not known to lack quorum.
+	NeedsNothing Need = iota
+	// NeedsQuorum demands that the endpoint has confirmed its quorum. It may be a load balancer in doubt.
+	NeedsQuorum
+	// NeedsProof also demands that no other node can respond in place of the one that has confirmed it.
+	NeedsProof
+)
+
+// quorumNeed is the need of a context. since is how old a confirmation may be, or zero for [membershipTTL].
+type quorumNeed struct {
+	level Need
+	since time.Time
+}
+
+type needKey struct{}
+
+func needOf(ctx context.Context) quorumNeed {
+	need, _ := ctx.Value(needKey{}).(quorumNeed)
+	return need
+}
+
+// NeedOf returns what the calls of a context demand.
+func NeedOf(ctx context.Context) Need { return needOf(ctx).level }
+
+func withoutNeed(ctx context.Context) context.Context {
+	return context.WithValue(ctx, needKey{}, quorumNeed{})
+}
+
+// Require returns a context whose calls are served by an endpoint that has met a need since the context was
+// created, or fail with a [*apierrors.NoQuorumError]. It never lowers the need of ctx.
+func (c *Client) Require(ctx context.Context, level Need) context.Context {
+	need := needOf(ctx)
+	if need.since.IsZero() {
+		need.since = c.options.Clock.Now()
+	}
+	return context.WithValue(ctx, needKey{}, quorumNeed{max(level, need.level), need.since})
+}
+
+// RequireRecentQuorum is like [Client.Require] with [NeedsQuorum], but also accepts a confirmation from the last
+// membershipTTL before the context was created.
 func RequireRecentQuorum(ctx context.Context) context.Context {
-	if RequiresQuorum(ctx) {
+	if NeedOf(ctx) != NeedsNothing {
 		return ctx
 	}
-	return context.WithValue(ctx, requireQuorumKey{}, time.Time{})
+	return context.WithValue(ctx, needKey{}, quorumNeed{level: NeedsQuorum})
 }
-
-// RequiresQuorum reports whether a context comes from [Client.RequireQuorum].
-func RequiresQuorum(ctx context.Context) bool { return ctx.Value(requireQuorumKey{}) != nil }
 
 // CheckQuorum returns a [*apierrors.NoQuorumError] if endpoints respond but none of their nodes has
 // quorum. Unless the context requires quorum, the first endpoint is checked only if it is suspect.
@@ -85,11 +122,11 @@ func (c *Client) CheckQuorum(ctx context.Context) error {
 	var none error
 	for _, index := range c.endpoints.order() {
 		m, err := c.memberships.of(ctx, c.endpoints.hosts[index], "")
-		if err == nil && m.NoQuorum == nil {
+		if err == nil && m.unmet(ctx) == nil {
 			return nil
 		}
 		if err == nil {
-			none, ctx = m.NoQuorum, c.RequireQuorum(ctx)
+			none, ctx = m.unmet(ctx), c.Require(ctx, NeedsQuorum)
 		}
 	}
 	return none
@@ -101,8 +138,9 @@ func (c *Client) LastReadHadQuorum(ctx context.Context) bool {
 	if c.endpoints.order()[0] != 0 {
 		return false
 	}
-	m, err := c.memberships.of(c.RequireQuorum(ctx), c.endpoints.hosts[0], "")
-	return err == nil && m.NoQuorum == nil
+	ctx = c.Require(ctx, NeedsProof)
+	m, err := c.memberships.of(ctx, c.endpoints.hosts[0], "")
+	return err == nil && m.unmet(ctx) == nil
 }
 
 // memberships caches the cluster membership of the endpoints' nodes.
@@ -153,21 +191,25 @@ type lastMembership struct {
 // endpoint.
 func (s *memberships) of(ctx context.Context, host, node string) (Membership, error) {
 	now := s.clock.Now()
-	since, proving := ctx.Value(requireQuorumKey{}).(time.Time)
-	if !proving && !s.isSuspect(host) {
+	need := needOf(ctx)
+	if need.level == NeedsNothing && !s.isSuspect(host) {
 		return Membership{}, nil
 	}
-	isProof := !since.IsZero()
+	since := need.since
 	if recent := now.Add(-membershipTTL); since.Before(recent) {
 		since = recent
 	}
-	m, err := s.since(ctx, host, since)
-	if err == nil && !m.sees(node) {
-		// The node may have recovered.
-		m, err = s.since(ctx, host, now)
+	check := func(since time.Time) (Membership, error) {
+		m, err := s.since(ctx, host, since)
+		if err != nil {
+			return m, err
+		}
+		return s.withDoubt(ctx, host, m, !need.since.IsZero())
 	}
-	if err == nil && isProof {
-		m, err = s.forProof(ctx, host, m)
+	m, err := check(since)
+	if err == nil && !m.sees(node) && m.CheckedAt.Before(now) {
+		// The node may have recovered.
+		m, err = check(now)
 	}
 	if err == nil {
 		s.setSuspect(host, m.NoQuorum != nil || len(m.Offline) > 0)

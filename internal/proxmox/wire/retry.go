@@ -3,6 +3,7 @@ package wire
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"math/big"
 	"net/http"
@@ -18,12 +19,13 @@ import (
 //
 // Retries continue until the operation's deadline instead of for a fixed count, because restarting
 // PVE's daemons takes about 15 seconds. All callers give up sooner on a node that stays
-// unresponsive: see [outageTracker].
+// unresponsive: see [outageTracker] and [hungNodes].
 type retryTransport struct {
 	next    http.RoundTripper
 	policy  RetryPolicy
 	clock   Clock
 	outages *outageTracker
+	hung    *hungNodes
 	// isOffline reports whether the cluster lists a node as offline.
 	isOffline func(ctx context.Context, next http.RoundTripper, node string) bool
 	// broken has the paths whose error about another guest has proved permanent, until they respond
@@ -54,6 +56,9 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 	for attempt := 0; ; attempt++ {
 		if err := t.outages.check(req, t.clock.Now()); err != nil {
 			return nil, err
+		}
+		if node := targetNode(req); node != "" && isRead(req) && t.hung.examine(req.Context(), node) {
+			return nil, unresponsiveError(req, nodesPath+node)
 		}
 		resp, err := t.try(req)
 		if err != nil && before.err != nil && req.Context().Err() != nil {
@@ -147,18 +152,36 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 	case err != nil && current.Context().Err() != nil:
 		return nil, unresponsiveError(req, nodesPath+nodeOf(apiPath(req)))
 	case silent && isRead(req):
-		t.outages.recordFailure(place, asked, t.clock.Now())
+		if t.outages.recordFailure(place, asked, t.clock.Now()) && t.isNodeHung(req, place, asked) && !isNoConnection(err) {
+			return nil, unresponsiveError(req, nodesPath+targetNode(req))
+		}
 	case silent: // A mutation may time out because of its own work.
 	case err == nil, responded:
 		t.outages.recordResponse(apiPath(req), t.clock.Now())
+		if node := targetNode(req); node != "" && isRead(req) {
+			t.hung.record(node, "")
+		}
 	}
 	return resp, err
+}
+
+// isNodeHung reports whether the node of a read counts as hung, now that place counts as down.
+func (t *retryTransport) isNodeHung(req *http.Request, place string, asked time.Time) bool {
+	switch node := targetNode(req); {
+	case node == "" || place == "":
+		return false
+	case place == nodesPath+node:
+		t.hung.record(node, probeFor(apiPath(req)))
+		return true
+	default:
+		return t.hung.suspect(req.Context(), node, asked)
+	}
 }
 
 // shouldGiveUp reports whether the target has been unresponsive for too long, or is a node that the
 // cluster lists as offline.
 func (t *retryTransport) shouldGiveUp(req *http.Request, err error) bool {
-	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long {
+	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long || errors.Is(err, errUnresponsive) {
 		return true
 	}
 	place, _ := unresponsiveTarget(req, err)

@@ -19,7 +19,7 @@ const (
 	// has never responded before it counts as wrong. Restarting PVE's daemons takes half of that.
 	// PVE's proxy waits for half a minute, so one proxy timeout is enough.
 	outageThreshold = 25 * time.Second
-	// outageTTL is how long a target is skipped once it counts as down.
+	// outageTTL is how long a target is skipped once it counts as down. For a hung node, see [hungNodes].
 	outageTTL = 15 * time.Second
 )
 
@@ -118,8 +118,8 @@ func (s *outageTracker) follow(ctx context.Context, path string) (context.Contex
 
 // recordFailure records that a call sent at asked got no response. An outage starts over if the target was
 // not tried for a while, since it may have been up in between, and never starts before the target's
-// last response.
-func (s *outageTracker) recordFailure(place string, asked, now time.Time) {
+// last response. It reports whether the target now counts as down although the cluster does not list it as offline.
+func (s *outageTracker) recordFailure(place string, asked, now time.Time) (isHung bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found, silent := s.of[place]
@@ -134,6 +134,7 @@ func (s *outageTracker) recordFailure(place string, asked, now time.Time) {
 	}
 	found.last = now
 	s.note(place, found)
+	return !found.down && now.Sub(found.since) >= outageThreshold
 }
 
 // recordOffline records that the cluster lists a node as offline.
@@ -158,6 +159,15 @@ func (s *outageTracker) note(place string, found outage) {
 	if node == "" || place != nodesPath+node || !s.isConfirmed(place, found) {
 		return
 	}
+	for cancel := range s.reads[node] {
+		(*cancel)()
+	}
+}
+
+// cancelReads ends the reads of a node that are in progress.
+func (s *outageTracker) cancelReads(node string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for cancel := range s.reads[node] {
 		(*cancel)()
 	}
@@ -220,15 +230,24 @@ func unresponsiveTarget(req *http.Request, err error) (place string, silent bool
 
 // isOffline reports whether the cluster lists a node as offline, or no longer lists it.
 func (c *Client) isOffline(ctx context.Context, chain http.RoundTripper, node string) bool {
-	var nodes []struct{ Node, Status string }
-	err := Endpoint{Host: c.host, c: c, chain: chain}.Get(ctx, At("nodes"), &nodes)
-	return err == nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n struct{ Node, Status string }) bool { return n.Node == node && n.Status != "offline" })
+	type entry struct{ Node, Status string }
+	var nodes []entry
+	if err := (Endpoint{Host: c.host, c: c, chain: chain}).Get(ctx, At("nodes"), &nodes); err != nil || len(nodes) == 0 {
+		return false
+	}
+	all := len(nodes)
+	present := slices.DeleteFunc(nodes, func(n entry) bool { return n.Status == "offline" })
+	if slices.ContainsFunc(present, func(n entry) bool { return n.Node == node }) {
+		return false
+	}
+	// Behind a load balancer, the list may be that of a node that is cut off itself.
+	return 2*len(present) > all || !c.memberships.majoritySees(ctx, c.endpoints.hosts[c.endpoints.order()[0]], node, true)
 }
 
 // IsUnresponsive reports whether a path's node recently failed to respond.
 func (c *Client) IsUnresponsive(path Route) bool {
 	place, silent := c.outages.findDown(path.String(), c.options.Clock.Now())
-	return silent && nodeOf(place) != ""
+	return silent && nodeOf(place) != "" || c.hung.isHung(nodeOf(path.String()))
 }
 
 // IsNodeLost reports whether a call failed because its node cannot be reached, although an endpoint can.

@@ -81,7 +81,7 @@ func (w *transports) divert(to http.RoundTripper) {
 // forRequest returns the transport for a request.
 func (w *transports) forRequest(req *http.Request) *http.Transport {
 	switch {
-	case isPooled(req):
+	case isPooled(req) && !isNested(req.Context()):
 		return w.pool
 	case isRead(req):
 		return w.read
@@ -168,7 +168,7 @@ func (t *limitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 type nestedKey struct{}
 
 // Nested marks a call made during another call, which already has a request slot and is waiting for
-// this one.
+// this one. It waits neither for a slot nor for a shared connection.
 func Nested(ctx context.Context) context.Context { return context.WithValue(ctx, nestedKey{}, true) }
 
 func isNested(ctx context.Context) bool { return ctx.Value(nestedKey{}) != nil }

@@ -42,6 +42,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	switch {
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
+	case explain.IsDueToBalancer(err) && !imported:
+		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the firewall of "+j.scope.String(), err)
+		return
 	case gone && unmanaged:
 		resp.Diagnostics.AddWarning("A firewall is gone: another guest has its VMID",
 			"The firewall of "+j.scope.String()+" is gone: another guest has its VMID.\n\n"+err.Error())

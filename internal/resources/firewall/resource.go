@@ -209,12 +209,13 @@ func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
 	}
-	groups, err := j.client.Firewall.Groups(j.client.RequireQuorum(ctx))
-	if err != nil {
+	exists, err := j.client.FindToChange(ctx, func(ctx context.Context) (bool, error) {
+		groups, err := j.client.Firewall.Groups(ctx)
+		_, exists := groups[j.scope.Group]
+		return exists, err
+	})
+	if err != nil || !exists {
 		return err
-	}
-	if _, exists := groups[j.scope.Group]; !exists {
-		return nil
 	}
 	if j.destroying {
 		// Without its rules, the group would allow or block the wrong traffic for its users.

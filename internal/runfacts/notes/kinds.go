@@ -23,6 +23,9 @@ var (
 	// Shown keeps one command from printing a warning twice. Its content has digests of what the command's
 	// processes have planned and warned of. Package server/repeats writes and reads it.
 	Shown = Kind{Name: "shown", TTL: 12 * time.Hour, OfCommand: true}
+	// Unresponsive keeps a command from waiting twice: this node or endpoint has let a request time out. Package
+	// proxmox/wire writes and reads it.
+	Unresponsive = Kind{Name: "unresponsive", TTL: 12 * time.Hour, OfCommand: true}
 	// Recreated lets a create go first: a plan destroys this thing, and creates it again at another address.
 	// Its content is that destroy, without secrets. It serves only an apply that plans by itself. Package server/claims writes and reads it.
 	Recreated = Kind{Name: "recreated", TTL: 14 * day}
@@ -39,4 +42,4 @@ var (
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Planned, Shown, Recreated, VMID, Command, Group, Receipt}
+var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, VMID, Command, Group, Receipt}

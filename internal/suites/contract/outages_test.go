@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"flag"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -19,42 +20,117 @@ import (
 
 var labNodes = []string{"pve1", "pve2", "pve3"}
 
-// eachStage takes a node through an outage, and calls check when it has just failed, when its last broadcast has
-// expired, and when it has been removed.
-func eachStage(t *testing.T, lab *protocol.Lab, node string, check func(stage string)) {
+// outage is the failure of one node, as the provider sees it through its endpoints.
+type outage struct {
+	node string
+	// hangs is set if the node stays in the cluster, and only its API does not respond.
+	hangs bool
+	// endpoints is one of the constants below.
+	endpoints string
+}
+
+const (
+	// single is another node than the one that fails.
+	single = "single"
+	// withFallbacks has the node that fails first, and the others as fallback endpoints.
+	withFallbacks = "fallbacks"
+	// balanced has all nodes behind one load balancer.
+	balanced = "balanced"
+)
+
+func (u outage) String() string {
+	return fmt.Sprint(u.node, "/", map[bool]string{false: "down", true: "hung"}[u.hangs], "/", u.endpoints)
+}
+
+// eachOutage runs a test on the fake clock for the outages of each node. Without -all or a pattern, it takes a node that
+// is down beside a single endpoint, and a ninth of the others. -short takes a ninth of that.
+func eachOutage(t *testing.T, name string, test func(*testing.T, outage)) {
+	t.Helper()
+	takesAll := *everything || strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	for _, node := range labNodes {
+		for _, hangs := range []bool{false, true} {
+			for _, endpoints := range []string{single, withFallbacks, balanced} {
+				u := outage{node, hangs, endpoints}
+				full := name + "/" + u.String()
+				isSampled := sampled(*sampleSeed, full)
+				if testing.Short() {
+					isSampled = isSampled && sampled(*sampleSeed, "short "+full)
+				} else if !hangs && endpoints == single {
+					isSampled = true
+				}
+				if takesAll || isSampled {
+					t.Run(full, func(t *testing.T) {
+						t.Parallel()
+						protocol.OnFakeClock(t, func(t *testing.T) { test(t, u) })
+					})
+				}
+			}
+		}
+	}
+}
+
+// eachStage takes the node through the outage. It calls check while the node hangs, or else when it has just failed, when
+// its last broadcast has expired, and when it has been removed.
+func (u outage) eachStage(t *testing.T, lab *protocol.Lab, check func(stage string)) {
 	t.Helper()
 	time.Sleep(time.Minute)
-	protocol.Must(t, lab.Faults().NodeOffline(node))
+	if u.hangs {
+		protocol.Must(t, lab.Faults().NodeFreeze(u.node))
+		check("hung")
+		return
+	}
+	protocol.Must(t, lab.Faults().NodeOffline(u.node))
 	check("just failed")
 	time.Sleep(10 * time.Minute)
 	check("silent")
-	protocol.Must(t, lab.Faults().RemoveNode(node))
+	protocol.Must(t, lab.Faults().RemoveNode(u.node))
 	check("removed")
 }
 
+// wantNoOtherBlamed fails if a message blames a healthy node, or the quorum.
+func (u outage) wantNoOtherBlamed(t *testing.T, stage string, said protocol.Diagnostics) {
+	t.Helper()
+	for _, found := range blame.FindAllStringSubmatch(said.String(), -1) {
+		if found[1] != u.node {
+			t.Errorf("%s: %q is not true: %s", stage, found[0], said)
+		}
+	}
+}
+
+var blame = regexp.MustCompile(`(pve\d) (?:cannot be reached|does not respond|is offline)|no quorum|Restore quorum`)
+
 func nodeAfter(node string) string { return labNodes[(slices.Index(labNodes, node)+1)%len(labNodes)] }
 
-// toNode sends all requests to one node of a lab.
-type toNode struct {
-	nodes http.RoundTripper
-	node  string
+// addresses gives the requests for some hosts to nodes of a lab.
+type addresses struct {
+	nodes  http.RoundTripper
+	nodeAt map[string]string
 }
 
-func (to toNode) RoundTrip(req *http.Request) (*http.Response, error) {
+func (a addresses) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
-	req.URL.Host = to.node + ":8006"
-	return to.nodes.RoundTrip(req)
+	req.URL.Host = a.nodeAt[req.URL.Hostname()] + ":8006"
+	return a.nodes.RoundTrip(req)
 }
 
-// labBeside returns a lab whose provider is connected to another node than the one that will fail. The latter has
-// a VM and a container in the provider's range.
-func labBeside(t *testing.T, node, version string) *protocol.Lab {
+// newLab returns a lab whose provider has the outage's endpoints. The node that will fail has a VM and a container in the provider's range.
+func (u outage) newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Version: version}, provider.New("test")(), "full", worldBlock)
-	lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { return toNode{nodes, nodeAfter(node)} })
-	lab.Through(t, "127.0.0.1") // The checks for a lockout would resolve a name.
-	post("/nodes/"+node+"/qemu", "vmid=20050", "name=bystander")(t, lab)
-	post("/nodes/"+node+"/lxc", "vmid=20051", "hostname=bystander", "ostemplate="+osTemplate, "rootfs=local-zfs:1")(t, lab)
+	// The checks for a lockout would resolve a name. The lab's Hand calls pve1.
+	const first, second, third = "127.0.0.1", "127.0.0.2", "127.0.0.3"
+	other := nodeAfter(u.node)
+	nodeAt := map[string]string{"pve1": other, second: other, third: nodeAfter(other)}
+	nodeAt[first] = map[string]string{single: other, withFallbacks: u.node, balanced: "balancer"}[u.endpoints]
+	lab.Intercept((&protocol.Balancer{Host: "balancer", Nodes: labNodes}).Before)
+	lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { return addresses{nodes, nodeAt} })
+	if u.endpoints == withFallbacks {
+		lab.Through(t, first, second, third)
+	} else {
+		lab.Through(t, first)
+	}
+	post("/nodes/"+u.node+"/qemu", "vmid=20050", "name=bystander")(t, lab)
+	post("/nodes/"+u.node+"/lxc", "vmid=20051", "hostname=bystander", "ostemplate="+osTemplate, "rootfs=local-zfs:1")(t, lab)
 	return lab
 }
 
@@ -67,7 +143,6 @@ func (s *subject) needsNode(node string, state o) bool {
 // TestResourcesDuringAnOutage shows that no resource changes in silence, and that only its own nodes can stop it.
 func TestResourcesDuringAnOutage(t *testing.T) {
 	t.Parallel()
-	tier.Long(t)
 	subjects, _ := generate(t)
 	file := filepath.Join(newFiles(t).dir, "one.iso")
 	for _, in := range subjects {
@@ -77,17 +152,12 @@ func TestResourcesDuringAnOutage(t *testing.T) {
 		if in.kind == "image" { // The fake clock allows no server.
 			in = in.as("", o{"url": nil, "source_file": file})
 		}
-		for _, node := range labNodes {
-			t.Run(in.kind+"/"+node, func(t *testing.T) {
-				t.Parallel()
-				protocol.OnFakeClock(t, func(t *testing.T) { in.liveThroughOutage(t, node) })
-			})
-		}
+		eachOutage(t, in.kind, in.liveThroughOutage)
 	}
 }
 
-func (s *subject) liveThroughOutage(t *testing.T, node string) {
-	lab := labBeside(t, node, s.version)
+func (s *subject) liveThroughOutage(t *testing.T, u outage) {
+	lab, node := u.newLab(t, s.version), u.node
 	if s.root {
 		lab.LoginAsRoot(t)
 	}
@@ -96,9 +166,11 @@ func (s *subject) liveThroughOutage(t *testing.T, node string) {
 	}
 	r := lab.Manage(t, s.resource())
 	apply := func(what string, config o) {
-		if failed := r.Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(failed) != 0 {
+		said := r.Run(t, protocol.Step{Config: config}).Diagnostics()
+		if failed := said.Errors(); len(failed) != 0 {
 			t.Fatalf("%s: %s", what, failed)
 		}
+		u.wantNoOtherBlamed(t, what, said)
 	}
 	create := func(stage string) {
 		apply(stage+": create", s.config)
@@ -108,10 +180,11 @@ func (s *subject) liveThroughOutage(t *testing.T, node string) {
 	}
 	create("online")
 	isNeeded := s.needsNode(node, r.State)
-	eachStage(t, lab, node, func(stage string) {
+	u.eachStage(t, lab, func(stage string) {
 		lab.Restart(t)
 		refreshed := *r
 		said := refreshed.Refresh(t)
+		u.wantNoOtherBlamed(t, stage, said)
 		if refreshed.State == nil && (stage != "removed" || !isNeeded) {
 			t.Fatalf("%s: it has vanished: %s", stage, said)
 		}
@@ -271,35 +344,32 @@ func readersOf(t *testing.T, lab *protocol.Lab, node string) (readers []reader) 
 func TestReadersDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	tier.Long(t)
-	for _, node := range labNodes {
-		t.Run(node, func(t *testing.T) {
-			t.Parallel()
-			protocol.OnFakeClock(t, func(t *testing.T) {
-				lab := labBeside(t, node, "")
-				furnish(node)(t, lab)
-				time.Sleep(time.Minute)
-				lab.Restart(t)
-				readers, before := readersOf(t, lab, node), []o{}
-				for _, each := range readers {
-					result, said := each.read()
-					if before = append(before, result); len(said) != 0 && each.kind != "list.ha_group" { // PVE 9 has no HA groups.
-						t.Fatalf("%s %s: %s", each.kind, each.name, said)
-					}
-				}
-				eachStage(t, lab, node, func(stage string) {
-					lab.Restart(t)
-					for i, each := range readers {
-						each.judge(t, stage, node, before[i])
-					}
-				})
-			})
+	eachOutage(t, "readers", func(t *testing.T, u outage) {
+		lab := u.newLab(t, "")
+		furnish(u.node)(t, lab)
+		time.Sleep(time.Minute)
+		lab.Restart(t)
+		readers, before := readersOf(t, lab, u.node), []o{}
+		for _, each := range readers {
+			result, said := each.read()
+			if before = append(before, result); len(said) != 0 && each.kind != "list.ha_group" { // PVE 9 has no HA groups.
+				t.Fatalf("%s %s: %s", each.kind, each.name, said)
+			}
+		}
+		u.eachStage(t, lab, func(stage string) {
+			lab.Restart(t)
+			for i, each := range readers {
+				each.judge(t, stage, u, before[i])
+			}
 		})
-	}
+	})
 }
 
-func (r reader) judge(t *testing.T, stage, node string, before o) {
+func (r reader) judge(t *testing.T, stage string, u outage, before o) {
 	t.Helper()
+	node := u.node
 	after, said := r.read()
+	u.wantNoOtherBlamed(t, stage+" "+r.kind, said)
 	livesThere := strings.Contains(fmt.Sprint(before, r.name), node) || strings.Contains(r.name, "vmid:2000") || r.kind == "data.guests"
 	if after == nil && !livesThere {
 		t.Errorf("%s: %s %s does not need %s: %s", stage, r.kind, r.name, node, said)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,38 +14,15 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// balancer sends the requests for the host "balancer" to the lab's nodes, in turn unless random is set.
-type balancer struct {
-	nodes  http.RoundTripper
-	random *rand.Rand
+var allNodes = []string{"pve1", "pve2", "pve3"}
 
-	mu   sync.Mutex
-	next int
-}
-
-func (b *balancer) RoundTrip(req *http.Request) (*http.Response, error) {
-	if req.URL.Hostname() == "balancer" {
-		req = req.Clone(req.Context())
-		req.URL.Host = b.choose()
-	}
-	return b.nodes.RoundTrip(req)
-}
-
-func (b *balancer) choose() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.next++; b.random != nil {
-		b.next = b.random.IntN(3)
-	}
-	return fmt.Sprintf("pve%d:8006", b.next%3+1)
-}
-
-func behindBalancer(t *testing.T, test func(*testing.T, *protocol.Lab, *balancer)) {
+// behindBalancer runs a test with a balancer that takes the nodes in turn, and with one that chooses at random.
+func behindBalancer(t *testing.T, test func(*testing.T, *protocol.Lab, *protocol.Balancer)) {
 	t.Helper()
 	for _, random := range []*rand.Rand{nil, rand.New(rand.NewPCG(1, 2))} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
-			lab, b := newLab(t, pvelab.Options{}), &balancer{random: random}
-			lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { b.nodes = nodes; return b })
+			lab, b := newLab(t, pvelab.Options{}), &protocol.Balancer{Host: "balancer", Nodes: allNodes, Random: random}
+			lab.Intercept(b.Before)
 			test(t, lab, b)
 		})
 	}
@@ -66,7 +43,7 @@ func wantGone(t *testing.T, ci *protocol.Resource) {
 
 func TestHealthyClusterBehindABalancer(t *testing.T) {
 	t.Parallel()
-	behindBalancer(t, func(t *testing.T, lab *protocol.Lab, _ *balancer) {
+	behindBalancer(t, func(t *testing.T, lab *protocol.Lab, _ *protocol.Balancer) {
 		lab.Through(t, "balancer")
 		apply(t, apply(t, lab.Manage(t, "proxmox_vm"), web), nil)
 		ci := apply(t, lab.Manage(t, "proxmox_user"), user)
@@ -83,7 +60,7 @@ func TestBalancerProvesNoAbsenceWhileANodeIsCutOff(t *testing.T) {
 		cut      func(*pvelab.Faults, string) error
 		mayAudit bool
 	}{{(*pvelab.Faults).NodeCut, true}, {(*pvelab.Faults).NodeCut, false}, {(*pvelab.Faults).StopCorosync, true}} {
-		behindBalancer(t, func(t *testing.T, lab *protocol.Lab, b *balancer) {
+		behindBalancer(t, func(t *testing.T, lab *protocol.Lab, b *protocol.Balancer) {
 			if lab.Through(t, "balancer"); !each.mayAudit {
 				lab.Restrict(t, map[string]string{"/vms": "VM.Audit", "/access": "User.Modify Sys.Audit Realm.AllocateUser"})
 			}
@@ -100,7 +77,9 @@ func TestBalancerProvesNoAbsenceWhileANodeIsCutOff(t *testing.T) {
 				r := []*protocol.Resource{ci, vm}[round%2]
 				r.HandTo(lab.Server)
 				lab.Restart(t)
-				b.next = round / 2 // Each node gets the first request in turn.
+				for range round / 2 % 3 { // The first request goes to varying nodes.
+					b.Skip()
+				}
 				if said = append(said, r.Refresh(t)...); r.State == nil || r.State["status"] == "gone" {
 					t.Fatalf("refresh %d has lost a resource: %s", round, said)
 				}
@@ -110,4 +89,108 @@ func TestBalancerProvesNoAbsenceWhileANodeIsCutOff(t *testing.T) {
 			wantGone(t, ci)
 		})
 	}
+}
+
+// outages take pve3 out of the cluster. After any but the first, it still responds behind the balancer.
+var outages = map[string]func(*pvelab.Faults, string) error{
+	"down": (*pvelab.Faults).NodeOffline, "cut off": (*pvelab.Faults).NodeCut, "without corosync": (*pvelab.Faults).StopCorosync,
+}
+
+func duringEachOutage(t *testing.T, test func(*testing.T, *protocol.Lab)) {
+	t.Helper()
+	for name, begin := range outages {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if name != "down" {
+				tier.Long(t)
+			}
+			behindBalancer(t, func(t *testing.T, lab *protocol.Lab, _ *protocol.Balancer) {
+				lab.Through(t, "balancer")
+				protocol.Must(t, begin(lab.Faults(), "pve3"))
+				time.Sleep(time.Minute)
+				test(t, lab)
+			})
+		})
+	}
+}
+
+func wantListed(t *testing.T, lab *protocol.Lab, path, text string, isWanted bool) {
+	t.Helper()
+	listed, err := lab.Do(http.MethodGet, path, nil)
+	protocol.Must(t, err)
+	if strings.Contains(fmt.Sprint(listed), text) != isWanted {
+		t.Errorf("%s has %q: got %t in %v", path, text, !isWanted, listed)
+	}
+}
+
+func TestGuestBehindABalancerGetsItsFirewall(t *testing.T) {
+	t.Parallel()
+	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
+		before := len(lab.Volumes())
+		vm := apply(t, lab.Manage(t, "proxmox_vm"), web.With(t, "vmid", 20000).With(t, "seed", o{"storage": "seeds", "user": "ops"}))
+		firewall := apply(t, lab.Manage(t, "proxmox_firewall"), o{"scope": o{"vm": 20000}, "options": o{"enabled": true, "policy_in": "DROP"}})
+		wantListed(t, lab, "/nodes/pve1/qemu/20000/firewall/options", "DROP", true)
+		apply(t, firewall, nil)
+		apply(t, vm, nil)
+		if after := len(lab.Volumes()); after != before {
+			t.Errorf("got %d volumes after the destroy, want %d", after, before)
+		}
+	})
+}
+
+func TestTokenBehindABalancerCanBeRevoked(t *testing.T) {
+	t.Parallel()
+	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
+		ci := apply(t, lab.Manage(t, "proxmox_user"), user)
+		token := apply(t, lab.Manage(t, "proxmox_user_token"), user.With(t, "name", "deploy"))
+		wantListed(t, lab, "/access/users/ci@pve/token", "deploy", true)
+		apply(t, token, nil)
+		wantListed(t, lab, "/access/users/ci@pve/token", "deploy", false)
+		apply(t, ci, nil)
+		wantListed(t, lab, "/access/users", "ci@pve", false)
+	})
+}
+
+// TestImageBehindABalancerStaysWhileItIsUsed has a user that the node outside the cluster does not know.
+func TestImageBehindABalancerStaysWhileItIsUsed(t *testing.T) {
+	t.Parallel()
+	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
+		seed := apply(t, lab.Manage(t, "proxmox_seed_iso"), o{"node": "pve1", "storage": "local"})
+		_, err := lab.Do(http.MethodPost, "/nodes/pve1/qemu", map[string]string{"vmid": "500", "ide2": fmt.Sprint(seed.State["volume_id"], ",media=cdrom")})
+		protocol.Must(t, err)
+		for range 6 {
+			seed.Run(t, step{}).Diagnostics().Errors().WantContains(t, "is in use", "VM 500")
+		}
+		_, err = lab.Do(http.MethodPut, "/nodes/pve1/qemu/500/config", map[string]string{"delete": "ide2"})
+		protocol.Must(t, err)
+		apply(t, seed, nil)
+	})
+}
+
+func TestUnprovenAbsenceNamesTheBalancer(t *testing.T) {
+	t.Parallel()
+	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
+		vm := apply(t, lab.Manage(t, "proxmox_vm"), web.With(t, "vmid", 20000).With(t, "power", "stopped"))
+		firewall := apply(t, lab.Manage(t, "proxmox_firewall"), o{"scope": o{"vm": 20000}, "options": o{"enabled": true}})
+		ci := apply(t, lab.Manage(t, "proxmox_user"), user)
+		deleteUser(t, lab)
+		_, err := lab.Do(http.MethodDelete, "/nodes/pve1/qemu/20000", nil)
+		protocol.Must(t, err)
+		time.Sleep(time.Minute)
+		for _, r := range []*protocol.Resource{firewall, vm, ci} {
+			destroy := r.Run(t, step{})
+			for _, said := range []protocol.Diagnostics{destroy.Planning, destroy.Applying.Errors()} {
+				said.WantContains(t, "the endpoint is a load balancer", "pve3", "fallback_endpoints")
+				if said.Contains("quorum") || said.Contains("cannot be reached") {
+					t.Errorf("something else than the balancer is blamed: %s", said)
+				}
+			}
+		}
+		lab.Through(t, "balancer", "pve2")
+		for _, r := range []*protocol.Resource{firewall, vm, ci} {
+			if apply(t, r, nil); r.State != nil {
+				t.Errorf("it is still in the state: %v", r.State)
+			}
+		}
+	})
 }

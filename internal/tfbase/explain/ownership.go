@@ -27,6 +27,9 @@ func ownership(err error) (explanation, bool) {
 	if !errors.As(err, &refusal) {
 		return explanation{}, false
 	}
+	if refusal.NoQuorum != nil {
+		return withoutQuorum(refusal)
+	}
 	return explanation{
 		cause:   ownershipCause(refusal),
 		message: Sentence(refusal.Error()),

@@ -3,6 +3,7 @@ package explain
 import (
 	"errors"
 
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -10,13 +11,28 @@ import (
 const QuorumRemedy = "A node without quorum responds with stale data, so the provider neither trusts its responses nor makes changes through it. " +
 	"Restore quorum (`pvecm status` on a node shows what is missing), or set endpoint or fallback_endpoints to a node that has quorum."
 
-// withoutQuorum explains why a reachable node is neither trusted nor written to.
+// BalancerRemedy explains what to do if a load balancer cannot prove an absence.
+const BalancerRemedy = "Add the address of one online node to fallback_endpoints, or run Terraform again when the offline node is back. " +
+	"The load balancer may pass a request to that node, whose data is outdated, and a response does not name its node."
+
+// IsDueToBalancer reports whether something is unknown only because a load balancer cannot prove its absence.
+func IsDueToBalancer(err error) bool { return apierrors.IsBalanced(endpointProblem(err)) }
+
+// endpointProblem returns what keeps the gate from trusting the endpoint, or else err itself.
+func endpointProblem(err error) error {
+	if refusal := new(proxmox.OwnershipError); errors.As(err, &refusal) && refusal.NoQuorum != nil {
+		return refusal.NoQuorum
+	}
+	return err
+}
+
+// withoutQuorum explains why a reachable endpoint is not trusted.
 func withoutQuorum(err error) (explanation, bool) {
-	if !apierrors.IsNoQuorum(err) {
-		return explanation{}, false
+	switch {
+	case IsDueToBalancer(err):
+		return explanation{cause: "the endpoint is a load balancer, and a node is offline", remedy: BalancerRemedy}, true
+	case apierrors.IsNoQuorum(endpointProblem(err)):
+		return explanation{cause: "the API node has no quorum", remedy: QuorumRemedy}, true
 	}
-	if cut := new(apierrors.NoQuorumError); errors.As(err, &cut) && cut.IsBalanced {
-		return explanation{cause: "the endpoint is a load balancer, and a node is offline", remedy: QuorumRemedy}, true
-	}
-	return explanation{cause: "the API node has no quorum", remedy: QuorumRemedy}, true
+	return explanation{}, false
 }

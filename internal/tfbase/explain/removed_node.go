@@ -38,6 +38,7 @@ func UnreachableNode(err error) string {
 		called     string
 	)
 	switch {
+	case errors.As(err, &refusal) && refusal.NoQuorum != nil:
 	case errors.As(err, &refusal) && refusal.Ownership == proxmox.Unreachable && !refusal.NodeRemoved:
 		return refusal.Node
 	case !proxmox.IsNodeLost(err), apierrors.IsNodeRemoved(err):
