@@ -61,7 +61,10 @@ func (f Request) checkProof(proof Proof) error {
 }
 
 func fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, error) {
-	if err := c.CheckQuorum(ctx); err != nil {
+	switch err := c.CheckQuorum(ctx); {
+	case apierrors.IsBalanced(err):
+		return Proof{}, Before{}, fmt.Errorf("nothing was stopped, because the fence could not be verified: %w", err)
+	case err != nil:
 		return Proof{}, Before{}, rejectWithCause(CheckQuorum, err, "the fence cannot be verified without quorum")
 	}
 	switch f.Action {

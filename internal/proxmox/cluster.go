@@ -225,9 +225,15 @@ func (c *Client) version(ctx context.Context, path wire.Route) (Version, error) 
 
 // Status reads the cluster's membership. It needs Sys.Audit on /.
 func (s *ClusterService) Status(ctx context.Context) (ClusterStatus, error) {
-	var status ClusterStatus
-	err := s.c.get(ctx, at("cluster", "status"), nil, &status)
-	return status, err
+	return getFromMajority(ctx, s.c, at("cluster", "status"), nil, func(status ClusterStatus) nodeStatuses {
+		nodes := nodeStatuses{}
+		for _, node := range status.Nodes {
+			if nodes[node.Name] = nodeOffline; node.Online {
+				nodes[node.Name] = nodeOnline
+			}
+		}
+		return nodes
+	})
 }
 
 // Identity returns the cluster's name, or "standalone:<node>" for a standalone node. It needs

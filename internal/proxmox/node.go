@@ -72,9 +72,7 @@ func (i Interface) IsUsable() bool { return i.Active || i.Type == "vnet" }
 
 // List lists the nodes.
 func (s *NodeService) List(ctx context.Context) ([]Node, error) {
-	var nodes []Node
-	err := s.c.get(ctx, at("nodes"), nil, &nodes)
-	return nodes, err
+	return getFromMajority(ctx, s.c, at("nodes"), nil, statusesOf)
 }
 
 // Version reads the version of one node; it needs no privilege.

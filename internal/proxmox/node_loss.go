@@ -46,15 +46,15 @@ func (c *Client) markRemoved(ctx context.Context, route wire.Route, err error) e
 	return err
 }
 
-// NodeWith returns the first online node that has a shared storage if node is offline or removed, and
+// NodeWith returns the first online node that has a shared storage if node is offline, hung or removed, and
 // otherwise node.
 func (v *View) NodeWith(ctx context.Context, node, storage string) string {
 	found, err := v.Inventory(ctx)
-	if err != nil || found.nodes[node] == nodeOnline || !found.shared[storage] {
+	if err != nil || found.nodes[node] == nodeOnline && !v.c.isUnresponsive(node) || !found.shared[storage] {
 		return node
 	}
 	for _, other := range slices.Sorted(maps.Keys(found.nodes)) {
-		if _, available := found.storages[nodeStorage{other, storage}]; available {
+		if _, available := found.storages[nodeStorage{other, storage}]; available && !v.c.isUnresponsive(other) {
 			return other
 		}
 	}

@@ -60,50 +60,56 @@ func (s *ClusterService) AllGuests(ctx context.Context) ([]Resource, error) {
 
 // Resources lists the resources that the token can see, of one kind ("vm", "node", "storage",
 // "sdn") or, if kind is "", of all kinds.
-//
-// The whole list also has the nodes, and no node lists itself as offline. So behind a load balancer, a list that has
-// all offline nodes as such comes from none of them.
 func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource, error) {
-	resources, doubt, err := s.resources(ctx, kind)
-	if doubt == nil || err != nil {
-		return resources, err
-	}
-	for attempt := 0; doubt != nil && !listsAsOffline(resources, doubt.Offline); attempt++ {
-		if attempt == wire.BalancerAttempts {
-			return nil, doubt
-		}
-		if attempt == 0 {
-			ctx = s.c.withQuorum(ctx) // The nodes may be back.
-		}
-		if resources, doubt, err = s.resources(ctx, ""); err != nil {
-			return nil, err
-		}
-	}
-	return slices.DeleteFunc(resources, func(r Resource) bool {
-		isGuest := r.Type == string(guestconfig.KindVM) || r.Type == string(guestconfig.KindContainer)
-		return kind != "" && r.Type != kind && (kind != "vm" || !isGuest)
-	}), nil
-}
-
-func (s *ClusterService) resources(ctx context.Context, kind string) (_ []Resource, doubt *apierrors.NoQuorumError, _ error) {
-	query := url.Values{}
-	setNonEmpty(query, "type", kind)
-	var entries []struct {
+	type entry struct {
 		Resource
 		Name     string     `json:"name"`
 		Template codec.Bool `json:"template"`
 	}
-	doubt, err := s.c.wire.GetWithDoubt(ctx, at("cluster", "resources"), query, &entries)
-	resources := make([]Resource, len(entries))
-	for i, entry := range entries {
-		resources[i] = entry.Resource
-		resources[i].name, resources[i].template = entry.Name, bool(entry.Template)
+	query := url.Values{}
+	setNonEmpty(query, "type", kind)
+	entries, err := getFromMajority(ctx, s.c, at("cluster", "resources"), query, func(entries []entry) nodeStatuses {
+		nodes := nodeStatuses{}
+		for i := range entries {
+			if entries[i].Type == "node" {
+				nodes[entries[i].Node] = entries[i].Status
+			}
+		}
+		return nodes
+	})
+	resources := make([]Resource, 0, len(entries))
+	for _, each := range entries {
+		isGuest := each.Type == string(guestconfig.KindVM) || each.Type == string(guestconfig.KindContainer)
+		if kind == "" || each.Type == kind || kind == "vm" && isGuest {
+			each.name, each.template = each.Name, bool(each.Template)
+			resources = append(resources, each.Resource)
+		}
 	}
-	return resources, doubt, err
+	return resources, err
 }
 
-func listsAsOffline(resources []Resource, nodes []string) bool {
-	return !slices.ContainsFunc(nodes, func(node string) bool {
-		return !slices.ContainsFunc(resources, func(r Resource) bool { return r.Type == "node" && r.Node == node && r.Status == nodeOffline })
-	})
+// getFromMajority reads a list that shows which nodes are online. No node lists itself as offline. So behind a load
+// balancer, a list that has all offline nodes as such comes from none of them, and is proof. Any other is read
+// again, without a filter, which might hide the nodes.
+func getFromMajority[T any](ctx context.Context, c *Client, path wire.Route, filter url.Values, nodesOf func(T) nodeStatuses) (T, error) {
+	var none T
+	for attempt := 0; ; attempt++ {
+		var list T
+		doubt, err := c.wire.GetWithDoubt(ctx, path, filter, &list)
+		if err != nil {
+			return none, err
+		}
+		nodes := nodesOf(list)
+		if doubt == nil && len(nodes) > 0 && !nodes.majorityOnline() {
+			doubt = c.wire.FindDoubt(ctx)
+		}
+		switch {
+		case doubt == nil, !slices.ContainsFunc(doubt.Offline, func(node string) bool { return nodes[node] != nodeOffline }):
+			return list, nil
+		case attempt == wire.BalancerAttempts:
+			return none, doubt
+		case attempt == 0:
+			ctx, filter = c.withQuorum(ctx), nil // The nodes may be back by now.
+		}
+	}
 }

@@ -135,12 +135,14 @@ func (s ClusterStatus) responder() (found wire.Responder) {
 }
 
 // responderOfNodes serves a token without Sys.Audit on /, which can only tell the majority from a node outside it.
-func responderOfNodes(listed []Node) wire.Responder {
+func responderOfNodes(listed []Node) wire.Responder { return statusesOf(listed).responder() }
+
+func statusesOf(listed []Node) nodeStatuses {
 	nodes := nodeStatuses{}
 	for _, node := range listed {
 		nodes[node.Node] = node.Status
 	}
-	return nodes.responder()
+	return nodes
 }
 
 func (n nodeStatuses) responder() wire.Responder {

@@ -32,9 +32,7 @@ func (d *ProviderData) WarnNotRefreshed(diags *diag.Diagnostics, what string, er
 	if explain.IsDueToBalancer(err) {
 		d.Facts.WarnOnce("balancer", func() {
 			diags.AddWarning("Resources that seem to be gone stay in the state: the endpoint is a load balancer, and a node is offline",
-				"The provider cannot confirm whether "+what+" still exists, so its last known state is kept. "+explain.BalancerRemedy+"
-
-"+err.Error())
+				"The provider cannot confirm whether "+what+" still exists, so its last known state is kept. "+explain.BalancerRemedy+"\n\n"+err.Error())
 		})
 		return
 	}

@@ -305,12 +305,6 @@ func IsNoQuorum(err error) bool {
 	return errors.As(err, &e) || matchesAny(reasons(err), textNoQuorum)
 }
 
-// IsBalanced reports whether the error is a [*NoQuorumError] that is due to a load balancer. The cluster may well have quorum.
-func IsBalanced(err error) bool {
-	var e *NoQuorumError
-	return errors.As(err, &e) && e.IsBalanced
-}
-
 // IsAgentUnavailable reports whether the guest agent did not respond because it is not configured,
 // it is not running, or the guest is stopped.
 func IsAgentUnavailable(err error) bool { return matchesAny(reasons(err), textAgent) }

@@ -7,8 +7,15 @@ import (
 )
 
 // CanResendChange reports whether a change [DidNotStart], and may be resent after ownership is checked
-// again. Nothing waits for a node that is offline.
-func CanResendChange(err error) bool { return DidNotStart(err) && OfflineNode(err) == "" }
+// again. Nothing waits for a node that is offline or hung.
+func CanResendChange(err error) bool {
+	var skipped *ConnectionError
+	isHung := errors.As(err, &skipped) && skipped.Method != http.MethodGet && errors.Is(skipped, ErrUnresponsive)
+	return DidNotStart(err) && OfflineNode(err) == "" && !isHung
+}
+
+// ErrUnresponsive is the cause of a request that was not sent or not awaited, because its target has stopped responding.
+var ErrUnresponsive = errors.New("it did not respond to a recent request")
 
 // DidNotStart reports whether a change certainly did not start, for reasons unrelated to its
 // content: no node was reached, a lock timed out, or the request waited too long to be sent. A task

@@ -110,23 +110,23 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 	return m, nil
 }
 
-// majoritySees reports whether an endpoint is in doubt, and its nodes with quorum are in contact with node. Unless
-// mustKnow is set, it relies on the last survey.
-func (s *memberships) majoritySees(ctx context.Context, host, node string, mustKnow bool) bool {
-	if mustKnow {
-		need := quorumNeed{NeedsQuorum, s.clock.Now().Add(-membershipTTL)}
-		m, err := s.of(context.WithValue(ctx, needKey{}, need), host, "")
-		return err == nil && m.doubt != nil && m.sees(node)
+// doubtAt returns the doubt about an endpoint, or nil if there is none or the check fails. Call it after a response that
+// may have come from a node that is cut off. It takes no survey if the endpoint has lost node, which explains that response.
+func (s *memberships) doubtAt(ctx context.Context, host, node string) *apierrors.NoQuorumError {
+	m, err := s.since(ctx, host, s.clock.Now().Add(-membershipTTL))
+	if err != nil || m.NoQuorum == nil && !m.sees(node) {
+		return nil
 	}
-	of := s.at(host)
-	select {
-	case of.surveying <- struct{}{}:
-	case <-ctx.Done():
-		return false
+	if m, err = s.withDoubt(ctx, host, m, true); err != nil || m.doubt == nil || !m.sees(node) {
+		return nil
 	}
-	defer func() { <-of.surveying }()
-	doubt, hasMajority := of.survey.doubt(host)
-	return hasMajority && !slices.Contains(doubt.Offline, node)
+	s.setSuspect(host, true)
+	return m.doubt
+}
+
+// FindDoubt returns the doubt about the endpoint in use, or nil.
+func (c *Client) FindDoubt(ctx context.Context) *apierrors.NoQuorumError {
+	return c.memberships.doubtAt(ctx, c.endpoints.hosts[c.endpoints.order()[0]], "")
 }
 
 // takeSurvey asks an endpoint for its node. A balancer may still send some of the requests to a node that is down.

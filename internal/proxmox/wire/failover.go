@@ -51,19 +51,18 @@ func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error)
 
 func isNoConnection(err error) bool { return apierrors.HasStatus(err, apierrors.StatusNoConnection) }
 
-// sendToMajority is [failoverTransport.sendTo], and repeats a request that a load balancer has passed to a node that is cut off.
+// sendToMajority is [failoverTransport.sendTo], and repeats a request that a load balancer may have passed to a node
+// that is cut off. Such a node has no quorum, reaches no other node, and denies changes to users and pools that it does not know.
 func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*http.Response, error) {
 	for attempt := 1; ; attempt++ {
 		resp, err := t.sendTo(req, host)
-		if !apierrors.IsNoQuorum(err) && !isNoConnection(err) {
+		if apierrors.IsNoQuorum(err) || isNoConnection(err) {
+			t.memberships.setSuspect(host, true)
+		} else if isRead(req) || !apierrors.HasStatus(err, http.StatusForbidden) {
 			return resp, err
 		}
-		t.memberships.setSuspect(host, true)
-		if _, isResponse := apierrors.AsResponse(err); !isResponse || attempt == BalancerAttempts {
-			return nil, err
-		}
-		// Any node that is down causes a 595, so that alone is no reason to look for a balancer.
-		if node := nodeOf(apiPath(req)); !t.memberships.majoritySees(req.Context(), host, node, !isNoConnection(err)) {
+		_, isResponse := apierrors.AsResponse(err)
+		if !isResponse || attempt == BalancerAttempts || t.memberships.doubtAt(req.Context(), host, nodeOf(apiPath(req))) == nil {
 			return nil, err
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// A hung node is one that the cluster lists as online, and whose API does not respond. Each read of it would wait half
-// a minute for PVE's proxy. So once one has, the others fail at once, until a probe in the background gets a response.
+// A hung node is one that the cluster lists as online, and whose API does not respond. Each request for it would wait half
+// a minute for PVE's proxy. So once a read has, the others fail at once, until a probe in the background gets a response.
 
 const (
 	// probeInterval is the least time between two probes of a hung node.
 	probeInterval = 5 * time.Second
-	// shortPatience is how long reads wait for the probe of a node that has already cost a timeout: in another
+	// shortPatience is how long requests wait for the probe of a node that has already cost a timeout: in another
 	// process of the command, for one of its storages or guests, or some time ago.
 	shortPatience = 3 * time.Second
 	// longPatience is how long they wait after an endpoint has stalled, which may be the node's own. Together with
@@ -59,7 +59,7 @@ type nodeHealth struct {
 	probe string
 	// known is when that was last established.
 	known time.Time
-	// judged is nil unless a probe is in flight, and is closed when reads no longer wait for it.
+	// judged is nil unless a probe is in flight, and is closed when requests no longer wait for it.
 	judged chan struct{}
 }
 
@@ -95,7 +95,7 @@ func (h *hungNodes) isHung(node string) bool {
 	}
 }
 
-// examine probes a node if that is due before a read, and reports whether it is hung.
+// examine probes a node if that is due before a request, and reports whether it is hung.
 func (h *hungNodes) examine(ctx context.Context, node string) bool {
 	h.mu.Lock()
 	health := h.health(node)
@@ -118,14 +118,14 @@ func (h *hungNodes) examine(ctx context.Context, node string) bool {
 	return h.await(ctx, node)
 }
 
-// suspect reports whether a node is hung as a whole, after a read of one of its storages or guests, sent at asked, has timed out.
-func (h *hungNodes) suspect(ctx context.Context, node string, asked time.Time) bool {
+// suspect starts a probe after a request that was sent at asked has timed out, perhaps only because of its own storage,
+// guest or work. There is no need if the node has served other requests in the meantime.
+func (h *hungNodes) suspect(ctx context.Context, node string, asked time.Time, patience time.Duration) {
 	h.mu.Lock()
-	if health := h.health(node); health.judged == nil && health.probe == "" && !health.known.After(asked.Add(outageThreshold)) {
-		h.begin(ctx, node, probeOfProxy, shortPatience, false)
+	defer h.mu.Unlock()
+	if health := h.health(node); health.judged == nil && health.probe == "" && health.known.Before(asked.Add(probeInterval)) {
+		h.begin(ctx, node, probeOfProxy, patience, false)
 	}
-	h.mu.Unlock()
-	return h.await(ctx, node)
 }
 
 // await waits for the verdict of a probe in flight, and reports whether the node is hung.

@@ -57,7 +57,7 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 		if err := t.outages.check(req, t.clock.Now()); err != nil {
 			return nil, err
 		}
-		if node := targetNode(req); node != "" && isRead(req) && t.hung.examine(req.Context(), node) {
+		if node := targetNode(req); node != "" && t.hung.examine(req.Context(), node) {
 			return nil, unresponsiveError(req, nodesPath+node)
 		}
 		resp, err := t.try(req)
@@ -155,7 +155,10 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 		if t.outages.recordFailure(place, asked, t.clock.Now()) && t.isNodeHung(req, place, asked) && !isNoConnection(err) {
 			return nil, unresponsiveError(req, nodesPath+targetNode(req))
 		}
-	case silent: // A mutation may time out because of its own work.
+	case silent: // A mutation may time out because of its own work, so a probe decides, with the usual patience.
+		if node := targetNode(req); node != "" && apierrors.IsProxyTimeout(err) && t.clock.Now().Sub(asked) >= outageThreshold {
+			t.hung.suspect(req.Context(), node, asked, outageThreshold)
+		}
 	case err == nil, responded:
 		t.outages.recordResponse(apiPath(req), t.clock.Now())
 		if node := targetNode(req); node != "" && isRead(req) {
@@ -174,14 +177,15 @@ func (t *retryTransport) isNodeHung(req *http.Request, place string, asked time.
 		t.hung.record(node, probeFor(apiPath(req)))
 		return true
 	default:
-		return t.hung.suspect(req.Context(), node, asked)
+		t.hung.suspect(req.Context(), node, asked, shortPatience)
+		return t.hung.await(req.Context(), node)
 	}
 }
 
 // shouldGiveUp reports whether the target has been unresponsive for too long, or is a node that the
 // cluster lists as offline.
 func (t *retryTransport) shouldGiveUp(req *http.Request, err error) bool {
-	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long || errors.Is(err, errUnresponsive) {
+	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long || errors.Is(err, apierrors.ErrUnresponsive) {
 		return true
 	}
 	place, _ := unresponsiveTarget(req, err)

@@ -45,8 +45,6 @@ type outage struct {
 	down        bool
 }
 
-var errUnresponsive = errors.New("it did not respond to a recent request")
-
 func newOutageTracker(patience time.Duration) *outageTracker {
 	// A limit below a millisecond means none, so a single failure counts as an outage.
 	return &outageTracker{
@@ -66,7 +64,7 @@ func (s *outageTracker) check(req *http.Request, now time.Time) error {
 
 // unresponsiveError returns an error that satisfies [apierrors.IsUnavailable].
 func unresponsiveError(req *http.Request, place string) error {
-	cause := errUnresponsive
+	cause := apierrors.ErrUnresponsive
 	if strings.HasPrefix(place, nodesPath+nodeOf(place)+"/storage") {
 		cause = apierrors.ErrStorageTimedOut
 	}
@@ -241,7 +239,11 @@ func (c *Client) isOffline(ctx context.Context, chain http.RoundTripper, node st
 		return false
 	}
 	// Behind a load balancer, the list may be that of a node that is cut off itself.
-	return 2*len(present) > all || !c.memberships.majoritySees(ctx, c.endpoints.hosts[c.endpoints.order()[0]], node, true)
+	if 2*len(present) > all {
+		return true
+	}
+	doubt := c.FindDoubt(ctx)
+	return doubt == nil || slices.Contains(doubt.Offline, node)
 }
 
 // IsUnresponsive reports whether a path's node recently failed to respond.
@@ -253,7 +255,7 @@ func (c *Client) IsUnresponsive(path Route) bool {
 // IsNodeLost reports whether a call failed because its node cannot be reached, although an endpoint can.
 func IsNodeLost(err error) bool {
 	var skipped *apierrors.ConnectionError
-	if errors.As(err, &skipped) && errors.Is(err, errUnresponsive) {
+	if errors.As(err, &skipped) && errors.Is(err, apierrors.ErrUnresponsive) {
 		return skipped.Endpoint == nodeOf(skipped.Path)
 	}
 	return apierrors.HasStatus(err, apierrors.StatusNoConnection) || apierrors.HasStatus(err, http.StatusInternalServerError) && apierrors.IsUnavailable(err)

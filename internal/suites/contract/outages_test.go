@@ -97,9 +97,12 @@ func (u outage) wantNoOtherBlamed(t *testing.T, stage string, said protocol.Diag
 	}
 }
 
-var blame = regexp.MustCompile(`(pve\d) (?:cannot be reached|does not respond|is offline)|no quorum|Restore quorum`)
+var blame = regexp.MustCompile(`(pve\d) (?:cannot be reached|does not respond|is offline)|(?:no|without|Restore) quorum`)
 
 func nodeAfter(node string) string { return labNodes[(slices.Index(labNodes, node)+1)%len(labNodes)] }
+
+// The hosts of the endpoints, which no request reaches. The checks for a lockout would resolve a name.
+const firstHost, secondHost, thirdHost = "127.0.0.1", "127.0.0.2", "127.0.0.3"
 
 // addresses gives the requests for some hosts to nodes of a lab.
 type addresses struct {
@@ -117,17 +120,15 @@ func (a addresses) RoundTrip(req *http.Request) (*http.Response, error) {
 func (u outage) newLab(t *testing.T, version string) *protocol.Lab {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Version: version}, provider.New("test")(), "full", worldBlock)
-	// The checks for a lockout would resolve a name. The lab's Hand calls pve1.
-	const first, second, third = "127.0.0.1", "127.0.0.2", "127.0.0.3"
 	other := nodeAfter(u.node)
-	nodeAt := map[string]string{"pve1": other, second: other, third: nodeAfter(other)}
-	nodeAt[first] = map[string]string{single: other, withFallbacks: u.node, balanced: "balancer"}[u.endpoints]
+	nodeAt := map[string]string{"pve1": other, secondHost: other, thirdHost: nodeAfter(other)} // The lab's Hand calls pve1.
+	nodeAt[firstHost] = map[string]string{single: other, withFallbacks: u.node, balanced: "balancer"}[u.endpoints]
 	lab.Intercept((&protocol.Balancer{Host: "balancer", Nodes: labNodes}).Before)
 	lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { return addresses{nodes, nodeAt} })
 	if u.endpoints == withFallbacks {
-		lab.Through(t, first, second, third)
+		lab.Through(t, firstHost, secondHost, thirdHost)
 	} else {
-		lab.Through(t, first)
+		lab.Through(t, firstHost)
 	}
 	post("/nodes/"+u.node+"/qemu", "vmid=20050", "name=bystander")(t, lab)
 	post("/nodes/"+u.node+"/lxc", "vmid=20051", "hostname=bystander", "ostemplate="+osTemplate, "rootfs=local-zfs:1")(t, lab)
@@ -205,14 +206,20 @@ func (s *subject) liveThroughOutage(t *testing.T, u outage) {
 			return
 		}
 		apply(stage+": destroy", nil)
+		if s.kind == "fence_action" && u.endpoints == balanced && stage == "just failed" { // A fence proves an absence.
+			refused := r.Run(t, protocol.Step{Config: s.config}).Diagnostics().Errors()
+			refused.WantContains(t, "the endpoint is a load balancer", "fallback_endpoints")
+			u.wantNoOtherBlamed(t, stage, refused)
+			lab.Through(t, firstHost, secondHost)
+		}
 		create(stage)
 	})
 }
 
-// reportsHealth matches, by kind, the values whose purpose is to show an outage.
+// reportsHealth matches, by kind, the values whose purpose is to show an outage, or the node that responds.
 var reportsHealth = map[string]*regexp.Regexp{
-	"connection": regexp.MustCompile(`^(conditions|failure_domains|nodes\.\w+\.online)\b`), "data.ha": regexp.MustCompile(`^(master|nodes)\b`),
-	"data.node": regexp.MustCompile(`^status$`), "data.nodes": regexp.MustCompile(`^(online|nodes\.\w+\.status)\b`),
+	"connection": regexp.MustCompile(`^(answering_node|conditions|failure_domains|nodes\.\w+\.online)\b`), "data.ha": regexp.MustCompile(`^(master|nodes)\b`),
+	"data.node": regexp.MustCompile(`^status$`), "data.nodes": regexp.MustCompile(`^(online|nodes\.\w+\.(status|answers_api))\b`),
 	"data.failover": regexp.MustCompile(`\bproblems\b`), "data.replication": regexp.MustCompile(`\bproblems\b`),
 }
 

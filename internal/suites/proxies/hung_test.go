@@ -59,7 +59,7 @@ func (r route) hangAfter(t *testing.T, unmanaged int, prepare func(*testing.T, *
 		lab := newLab(t, pvelab.Options{})
 		lab.Intercept((&protocol.Balancer{Host: "balancer", Nodes: r.balanced}).Before)
 		for i := range unmanaged {
-			_, err := lab.Do(http.MethodPost, "/nodes/pve3/qemu", map[string]string{"vmid": strconv.Itoa(20099 - i), "name": fmt.Sprint("other", i)})
+			_, err := lab.Do(http.MethodPost, "/nodes/pve3/qemu", map[string]string{"vmid": strconv.Itoa(20000 + i), "name": fmt.Sprint("other", i)})
 			protocol.Must(t, err)
 		}
 		if prepare != nil {
@@ -76,10 +76,10 @@ func (r route) hangAfter(t *testing.T, unmanaged int, prepare func(*testing.T, *
 // process returns how long a new process of the command takes for some work, without the delays of single calls.
 func (h hang) process(t *testing.T, work func()) time.Duration {
 	t.Helper()
-	began, calls := time.Now(), h.Counters().Total()
+	began, calls := time.Now(), h.Counters().Snapshot().Total
 	h.Restart(t)
 	work()
-	return time.Since(began) - time.Duration(h.Counters().Total()-calls)*h.route.perCall
+	return time.Since(began) - time.Duration(h.Counters().Snapshot().Total-calls)*h.route.perCall
 }
 
 func wantAtMost(t *testing.T, what string, took, most time.Duration) {
@@ -140,7 +140,7 @@ func TestLookupWaitsOnceForAHungNode(t *testing.T) {
 				if len(said) != 0 {
 					t.Fatal(said)
 				}
-				found.Want(t, o{"vmid": 9000})
+				found.Want(t, o{"vmid": 9000.0})
 			}
 			wantAtMost(t, "the lookup", h.process(t, lookUp), oneWait+time.Second)
 			wantAtMost(t, "the lookup of the next process", h.process(t, lookUp), 4*time.Second)
@@ -159,6 +159,9 @@ func TestCreationDoesNotWaitForAHungNodeAgain(t *testing.T) {
 					vms[0].Refresh(t)
 					plan = h.Manage(t, "proxmox_vm").Save(t, step{Config: web.With(t, "name", name).With(t, "node", "pve2")})
 				})
+				if plan.Verb != protocol.Create {
+					t.Fatal(plan.Planning)
+				}
 				took += h.process(t, func() { plan.Apply(t) })
 				if failed := plan.Diagnostics().Errors(); len(failed) != 0 {
 					t.Fatal(failed)
@@ -207,5 +210,17 @@ func TestHungNodeIsRecognizedByAnyOfItsStorages(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}), oneWait+7*time.Second)
+	})
+}
+
+func TestSeedOnASharedStorageIsDeletedThroughAnotherNode(t *testing.T) {
+	t.Parallel()
+	var seed *protocol.Resource
+	prepare := func(t *testing.T, lab *protocol.Lab) {
+		seed = apply(t, lab.Manage(t, "proxmox_seed_iso"), o{"node": "pve3", "storage": "shared-nfs"})
+	}
+	routes[0].hangAfter(t, 0, prepare, func(t *testing.T, h hang) {
+		wantAtMost(t, "the destroy", h.process(t, func() { apply(t, seed, nil) }), oneWait+10*time.Second)
+		wantListed(t, h.Lab, "/nodes/pve1/storage/shared-nfs/content", ":iso/", false)
 	})
 }
