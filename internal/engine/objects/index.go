@@ -129,6 +129,18 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 	return found, there, err
 }
 
+// confirmGone returns nil if an object is proven gone after its deletion has failed, and otherwise the error to report.
+func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state settings.Document, failure error) error {
+	there, err := client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
+		_, there, err = k.find(ctx, client, state, false)
+		return there, err
+	})
+	if there {
+		return failure
+	}
+	return err
+}
+
 // mayChange checks the token's privileges. An apply plans each resource again after every change,
 // and PVE's response grows with the ACL. A check that does not depend on the object therefore runs
 // only until it has passed once.

@@ -248,13 +248,18 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		if unfinished == nil {
 			unfinished = a.after(ctx, state)
 		}
-		if _, there, unseen := r.Kind.find(ctx, client, state, false); !there && unfinished == nil && unseen == nil {
+		if unfinished == nil && r.Kind.confirmGone(ctx, client, state, err) == nil {
 			return
 		}
 	}
-	if !apierrors.IsNotFound(err) {
-		a.addDeleteError(ctx, state, err, &resp.Diagnostics)
+	switch {
+	case !apierrors.IsNotFound(err):
+	case r.Kind.AlwaysExists():
+		return
+	default:
+		err = r.Kind.confirmGone(ctx, client, state, err)
 	}
+	a.addDeleteError(ctx, state, err, &resp.Diagnostics)
 }
 
 // privateImported is set from the import to the first read.

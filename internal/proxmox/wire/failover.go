@@ -52,14 +52,20 @@ func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error)
 func isNoConnection(err error) bool { return apierrors.HasStatus(err, apierrors.StatusNoConnection) }
 
 // sendToMajority is [failoverTransport.sendTo], and repeats a request that a load balancer may have passed to a node
-// that is cut off. Such a node has no quorum, reaches no other node, and denies changes to users and pools that it does not know.
+// that is cut off. Such a node has no quorum, reaches no other node, and rejects changes to what it does not know.
 func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*http.Response, error) {
 	for attempt := 1; ; attempt++ {
 		resp, err := t.sendTo(req, host)
-		if apierrors.IsNoQuorum(err) || isNoConnection(err) {
+		switch {
+		case err == nil:
+			return resp, nil
+		case apierrors.IsNoQuorum(err), isNoConnection(err):
 			t.memberships.setSuspect(host, true)
-		} else if isRead(req) || !apierrors.HasStatus(err, http.StatusForbidden) {
-			return resp, err
+		case isRead(req), apierrors.IsLostResponse(err):
+			return nil, err
+		case apierrors.HasStatus(err, http.StatusForbidden), apierrors.IsNotFound(err) && t.memberships.isSuspect(host):
+		default:
+			return nil, err
 		}
 		_, isResponse := apierrors.AsResponse(err)
 		if !isResponse || attempt == BalancerAttempts || t.memberships.doubtAt(req.Context(), host, nodeOf(apiPath(req))) == nil {

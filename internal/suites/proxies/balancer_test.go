@@ -155,7 +155,9 @@ func TestTokenBehindABalancerCanBeRevoked(t *testing.T) {
 func TestImageBehindABalancerStaysWhileItIsUsed(t *testing.T) {
 	t.Parallel()
 	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
+		lab.Through(t, "pve1")
 		seed := apply(t, lab.Manage(t, "proxmox_seed_iso"), o{"node": "pve1", "storage": "local"})
+		lab.Through(t, "balancer")
 		_, err := lab.Do(http.MethodPost, "/nodes/pve1/qemu", map[string]string{"vmid": "500", "ide2": fmt.Sprint(seed.State["volume_id"], ",media=cdrom")})
 		protocol.Must(t, err)
 		for range 6 {
