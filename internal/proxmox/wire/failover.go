@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -61,10 +62,7 @@ func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*htt
 			return resp, nil
 		case apierrors.IsNoQuorum(err), isNoConnection(err):
 			t.memberships.setSuspect(host, true)
-		case isRead(req), apierrors.IsLostResponse(err):
-			return nil, err
-		case apierrors.HasStatus(err, http.StatusForbidden), apierrors.IsNotFound(err) && t.memberships.isSuspect(host):
-		default:
+		case !t.mayNotKnow(req, host, err):
 			return nil, err
 		}
 		_, isResponse := apierrors.AsResponse(err)
@@ -74,7 +72,16 @@ func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*htt
 	}
 }
 
-// isTargetHung reports whether an endpoint has waited in vain for the node of a request, and is not cut off from it.
+// mayNotKnow reports whether a request may have been rejected only because the responding node does not know its object.
+// Reads are denied to most tokens at times, so only that of a user's data is worth a check of a healthy endpoint.
+func (t *failoverTransport) mayNotKnow(req *http.Request, host string, err error) bool {
+	if apierrors.HasStatus(err, http.StatusForbidden) {
+		return !isRead(req) || strings.HasPrefix(apiPath(req), "/access/users/") || t.memberships.isSuspect(host)
+	}
+	return !isRead(req) && apierrors.IsNotFound(err) && t.memberships.isSuspect(host)
+}
+
+// isTargetHung reports whether an endpoint has timed out waiting for the node of a request, and is not cut off from it.
 // Each other endpoint would wait as long.
 func (t *failoverTransport) isTargetHung(req *http.Request, host string, err error) bool {
 	node := targetNode(req)

@@ -219,7 +219,7 @@ func (s *subject) liveThroughOutage(t *testing.T, u outage) {
 // reportsHealth matches, by kind, the values whose purpose is to show an outage, or the node that responds.
 var reportsHealth = map[string]*regexp.Regexp{
 	"connection": regexp.MustCompile(`^(answering_node|conditions|failure_domains|nodes\.\w+\.online)\b`), "data.ha": regexp.MustCompile(`^(master|nodes)\b`),
-	"data.node": regexp.MustCompile(`^status$`), "data.nodes": regexp.MustCompile(`^(online|nodes\.\w+\.(status|answers_api))\b`),
+	"data.node": regexp.MustCompile(`^(status|answers_api)$`), "data.nodes": regexp.MustCompile(`^(online|nodes\.\w+\.(status|answers_api))\b`),
 	"data.failover": regexp.MustCompile(`\bproblems\b`), "data.replication": regexp.MustCompile(`\bproblems\b`),
 }
 
