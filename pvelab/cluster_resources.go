@@ -105,7 +105,7 @@ func (l *Lab) guestMetrics(g *guest) map[string]any {
 		"name": s["name"], "status": s["status"], "template": boolInt(g.isTemplate()), "maxcpu": s["cpus"],
 		"diskread": 0, "diskwrite": 0,
 	}
-	if g.inPrelaunch() || g.isHalted() {
+	if g.inPrelaunch() || g.isHalted() || g.countsAsPaused() {
 		out["status"] = g.qmpStatus()
 	}
 	for _, k := range words("uptime cpu maxmem mem maxdisk disk netin netout memhost") {

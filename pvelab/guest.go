@@ -39,6 +39,8 @@ type guest struct {
 	// behind until the file is rewritten.
 	blankPending bool
 	run          *guestProcess
+	// hibernated is the process whose memory a hibernated VM has saved.
+	hibernated *guestProcess
 	// customized is the instance ID of a customization that has begun on the guest's disk.
 	customized string
 	// unparsedCPU is set after the deletion of its CPU model.

@@ -38,6 +38,8 @@ type haManager struct {
 	maintenance map[string]bool
 	// stoppedAgents has the nodes whose pve-ha-lrm is stopped.
 	stoppedAgents map[string]bool
+	// disarm is the resource mode while HA is disarmed, and otherwise "".
+	disarm string
 	// master is the node of the active manager, or "" if HA was never used.
 	master string
 	stamp  time.Time
@@ -87,6 +89,8 @@ func (l *Lab) routeHA() {
 	l.handle("GET", ha+"/status", haStatusIndex)
 	l.handle("GET", ha+"/status/current", haCurrent)
 	l.handle("GET", ha+"/status/manager_status", haManagerStatus)
+	l.handle("POST", ha+"/status/disarm-ha", haDisarm)
+	l.handle("POST", ha+"/status/arm-ha", haArm)
 	l.routeHAPlacement()
 }
 
@@ -128,7 +132,7 @@ func (l *Lab) haResource(g *guest) *haResource { return l.ha.resources[g.sid()] 
 // treated as no resource.
 func (l *Lab) haManages(g *guest) bool {
 	r := l.haResource(g)
-	return r != nil && r.requested() != haIgnored
+	return r != nil && r.requested() != haIgnored && l.ha.disarm != disarmIgnore
 }
 
 func haResources(c *call) (any, error) {

@@ -84,7 +84,7 @@ func (l *Lab) queueMotion(sid, target string) {
 		return
 	}
 	for _, each := range append(l.dependents(sid), sid) {
-		if s := l.ha.services[each]; s.node != target {
+		if s := l.ha.services[each]; s.node != target && !s.discardsCommands() {
 			s.target = target
 		}
 	}

@@ -20,7 +20,7 @@ func (f *Faults) StopHAAgent(name string, stopped bool) error {
 func (l *Lab) followAgent(r *haResource, s *haService) bool {
 	switch isStopped := l.ha.stoppedAgents[s.node]; {
 	case isStopped && slices.Contains([]string{haStarted, haStopped, "request_stop"}, s.state):
-		s.setState(haFreeze)
+		s.freeze()
 	case isStopped, s.state != haFreeze:
 	case r.requested() == haStarted:
 		s.setState(haStarted)
@@ -30,3 +30,13 @@ func (l *Lab) followAgent(r *haResource, s *haService) bool {
 	}
 	return s.state == haFreeze
 }
+
+// freeze freezes a service, and drops the requests that it has not begun.
+func (s *haService) freeze() {
+	s.setState(haFreeze)
+	s.stop, s.target = nil, ""
+}
+
+// discardsCommands reports whether a request to stop or migrate the service is lost. The manager reads one only in the
+// states started and stopped, and forgets it at each change of state.
+func (s *haService) discardsCommands() bool { return s.state != haStarted && s.state != haStopped }

@@ -60,6 +60,8 @@ type haCommand struct {
 	sid     string
 	timeout time.Duration
 	target  string
+	// mode is set instead of sid by a command that disarms or arms HA.
+	mode string
 }
 
 // HangHA suspends the HA manager, so that requests to it stay queued. Passing false resumes it.
@@ -80,7 +82,7 @@ func (l *Lab) haStep() {
 		return
 	}
 	l.fenceCut()
-	if !l.quorate() || m.master == "" && len(m.resources) == 0 {
+	if !l.quorate() || m.master == "" && len(m.resources) == 0 && len(m.commands) == 0 {
 		return
 	}
 	l.mu.catchUp()
@@ -89,10 +91,14 @@ func (l *Lab) haStep() {
 	defer func() { m.conflicts = nil }()
 	l.electMaster()
 	l.haMembers()
-	m.syncServices(l)
+	if m.disarm == "" {
+		m.syncServices(l)
+	}
 	for _, cmd := range m.commands {
 		switch s := m.services[cmd.sid]; {
-		case s == nil:
+		case cmd.mode != "":
+			m.changeMode(cmd.mode)
+		case s == nil, s.discardsCommands():
 		case cmd.target == "":
 			s.stop = &cmd
 		case l.takesServices(cmd.target) && cmd.target != s.node:
@@ -100,6 +106,10 @@ func (l *Lab) haStep() {
 		}
 	}
 	m.commands = nil
+	if m.disarm != "" {
+		l.stepDisarmed()
+		return
+	}
 	l.balance()
 	for _, sid := range sortedKeys(m.services) {
 		l.nextState(sid, m.services[sid])
@@ -205,6 +215,8 @@ func (l *Lab) nextState(sid string, s *haService) {
 		s.stop = nil // A stopped service ignores the command.
 		if wanted == haStarted {
 			s.setState(haStarted)
+		} else if s.state != haStopped {
+			s.setState(haStopped)
 		}
 	case haError:
 		if wanted == haDisabled {

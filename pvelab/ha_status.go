@@ -13,8 +13,8 @@ func (l *Lab) haStatus(g *guest) map[string]any {
 		return out
 	}
 	out["managed"], out["state"] = 1, nil
-	if s := l.ha.services[g.sid()]; s != nil {
-		out["state"] = s.state
+	if l.ha.services[g.sid()] != nil {
+		out["state"] = l.shownState(g.sid())
 	}
 	if group := l.haResource(g).conf["group"]; group != "" {
 		out["group"] = group
@@ -30,8 +30,8 @@ func (l *Lab) addHAState(g *guest, out map[string]any) {
 		return
 	}
 	out["hastate"] = nil
-	if s := l.ha.services[g.sid()]; s != nil {
-		out["hastate"] = s.state
+	if l.ha.services[g.sid()] != nil {
+		out["hastate"] = l.shownState(g.sid())
 	} else if state := r.conf["state"]; state != "" {
 		out["hastate"] = state
 	}
@@ -52,7 +52,7 @@ func haCurrent(c *call) (any, error) {
 		quorum["status"], quorum["quorate"] = "OK", 1
 	}
 	out := []map[string]any{quorum}
-	armed := map[string]any{
+	fencing := map[string]any{
 		"id": "fencing", "type": "fencing", "node": c.via,
 		"armed-state": "standby", "status": "standby (CRM watchdog standby)",
 	}
@@ -60,16 +60,20 @@ func haCurrent(c *call) (any, error) {
 		status := "old timestamp - dead?"
 		if l.clock.Now().Sub(m.stamp) < haActive {
 			status = "active"
-			armed["armed-state"], armed["status"] = "armed", "armed (CRM watchdog active)"
+			fencing["armed-state"], fencing["status"] = "armed", "armed (CRM watchdog active)"
 		}
-		armed["node"] = m.master
+		fencing["node"] = m.master
 		out = append(out, map[string]any{
 			"id": "master", "type": "master", "node": m.master, "timestamp": m.stamp.Unix(),
 			"status": fmt.Sprintf("%s (%s, %s)", m.master, status, m.stamp.Format(time.ANSIC)),
 		})
 	}
+	if m.disarm != "" {
+		fencing["armed-state"], fencing["resource_mode"] = "disarmed", m.disarm
+		fencing["status"] = "disarmed, resource mode: " + m.disarm + " (CRM watchdog released)"
+	}
 	if l.has(haDisarming) {
-		out = append(out, armed)
+		out = append(out, fencing)
 	}
 	if m.master != "" {
 		for _, name := range sortedKeys(l.nodes) {
@@ -107,6 +111,9 @@ func (l *Lab) agentStatus(n *node) map[string]any {
 	if l.ha.stoppedAgents[n.name] {
 		state = "old timestamp - dead?"
 	}
+	if l.ha.disarm != "" {
+		state = "disarm mode"
+	}
 	if l.ha.maintenance[n.name] {
 		state = "maintenance mode"
 	}
@@ -134,7 +141,13 @@ func (l *Lab) serviceStatus(sid string) map[string]any {
 		state = "not found"
 	}
 	if s != nil {
-		node, out["crm_state"] = s.node, s.state
+		node, out["crm_state"] = s.node, l.shownState(sid)
+	}
+	switch {
+	case l.ha.disarm == disarmIgnore:
+		state = disarmIgnore
+	case out["crm_state"] == "fence":
+		state = "fence"
 	}
 	if out["node"] = node; node == "" {
 		out["node"], node = nil, "---"
@@ -191,7 +204,7 @@ func haManagerStatus(c *call) (any, error) {
 		agents[name] = map[string]any{"mode": mode, "state": "active", "results": map[string]any{}, "timestamp": m.stamp.Unix()}
 	}
 	for sid, s := range m.services {
-		services[sid] = map[string]any{"state": s.state, "node": s.node, "uid": sid}
+		services[sid] = map[string]any{"state": l.shownState(sid), "node": s.node, "uid": sid}
 	}
 	status["master_node"], status["timestamp"], status["service_status"] = m.master, m.stamp.Unix(), services
 	out["lrm_status"] = agents

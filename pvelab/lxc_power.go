@@ -146,8 +146,23 @@ func stopCT(c *call) (any, error) {
 		if overrule {
 			t.lab.abortTasks("vzshutdown", strconv.Itoa(vmid))
 		}
-		return t.withLock(vmid, func() error { return t.endCT(node, vmid, stopTime) })
+		return t.withLock(vmid, func() error { return t.killCT(node, vmid) })
 	}), nil
+}
+
+// killCT stops a container at once, which the lock "mounted" does not prevent.
+func (t *task) killCT(node string, vmid int) error {
+	isMounted := false
+	t.lab.locked(func() {
+		g, err := t.lab.ctOn(node, vmid)
+		if isMounted = err == nil && g.conf["lock"] == "mounted"; isMounted {
+			t.lab.setRun(g, nil)
+		}
+	})
+	if isMounted {
+		return nil
+	}
+	return t.endCT(node, vmid, stopTime)
 }
 
 // endCT stops a container after a delay. It succeeds if the container is already stopped.

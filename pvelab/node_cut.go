@@ -127,7 +127,7 @@ func (l *Lab) fenceCut() {
 		for _, s := range c.view.ha.services {
 			inUse = inUse || s.node == name
 		}
-		if !inUse || l.clock.Now().Sub(c.since) < l.clock.scale(selfFenceDelay) {
+		if !inUse || l.ha.disarm != "" || l.clock.Now().Sub(c.since) < l.clock.scale(selfFenceDelay) {
 			continue
 		}
 		for _, g := range l.guests {

@@ -84,7 +84,7 @@ func (l *Lab) prepareStart(node string, vmid int, t *task) error {
 	if g.isTemplate() {
 		return fail("you can't start a vm if it's a template")
 	}
-	if lock := g.conf["lock"]; lock != "suspended" {
+	if !g.isHibernated() {
 		if err := g.checkLock(); err != nil {
 			return err
 		}
@@ -92,7 +92,9 @@ func (l *Lab) prepareStart(node string, vmid int, t *task) error {
 	if g.run != nil {
 		return fail("VM %d already running", vmid)
 	}
-	l.applyPending(nil, g, map[string]string{}, t.logf)
+	if !g.isHibernated() {
+		l.applyPending(nil, g, map[string]string{}, t.logf)
+	}
 	if slot := g.conf.cloudInitSlot(""); slot != "" {
 		if err := l.generateImage(g); err != nil {
 			return err
@@ -166,8 +168,10 @@ func (l *Lab) launch(node string, vmid int) error {
 	if err != nil {
 		return err
 	}
-	delete(g.conf, "lock")
 	l.lastPID += 16
+	if l.wake(g) {
+		return nil
+	}
 	l.setRun(g, &guestProcess{
 		pid: l.lastPID, started: l.clock.Now(), agent: g.agentEnabled(), files: map[string][]byte{}, execs: map[int]execResult{},
 	})
@@ -235,9 +239,12 @@ func shutdownVM(c *call) (any, error) {
 	}
 	force := c.params.boolean("forceStop")
 	vmid, node := c.params.integer("vmid"), c.node
-	if g, err := c.vm(); err == nil && g.run != nil && g.run.paused {
+	if g, err := c.vm(); err == nil && g.countsAsPaused() {
 		if !force {
 			return nil, fail("VM is paused - cannot shutdown")
+		}
+		if c.lab.haManages(g) {
+			return c.stopByHA(g, orMinute(c.timeout()))
 		}
 		return c.lab.startTask(c, c.node, "qmshutdown", strconv.Itoa(vmid), func(t *task) error {
 			t.logf("VM is paused - stop instead of shutdown")
@@ -338,7 +345,7 @@ func (t *task) requestShutdown(g *guest) (heard bool, err error) {
 
 func rebootVM(c *call) (any, error) {
 	g, err := c.vm()
-	if err == nil && g.run != nil && g.run.paused {
+	if err == nil && g.countsAsPaused() {
 		return nil, fail("VM is paused - cannot shutdown")
 	}
 	if _, err = c.mustRun(); err != nil {
@@ -415,22 +422,14 @@ var (
 	resetVM = instant("qmreset", func(l *Lab, g *guest) {
 		l.bootSystem(g)
 	})
-	pauseVM  = instant("qmpause", func(_ *Lab, g *guest) { g.run.paused = true })
-	resumeVM = instant("qmresume", func(l *Lab, g *guest) {
+	pauseVM    = instant("qmpause", func(_ *Lab, g *guest) { g.run.paused = true })
+	continueVM = instant("qmresume", func(l *Lab, g *guest) {
 		if g.inPrelaunch() {
 			l.bootSystem(g)
 		}
 		g.run.paused, g.run.halted = false, ""
 	})
 )
-
-// suspendVM pauses a VM. The lab stores no memory images, so todisk is rejected.
-func suspendVM(c *call) (any, error) {
-	if c.params.boolean("todisk") {
-		return nil, fail("the lab cannot suspend VM %d to disk", c.params.integer("vmid"))
-	}
-	return pauseVM(c)
-}
 
 // abortTasks stops the running tasks with a type and ID.
 func (l *Lab) abortTasks(typ, id string) {

@@ -321,7 +321,8 @@ func TestProveVMRequestCount(t *testing.T) {
 		f := Request{Action: LinkDown, Node: "pve2", VMID: 101, Foreign: true, NICs: []string{"net0"}}
 		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1})
 		f.Action = Stop
-		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1, status: 1})
+		// All fences share the read that tells whether HA is disarmed, and only ignores the VM.
+		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1, status: 1, "GET /cluster/ha/status/current": 1})
 		b.addToHA(t, "vm:101", "stopped", "stopped")
 		b.wantProofRequests(t, f, Fenced, map[string]int{config: 1, status: 1, "GET /cluster/ha/status/current": 1})
 	})

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 const (
@@ -105,14 +107,33 @@ func checkVM(ctx context.Context, c *proxmox.Client, f Request) (proxmox.PowerPe
 		return permit, reject(CheckKind, "%s is a template, and templates cannot run", f.guest())
 	case config.Node != f.Node && !f.Lapsed:
 		return permit, reject(proxmox.CheckNode, "VM %d is on node %s, not on %s. To fence it there, set node = %[2]q", f.VMID, config.Node, f.Node)
-	case config.Lock() != "" && (f.Action != Stop || !proxmox.IsOperationLock(config.Lock())):
-		return permit, rejectLocked(f, config.Lock())
+	}
+	if f.Action != Stop { // The check of a stop needs the VM's status.
+		if err := rejectState(gueststate.Locked(config), gueststate.Edit); err != nil {
+			return permit, err
+		}
 	}
 	return permit, checkPrecondition(ctx, c, f.Precondition)
 }
 
-func rejectLocked(f Request, lock string) error {
-	return rejectWithCause(CheckLock, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: f.VMID, Node: f.Node, Lock: lock}, "another operation has locked VM %d", f.VMID)
+// rejectState rejects a fence unless the table of states lets its operation go on at once.
+func rejectState(found gueststate.Found, operation gueststate.Operation) error {
+	if check, obstacle := obstacleIn(found, operation); check != "" {
+		return reject(check, "%s", obstacle)
+	}
+	return nil
+}
+
+// obstacleIn returns the check that a guest's state fails and why, or "".
+func obstacleIn(found gueststate.Found, operation gueststate.Operation) (check, obstacle string) {
+	judged := found.Judge(gueststate.Only(operation))
+	if judged.Verdict < gueststate.Wait {
+		return "", ""
+	}
+	if check = CheckHA; judged.Source == gueststate.Lock {
+		check = CheckLock
+	}
+	return check, fmt.Sprintf("%s cannot be fenced, because %s. %s", judged.Guest, judged.Cause, strings.TrimSuffix(judged.Remedy, "."))
 }
 
 // checkPrecondition rejects the fence if a precondition is unmet or cannot be checked.
@@ -152,8 +173,12 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
-	if a.Status.Lock != "" && !isBackedUpStopped(a) {
-		return Proof{}, Before{}, rejectLocked(f, a.Status.Lock)
+	found := c.StateOf(ctx, a.Guest, a.Status)
+	if isBackedUpStopped(a) {
+		found.Lock = ""
+	}
+	if err := rejectState(found, gueststate.Fence); err != nil {
+		return Proof{}, Before{}, err
 	}
 	before, err := beforeStop(ctx, c, f, permit.Config(), a)
 	if err != nil {
@@ -170,11 +195,7 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guest
 	if err != nil && f.checksDurabilityFirst() {
 		return Before{}, rejectWithCause(CheckHA, err, "HA manages VM %d, and its requested state cannot be read", f.VMID)
 	}
-	switch {
-	case ha.State == proxmox.HAError || status.HA.State == proxmox.HAError:
-		return Before{}, reject(CheckHA, "VM %d is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state "+
-			"to disabled and fix the cause first", f.VMID)
-	case f.checksDurabilityFirst() && startsOnBoot(config):
+	if f.checksDurabilityFirst() && startsOnBoot(config) {
 		return Before{}, reject(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots. "+
 			onBootRemedy+", or remove require_durable", f.VMID)
 	}
@@ -332,10 +353,19 @@ func provePreviousNode(ctx context.Context, c *proxmox.Client, f Request, proof 
 	return err
 }
 
+// startsOnceArmed reports whether a guest that seems to be without HA is only ignored by a disarmed one, which wants it to run.
+func startsOnceArmed(ctx context.Context, c *proxmox.Client, vmid int) bool {
+	if c.View.DisarmMode(ctx) != gueststate.DisarmIgnore {
+		return false
+	}
+	status, err := c.View.HA(ctx)
+	return err != nil || status.Service(vmid).WantsUp()
+}
+
 // proveHA checks whether HA will leave a guest stopped, and reports whether HA has settled.
 func proveHA(ctx context.Context, c *proxmox.Client, status proxmox.GuestStatus, kind guestconfig.Kind, proof *Proof) (settled bool) {
 	if !status.HA.Managed {
-		proof.Checks[CheckHA] = true
+		proof.check(CheckHA, !startsOnceArmed(ctx, c, status.VMID), Transient, "HA is disarmed, and will start %s %d again once it is armed", kind, status.VMID)
 		return true
 	}
 	ha, err := haOf(ctx, c, status, kind)

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
@@ -113,6 +114,9 @@ func beforeNode(guests []nodeGuest, ha proxmox.HAStatus) Before {
 	var before Before
 	for _, g := range guests {
 		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
+		if ha.DisarmMode == gueststate.DisarmIgnore {
+			service = proxmox.HAResource{} // The fence leaves its requested state as it is.
+		}
 		if shouldRestart(service, g.IsUp() || g.activity.Restarts) {
 			before.Guests = append(before.Guests, Guest{Kind: g.kind, VMID: g.VMID, HA: service.Requested})
 		}
@@ -217,7 +221,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 	var due []nodeGuest
 	for _, g := range guests {
 		service, managed := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		managed = managed && service.Requested != proxmox.HAIgnored
+		managed = managed && service.Requested != proxmox.HAIgnored && ha.DisarmMode != gueststate.DisarmIgnore
 		switch {
 		case n.skipped[g.VMID] != "":
 			continue

@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 const msgOnBoot = "these guests have onboot enabled and will start again when node %s boots: %s"
@@ -14,17 +15,18 @@ const msgOnBoot = "these guests have onboot enabled and will start again when no
 // stay stopped. A lapsed fence skips the former instead.
 func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha proxmox.HAStatus) error {
 	for _, g := range guests {
-		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
-		var check, obstacle string
-		switch {
-		case g.IsUp() && g.Lock != "":
-			check, obstacle = CheckLock, fmt.Sprintf("%s is locked (%s), so Proxmox VE cannot stop it", g, g.Lock)
-		case n.f.checksDurabilityFirst() && mayStart(g.activity):
+		found := gueststate.Found{Kind: g.kind, VMID: g.VMID, Node: n.f.Node, IsUp: g.IsUp()}
+		if g.IsUp() {
+			found.Lock = g.Lock
+		}
+		if service := ha.Services[proxmox.HASID(g.kind, g.VMID)]; service.Settings() != nil && service.Requested != proxmox.HAIgnored {
+			found.HA, found.Disarm = service.State, ha.DisarmMode
+		}
+		check, obstacle := obstacleIn(found, gueststate.Fence)
+		if check == "" && n.f.checksDurabilityFirst() && mayStart(g.activity) {
 			check, obstacle = CheckLock, fmt.Sprintf("require_durable is set, but %s", g.activity)
-		case service.State == proxmox.HAError && service.Requested != proxmox.HAIgnored:
-			check, obstacle = CheckHA, fmt.Sprintf("%s is in the HA state \"error\", in which Proxmox VE rejects every request; set its HA state to "+
-				"disabled and fix the cause first", g)
-		default:
+		}
+		if check == "" {
 			continue
 		}
 		if !n.f.Lapsed {

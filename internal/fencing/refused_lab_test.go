@@ -45,7 +45,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		{name: "not durable: on boot", fence: with(stop, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"onboot": 1}))
 		}, check: CheckOnBoot, says: "onboot"},
-		{name: "HA in error", fence: stop, setup: haError, check: CheckHA, says: `HA state "error"`},
+		{name: "HA in error", fence: stop, setup: haError, check: CheckHA, says: "is in the error state"},
 		{name: "no replication job", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), check: CheckReplication, says: "no replication job 101-0"},
 		{name: "no replica yet", fence: with(stop, func(f *Request) { f.Precondition.Job = "101-0" }), setup: replicaByHand(0), check: CheckReplication, says: "never succeeded"},
 		{name: "a replica too old", fence: with(stop, func(f *Request) {
@@ -112,7 +112,7 @@ func TestFenceRejectsBeforeStopping(t *testing.T) {
 		{name: "a node, not durable", fence: with(node, func(f *Request) { f.RequireDurable = true }), setup: func(t *testing.T, b *fenceBench) {
 			pvetest.NoError(t, b.admin.Configure(t.Context(), 101, byhand.Params{"onboot": 1}))
 		}, check: CheckOnBoot, says: `VM 101`},
-		{name: "HA in error on the node", fence: node, setup: haError, check: CheckHA, says: `HA state "error"`},
+		{name: "HA in error on the node", fence: node, setup: haError, check: CheckHA, says: "is in the error state"},
 	}
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, tc := range cases {

@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
@@ -19,6 +20,9 @@ func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxm
 	}
 	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
 		node = own.Node()
+		if err := admit(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Copy)); err != nil {
+			return err // Only the log of the failed task would name the lock.
+		}
 		return RunOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
 			return c.Guests(guest.GuestKind()).BackUp(ctx, own, r)
 		})

@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // PowerVerb is a power operation on a guest.
@@ -94,7 +96,9 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if err != nil || a.Operation != "" {
 		return err
 	}
-	if err := p.checkState(a.Status); err != nil {
+	marker, _ := permit.Config().Marker()
+	a.Guest.UID = marker.UID
+	if err := p.checkState(ctx, c, a); err != nil {
 		return err
 	}
 	p.report("%s VM %d on %s", p.Verb, p.VMID, a.Guest.Node)
@@ -121,10 +125,12 @@ func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest pr
 	return a, err
 }
 
-// checkState returns an [*NotPossibleError] if the VM's state does not allow the command.
-func (p PowerCommand) checkState(status proxmox.GuestStatus) error {
+// checkState returns a [*NotPossibleError] if the guest's state does not allow the command. It waits for a state
+// of a managed guest that ends by itself.
+func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxmox.Activity) error {
+	status := a.Status
 	unfit := func(reason string) error {
-		return &NotPossibleError{Command: string(p.Verb), Reason: fmt.Sprintf("VM %d %s", p.VMID, reason)}
+		return &NotPossibleError{Command: string(p.Verb), Reason: fmt.Sprintf("%s %d %s", a.Guest.GuestKind(), p.VMID, reason)}
 	}
 	needsRunning := p.Verb == VerbReboot || p.Verb == VerbPause
 	switch {
@@ -132,14 +138,37 @@ func (p PowerCommand) checkState(status proxmox.GuestStatus) error {
 		return unfit("is not running")
 	case p.Verb == VerbResume && !status.Paused():
 		return unfit("is not paused")
-	case status.Paused() && (p.Verb == VerbReboot || p.Verb == VerbShutdown && !p.ForceStop):
-		return unfit("is paused, so its operating system cannot respond")
 	case p.AllowUnmanaged && p.Verb == VerbStart && status.Paused():
 		return unfit("is paused, and the provider does not resume unmanaged VMs")
-	case p.Verb == VerbReboot && bool(status.HA.Managed) && status.HA.State == proxmox.HAError:
-		return unfit("is in the HA state \"error\"")
+	}
+	steps := p.steps()
+	judged := c.StateOf(ctx, a.Guest, status).Judge(steps)
+	switch {
+	case judged.Err() != nil:
+		return unfit("cannot take it, because " + judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, "."))
+	case judged.Verdict == gueststate.Undone:
+		p.report("%s, but it will undo the %s once it is armed", judged.Cause, p.Verb)
+	case judged.Verdict == gueststate.Wait && !p.AllowUnmanaged:
+		_, _, err := AwaitState(ctx, c, a.Guest, nil, steps)
+		return err
 	}
 	return nil
+}
+
+// steps returns what the command does to the guest.
+func (p PowerCommand) steps() gueststate.Steps {
+	switch p.Verb {
+	case VerbStart, VerbResume:
+		return gueststate.Only(gueststate.Start)
+	case VerbStop:
+		return gueststate.Only(gueststate.Stop)
+	case VerbShutdown:
+		return gueststate.Steps{Operations: []gueststate.Operation{gueststate.Shutdown}, MayForce: p.ForceStop}
+	case VerbReboot:
+		return gueststate.Only(gueststate.Reboot)
+	default:
+		return gueststate.Steps{}
+	}
 }
 
 // sendPowerCommand sends the command to PVE.
@@ -248,16 +277,16 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	if err != nil || a.Operation != "" {
 		return err
 	}
-	status := a.Status
 	guest.Node = a.Guest.Node
-	if p.Verb == VerbReboot && !status.Running() {
-		return &NotPossibleError{Command: string(p.Verb), Reason: fmt.Sprintf("container %d is not running", p.VMID)}
+	if err := p.checkState(ctx, c, a); err != nil {
+		return err
 	}
 	p.report("%s %s", p.Verb, guest)
 	if err := sendManagedCommand(ctx, c, guest, nil, p); err != nil {
 		return err
 	}
-	if status, err = awaitPower(ctx, c, guest, p, guest.String()); err != nil {
+	status, err := awaitPower(ctx, c, guest, p, guest.String())
+	if err != nil {
 		return err
 	}
 	p.report("container %d is %s", p.VMID, status.Status)

@@ -63,7 +63,7 @@ func TestCommand(t *testing.T) {
 			VerbShutdown, forced,
 			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), pvetest.On(shutdown).With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
-		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), ends(reboots, qmreboot), pvetest.OursHere, statusStep("running"), statusStep("running"))},
+		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), ends(reboots, qmreboot), pvetest.OursHere, statusStep("running"), statusStep("running"))},
 		"pause":  {VerbPause, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), pvetest.OursHere, ends(suspends, qmsuspend), statusStep("paused"))},
 		"resume": {VerbResume, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), alreadyUp, statusStep("paused"), pvetest.OursHere, ends(resumes, qmresume), statusStep("running"))},
 	}
@@ -98,7 +98,7 @@ func TestCommandRejectsImpossibleCommands(t *testing.T) {
 	}{
 		"reboot when stopped":         {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "VM 10000 is not running"},
 		"reboot when paused":          {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},
-		"reboot in HA state error":    {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), `HA state "error"`},
+		"reboot in HA state error":    {VerbReboot, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), inError), "is in the error state"},
 		"pause when stopped":          {VerbPause, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("stopped")), "is not running"},
 		"resume when running":         {VerbResume, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running")), "is not paused"},
 		"shut down when paused":       {VerbShutdown, false, false, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused")), "cannot respond"},

@@ -10,8 +10,10 @@ import (
 
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -126,10 +128,12 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 		operation: fmt.Sprintf("clone template %d to", s.Template), capability: capability,
 		scope: privileges.Scope{"template": {strconv.Itoa(s.Template)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
-			return c.Guests(kind).Clone(ctx, proxmox.CloneRequest{
+			upid, err := c.Guests(kind).Clone(ctx, proxmox.CloneRequest{
 				TemplateNode: s.TemplateNode, Template: s.Template, NewID: vmid, Name: s.Name,
 				Description: description, Target: s.target(), Storage: s.Storage, Format: s.Format, Pool: s.Pool, Full: !s.Linked, LimitKiB: s.LimitKiB,
 			})
+			source := gueststate.Found{States: gueststate.States{Lock: apierrors.LockIn(err)}, Kind: kind, VMID: s.Template, Node: s.TemplateNode}
+			return upid, cmp.Or(source.Judge(gueststate.Only(gueststate.Copy)).Err(), err)
 		},
 	}
 	if s.Storage != "" {

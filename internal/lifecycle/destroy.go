@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
@@ -54,24 +56,6 @@ var ErrProtected = errors.New("the guest is protected: turn off protection first
 // IsProtected reports whether the protection flag is set, so that PVE will not destroy the guest or
 // change its volumes.
 func IsProtected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
-
-// StaleLockError reports a stale lock: the task that took it no longer runs, for example because
-// the node restarted during a clone.
-type StaleLockError struct {
-	Kind guestconfig.Kind
-	VMID int
-	Node string
-	// Err describes the state in which the guest was found.
-	Err error
-}
-
-func (e *StaleLockError) Error() string {
-	return fmt.Sprintf("%v; no task is running for %s, so its lock stays until you run \"%s unlock %d\" on its node",
-		e.Err, proxmox.NameGuest(e.Kind, e.VMID, "", e.Node), e.Kind.Tool(), e.VMID)
-}
-
-// Unwrap returns Err.
-func (e *StaleLockError) Unwrap() error { return e.Err }
 
 // Destroy destroys a managed guest and its disks, stopping it if necessary. It succeeds if the
 // guest turns out to be gone at any step, or if another guest has its VMID; that guest is left
@@ -130,6 +114,7 @@ type destruction struct {
 	// task's end was not seen.
 	tracker *VolumeTracker
 	found   *findings
+	locks   lockWatch
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
 	// released is set once HA and replication are removed.
@@ -208,14 +193,13 @@ func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.T
 	return d.c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: d.o.Progress})
 }
 
-// checkDestroyable checks for conditions that PVE rejects only inside the task, or not at all. The lock
-// of a suspended guest stays until it is resumed, but PVE destroys such a guest.
+// checkDestroyable checks for conditions that PVE rejects only inside the task, or not at all.
 func (d *destruction) checkDestroyable(config *guestconfig.Config) error {
 	if IsProtected(config) {
 		return ErrProtected
 	}
-	if lock := config.Lock(); lock != "" && lock != "suspended" {
-		return &proxmox.LockedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Lock: lock}
+	if judged := gueststate.Locked(config).Judge(gueststate.Only(gueststate.Destroy)); judged.Verdict != gueststate.Proceed {
+		return cmp.Or[error](judged.Err(), lockOf(d.guest, config.Lock()))
 	}
 	if d.o.Check == nil {
 		return nil
@@ -237,9 +221,10 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 		return false, err
 	case errors.As(err, &locked) && (locked.Lock == "clone" || locked.Lock == "create"):
 		return d.awaitUnlock(ctx, locked.Node, err)
-	case errors.As(err, &locked) && isSnapshotLock(locked.Lock):
-		return d.awaitSnapshot(ctx, err)
-	case errors.As(err, &locked), apierrors.CanRetryChange(err):
+	case errors.As(err, &locked):
+		stale := d.locks.check(ctx, d.c, d.guest, locked.Lock)
+		return stale == nil, cmp.Or(stale, err)
+	case apierrors.CanRetryChange(err):
 		return true, err
 	case errors.Is(err, errHAOrReplication):
 		released := d.release(ctx)
@@ -341,16 +326,6 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 	}
 	if IsUnsettled(s) {
 		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
-	}
-	return true, cause
-}
-
-// awaitSnapshot waits for the creation or deletion of a snapshot. The next attempt handles a guest
-// that is gone or cannot be read.
-func (d *destruction) awaitSnapshot(ctx context.Context, cause error) (again bool, _ error) {
-	var locked *proxmox.LockedError
-	if _, err := AwaitSnapshotLock(ctx, d.c, d.guest); errors.As(err, &locked) {
-		return false, err
 	}
 	return true, cause
 }

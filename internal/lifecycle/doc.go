@@ -22,6 +22,11 @@
 // and deletes those that are provably ours. leftovers.go has the proofs. The HA resources, jobs and
 // replicas of a removed node's guests have no such proof: see [Remains].
 //
+// # States
+//
+// Package gueststate says what an operation does with a guest that is locked, frozen or halted. states.go waits
+// or refuses accordingly, and stale_lock.go finds the locks that no task holds.
+//
 // # Backups
 //
 // A backup starts and stops guests, so a change waits for it before it trusts the power state: see

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // HAMove is what the HA rules make of the migration of an HA guest.
@@ -68,14 +69,23 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 
 // rejectionOf returns why the HA manager would reject or discard a migration to a node, or "".
 func (m HAMove) rejectionOf(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
-	switch {
-	case slices.Contains(c.View.NodesInMaintenance(ctx), target):
-		return fmt.Sprintf("%s is in maintenance mode, so HA migrates no guest to it. To end that, run \"ha-manager crm-command node-maintenance disable %[1]s\"", target)
+	switch judged := JudgeTarget(ctx, c, target); {
+	case judged.Verdict != gueststate.Proceed:
+		return judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, ".")
 	case slices.Contains(m.affinity.Forbidden, target):
 		detailed, _ := m.Reversal(ctx, c, guest, target, true)
 		return cmp.Or(detailed, "its HA rule does not allow "+target+", or prefers another node while failback is on")
 	}
 	return ""
+}
+
+// JudgeTarget returns what the mode of a node means for the migration of an HA guest to it.
+func JudgeTarget(ctx context.Context, c *proxmox.Client, target string) gueststate.Judgment {
+	var found gueststate.Found
+	if slices.Contains(c.View.NodesInMaintenance(ctx), target) {
+		found.TargetInMaintenance = target
+	}
+	return found.Judge(gueststate.Only(gueststate.Migrate))
 }
 
 // IsTied reports whether a positive rule ties the guest to others, wherever they are.

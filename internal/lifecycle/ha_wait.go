@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // taskHAMigrate is the type of the task that requests a migration from the HA manager. It ends
@@ -110,24 +110,6 @@ func isHAMoving(state string) bool {
 	return state == proxmox.HAMigrate || state == proxmox.HARelocate || state == proxmox.HARebalance
 }
 
-// awaitEarlierMove waits until the HA manager has ended a migration, which is some seconds after the guest's arrival.
-func awaitEarlierMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
-	err := pollHA(ctx, c, proxmox.HARetryInterval, func() (haProgress, error) {
-		status, _, err := statusAnywhere(ctx, c, guest)
-		switch {
-		case err != nil || status.Status == "":
-			return haWaiting, err
-		case isHAMoving(status.HA.State):
-			return haActing, nil
-		}
-		return haDone, nil
-	}, fmt.Errorf("cannot read the status of %s", guest))
-	if err != nil || guest.GuestKind() != guestconfig.KindContainer {
-		return err
-	}
-	return AwaitHARestart(ctx, c, guest)
-}
-
 // awaitHA waits until HA has completed the start or stop that a task requested. For any other task
 // it returns immediately.
 func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid codec.UPID, o PowerOptions) error {
@@ -184,6 +166,9 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	case errors.Is(err, gaveUp):
 		err = fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\". "+
 			"Apply ha = { state = \"disabled\" } to clear the error, and fix the cause", guest, want)
+	case errors.Is(err, late) && state == proxmox.HAFreeze: // That is waited for, because an update of its node ends it soon.
+		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
+		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
 	case errors.Is(err, late):
 		err = fmt.Errorf("the HA manager did not bring %s to the state %s in time, and its HA state is %q. "+
 			"Check the HA status of the guest and of the manager", guest, want, cmp.Or(state, "queued"))
@@ -202,7 +187,7 @@ func haKeeps(state string, power PowerState) bool {
 	if power == PowerRunning {
 		return state != proxmox.HARequestStop && state != proxmox.HAStopped
 	}
-	return state == "" || state == proxmox.HAStopped || state == proxmox.HAError
+	return state == "" || state == proxmox.HAStopped || state == proxmox.HAError || state == proxmox.HAFreeze
 }
 
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on

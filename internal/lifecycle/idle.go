@@ -75,6 +75,7 @@ func hasPower(want PowerState) func(proxmox.Activity) bool {
 func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	var busy proxmox.Activity
 	var busyAt time.Time
+	var locks lockWatch
 	for pause := pollInterval / 4; ; pause = min(2*pause, maxIdlePollInterval) {
 		a, err := activityAnywhere(ctx, c, guest)
 		switch {
@@ -88,6 +89,11 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 				w.progress("waiting: " + a.String())
 			}
 			guest.Node, busy, busyAt = a.Guest.Node, a, c.Clock.Now()
+			if a.Task.IsZero() {
+				if err := locks.check(ctx, c, guest, a.Status.Lock); err != nil {
+					return a, err
+				}
+			}
 		case !a.Status.Running() && !busy.Task.IsZero() && busy.Task.Node != a.Guest.Node:
 			// The migration task on the source node restarts the container.
 			if task, err := c.Tasks.Status(ctx, busy.Task); err != nil || !task.Running {

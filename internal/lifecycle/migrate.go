@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
@@ -20,41 +21,22 @@ import (
 // storage receives the volumes that must be copied; "" means the storage of the same name on the
 // target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
-	for {
-		before, err := migrate(ctx, c, guest, own, target, storage, o)
-		if !errors.Is(err, errHAMoving) {
-			return before, err
-		}
-		if err := awaitEarlierMove(ctx, c, guest); err != nil {
-			return before, fmt.Errorf("cannot migrate to %s: %w: %w", target, errHAMoving, err)
-		}
-		own = nil
-	}
-}
-
-// errHAMoving reports that the HA manager would discard a request to migrate the guest.
-var errHAMoving = errors.New("the HA manager has not ended an earlier migration")
-
-func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
 	var startedByHA []proxmox.Guest
 	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
 			return nil
 		}
-		if isSnapshotLock(own.Config().Lock()) {
-			return errSnapshotLock // Only the log of the failed task would name it.
-		}
+		guest.Node = own.Node()
 		status, err := c.Guests(guest.GuestKind()).Status(ctx, own.Node(), own.VMID())
 		if err != nil {
 			return err
 		}
-		if isHAMoving(status.HA.State) {
-			return errHAMoving
+		if err := admit(c.StateOf(ctx, guest, status), gueststate.Only(gueststate.Migrate)); err != nil {
+			return err
 		}
 		var move HAMove
 		if status.HA.Managed {
-			guest.Node = own.Node()
 			if move, err = CheckHAMove(ctx, c, guest, target); err != nil {
 				return err
 			}

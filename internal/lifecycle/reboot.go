@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -40,13 +41,14 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 	return before, nil
 }
 
-// Restart reboots a guest and honors both o.ShutdownTimeout and o.ForceStop. PVE's reboot does not: it
-// has no timeout of zero, never forces a VM to stop, and always forces a container. In those cases
-// the guest is stopped and started.
+// Restart reboots a guest and honors both o.ShutdownTimeout and o.ForceStop. Where PVE's reboot does not, the guest
+// is stopped and started: see [PowerOptions.RestartOperation].
 func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
-	if o.ShutdownTimeout > 0 && (o.ForceStop || guest.GuestKind() == guestconfig.KindVM) {
+	if o.RestartOperation(guest.GuestKind()) == gueststate.Reboot {
 		_, err := Reboot(ctx, c, guest, nil, o)
-		if !o.ForceStop || !apierrors.IsStillRunning(err) {
+		var refused *gueststate.RefusedError
+		needsForce := apierrors.IsStillRunning(err) || errors.As(err, &refused) && refused.Verdict == gueststate.Force
+		if !o.ForceStop || !needsForce {
 			return err
 		}
 		o.ShutdownTimeout = 0
@@ -57,8 +59,12 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 // stopAndStart marks the guest as unfinished while it is down, so that the next run starts it if this
 // one is killed. It keeps the marker of a guest that is unfinished for another reason.
 func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
+	own, _, err := AwaitState(ctx, c, guest, nil, o.Steps(gueststate.Restart))
+	if err != nil {
+		return err
+	}
 	reopened := false
-	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	_, err = Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker, _ := config.Marker()
 		reopened = !marker.Creating || marker.Progress == records.Reopened
 		if !reopened {
@@ -95,6 +101,13 @@ func reboot(
 			if done, err := rebooted(ctx, c, own, lost, o); done || err != nil {
 				return err
 			}
+		}
+		found, err := ReadState(ctx, c, own.Config())
+		if err == nil && found.IsUp { // PVE would shut a VM down even if HA is not going to start it.
+			err = admit(found, gueststate.Only(gueststate.Reboot))
+		}
+		if err != nil {
+			return err
 		}
 		called := c.Clock.Now()
 		upid, err := c.Guests(guest.GuestKind()).Reboot(ctx, own, o.ShutdownTimeout)

@@ -23,19 +23,20 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 	up := func(seconds int) pvetest.Step {
 		return pvetest.On(status).Data(map[string]any{"vmid": 10000, "status": "running", "uptime": seconds})
 	}
-	lost := pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Cut(), pvetest.OursHere)
+	checked := pvetest.Steps(pvetest.OursHere, up(3600))
+	lost := pvetest.Steps(checked, pvetest.On(reboot).Cut(), pvetest.OursHere)
 	runs := pvetest.Steps(pvetest.OursHere, up(0))
 	idle := pvetest.On(active).Data(nil)
 	again := pvetest.Steps(pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, "OK"))
 	const stillRunning = "VM quit/powerdown failed - got timeout"
 	tests := map[string][]pvetest.Step{
-		"succeeds":                          pvetest.Steps(pvetest.OursHere, again, runs),
+		"succeeds":                          pvetest.Steps(checked, again, runs),
 		"response lost, task running":       pvetest.Steps(lost, pvetest.On(active).Data(tasksOf(running)), pvetest.TaskSteps(running, "OK"), runs),
 		"response lost, task finished":      pvetest.Steps(lost, idle, up(0), runs),
-		"response lost, task never started": pvetest.Steps(lost, idle, up(3600), again, runs),
-		"its system was still booting":      pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, again, runs),
-		"it shut down a little late":        pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), pvetest.OursHere, pvetest.On(reboot).Fail(500, "VM 10000 not running"), runs),
-		"lock file held, task not started":  pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).Fail(500, "can't lock file '/x' - got timeout"), pvetest.OursHere, again, runs),
+		"response lost, task never started": pvetest.Steps(lost, idle, up(3600), up(3600), again, runs),
+		"its system was still booting":      pvetest.Steps(checked, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), checked, again, runs),
+		"it shut down a little late":        pvetest.Steps(checked, pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, stillRunning), checked, pvetest.On(reboot).Fail(500, "VM 10000 not running"), runs),
+		"lock file held, task not started":  pvetest.Steps(checked, pvetest.On(reboot).Fail(500, "can't lock file '/x' - got timeout"), checked, again, runs),
 	}
 	for name, list := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -45,8 +46,8 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 			}
 		})
 	}
-	deaf := pvetest.Steps(pvetest.OursHere, pvetest.On(reboot).With("timeout", "60").Data(running), pvetest.TaskSteps(running, stillRunning))
-	_, err := Reboot(t.Context(), clienttest.Script(t, pvetest.Steps(deaf, deaf)...), ourGuest(), nil, PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true})
+	deaf := pvetest.Steps(pvetest.On(reboot).With("timeout", "60").Data(running), pvetest.TaskSteps(running, stillRunning))
+	_, err := Reboot(t.Context(), clienttest.Script(t, pvetest.Steps(checked, deaf, checked, deaf)...), ourGuest(), nil, PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true})
 	if !apierrors.IsStillRunning(err) {
 		t.Errorf("a guest that never shuts down: %v", err)
 	}
@@ -68,7 +69,7 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 		forLong = append(forLong, down...)
 	}
 	managed := func(state string) map[string]any { return map[string]any{"managed": 1, "state": state} }
-	rebooted := pvetest.Steps(pvetest.OursHere, pvetest.On("POST /nodes/pve1/qemu/10000/status/reboot").Data(reboot), pvetest.TaskSteps(reboot, "OK"))
+	rebooted := pvetest.Steps(pvetest.OursHere, status("running", nil), pvetest.On("POST /nodes/pve1/qemu/10000/status/reboot").Data(reboot), pvetest.TaskSteps(reboot, "OK"))
 	for name, test := range map[string]struct {
 		steps []pvetest.Step
 		says  string

@@ -86,7 +86,7 @@ func AwaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, n
 // through a pool can read a clone only once it is done.
 func IsUnsettled(s proxmox.Observation) bool {
 	if s.Ownership().Owned() {
-		return slices.Contains([]string{"clone", "create", "migrate"}, s.Config().Lock())
+		return slices.Contains(movingLocks, s.Config().Lock())
 	}
 	return s.Ownership() == proxmox.Stub || s.Ownership() == proxmox.Unreadable
 }

@@ -44,8 +44,9 @@ type HAStatus struct {
 	Nodes int
 	// InMaintenance lists the nodes that the manager empties, and gives no guests.
 	InMaintenance []string
-	// Disarmed is set while an operator has turned off fencing and recovery.
-	Disarmed bool
+	// Disarmed is set while an operator has turned off fencing and recovery. DisarmMode is then "freeze" or "ignore".
+	Disarmed   bool
+	DisarmMode string
 }
 
 // Service returns the resource of a VM or container, or the zero value.
@@ -132,6 +133,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 		Type    string     `json:"type"`
 		Status  string     `json:"status"`
 		Armed   string     `json:"armed-state"`
+		Mode    string     `json:"resource_mode"`
 		Quorate codec.Bool `json:"quorate"`
 	}
 	if err := json.Unmarshal(data, &entries); err != nil {
@@ -143,7 +145,7 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 		case "quorum":
 			s.Responder, s.Quorate = e.Node, bool(e.Quorate)
 		case "fencing":
-			s.Disarmed = strings.HasPrefix(e.Armed, "disarm")
+			s.Disarmed, s.DisarmMode = strings.HasPrefix(e.Armed, "disarm"), e.Mode
 		case "lrm":
 			s.Nodes++
 			if strings.HasPrefix(e.Status, e.Node+" (maintenance") {
@@ -162,15 +164,21 @@ func (v *View) HA(ctx context.Context) (HAStatus, error) {
 }
 
 // NodesInMaintenance returns the nodes in HA's maintenance mode, or none if the token cannot read that.
-func (v *View) NodesInMaintenance(ctx context.Context) []string {
-	nodes, _ := shared(ctx, v, viewKey[[]string]{viewID{what: "maintenance"}}, func(ctx context.Context) ([]string, error) {
+func (v *View) NodesInMaintenance(ctx context.Context) []string { return v.haModes(ctx).InMaintenance }
+
+// DisarmMode returns [HAStatus.DisarmMode], or "" if the token cannot read that.
+func (v *View) DisarmMode(ctx context.Context) string { return v.haModes(ctx).DisarmMode }
+
+// haModes returns the part of the status that no change of a guest outdates.
+func (v *View) haModes(ctx context.Context) HAStatus {
+	modes, _ := shared(ctx, v, viewKey[HAStatus]{viewID{what: "maintenance"}}, func(ctx context.Context) (HAStatus, error) {
 		status, err := v.HA(ctx)
 		if apierrors.IsPermission(err) {
-			return nil, nil // Unlike an error, this is cached.
+			return HAStatus{}, nil // Unlike an error, this is cached.
 		}
-		return status.InMaintenance, err
+		return HAStatus{InMaintenance: status.InMaintenance, DisarmMode: status.DisarmMode}, err
 	})
-	return nodes
+	return modes
 }
 
 // Balances reports whether HA migrates running guests to even out the load of the nodes.

@@ -204,7 +204,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
 	err := a.Location.withPlacement(bounded, func(ctx context.Context) error {
-		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.Volumes.withLeftovers(work)))
+		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.inAllowedState(a.Volumes.withLeftovers(work))))
 	})
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
@@ -326,7 +326,7 @@ func (a *Apply) Complete(ctx context.Context) error {
 // mark writes the marker to an unmarked guest, if that is planned.
 func (a *Apply) mark(ctx context.Context) error {
 	restores := !settings.IsTrue(a.State.Values["marked"]) && settings.IsTrue(a.Plan.Values["marked"])
-	if !restores && !guests.IsAdopting(a.State) {
+	if a.marked || !restores && !guests.IsAdopting(a.State) {
 		return nil
 	}
 	if err := a.Client.Mark(ctx, a.Guest); err != nil {

@@ -112,7 +112,8 @@ func TestStopOptionsAndDefaults(t *testing.T) {
 		"configured": {stop("5m", types.BoolValue(false)), 5 * time.Minute, false},
 		"at once":    {stop("0s", types.BoolNull()), 0, true},
 	} {
-		timeout, force := StopOptions(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
+		options := guests.StopOptions(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
+		timeout, force := options.ShutdownTimeout, options.ForceStop
 		if timeout != test.timeout || force != test.force {
 			t.Errorf("%s: got %s, %t, want %s, %t", name, timeout, force, test.timeout, test.force)
 		}

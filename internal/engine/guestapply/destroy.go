@@ -91,6 +91,10 @@ func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 func (d *Deletion) Destroy(ctx context.Context) bool {
 	defer leaving(d.groups, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.Managed(ctx, d.State, d.private, d.Diags)
+	if err := d.admit(ctx, guest.Guest); err != nil {
+		explain.AddError(d.Diags, "destroy "+who, err)
+		return false
+	}
 	destroyed, err := lifecycle.Destroy(d.asPlanned(ctx), d.Client, guest.Guest, d.options(ctx, guest))
 	if err == nil && destroyed.Unmanaged != nil && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
 		err = d.checkGone(ctx)
@@ -136,7 +140,8 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
 		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
 	}
-	o.ShutdownTimeout, o.ForceStop = StopOptions(d.State)
+	stop := guests.StopOptions(d.State)
+	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
 	// These checks make calls that may outlast the permission, so a retry does not repeat them.
 	checkedStorages, checkedRequest := false, false
 	o.Check = func(config *guestconfig.Config) error {

@@ -12,6 +12,11 @@
 // the slots that it changes with the prior state plus its own writes, and a destroy compares all
 // volumes (drift.go). A destroy also repeats its plan's checks before the first change (destroy.go).
 //
+// # States
+//
+// Before its first change, an update asks package gueststate whether the guest's state still allows all of its
+// steps (states.go). Each shutdown asks again.
+//
 // # Adding a step
 //
 //   - Call [Turn.Take] before the step stops or disconnects the guest.

@@ -113,7 +113,7 @@ func (d *drift) checkPower(ctx context.Context) error {
 func (d *drift) neededPower() string {
 	movesOrDeletes := d.Location.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
-	case guests.Stops(d.Plan, d.State), d.Unprovisioned && !d.Decided.UndoesReinstall:
+	case guests.Stops(d.Plan, d.State), d.Decided.Resumes, d.Unprovisioned && !d.Decided.UndoesReinstall:
 		return ""
 	case d.Decided.StopsToMove:
 		return guests.PowerRunning

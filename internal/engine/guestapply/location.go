@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/run"
@@ -189,6 +190,9 @@ func (l *Location) returnToNode(ctx context.Context) error {
 	movedByHA := l.isElsewhere() && !l.hadMoved && involvedHA
 	anyNode := len(allowed) == 0 && settings.IsNull(l.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, l.Guest.Node) {
+		return nil
+	}
+	if lifecycle.JudgeTarget(ctx, l.Client, target).Verdict == gueststate.Pending {
 		return nil
 	}
 	if reversal, err := (lifecycle.HAMove{}).Reversal(ctx, l.Client, l.Guest, target, true); err != nil || reversal != "" {

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -18,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // Power starts, stops and reboots a guest.
@@ -119,6 +118,9 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 		return err
 	}
 	if err := p.Replicas.end(ctx); err != nil { // That takes up to a minute.
+		return err
+	}
+	if err := p.admit(ctx, guests.StopOptions(p.Plan).Steps(gueststate.Restart)); err != nil {
 		return err
 	}
 	err := p.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -269,26 +271,14 @@ func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.
 
 // Options returns the planned options for power changes.
 func (p *Power) Options(ctx context.Context) lifecycle.PowerOptions {
-	options := lifecycle.PowerOptions{Progress: progress(ctx), Located: func(node string) { p.Guest.Node = node }}
-	options.ShutdownTimeout, options.ForceStop = StopOptions(p.Plan)
+	options := guests.StopOptions(p.Plan)
+	options.Progress, options.Located = progress(ctx), func(node string) { p.Guest.Node = node }
 	return options
 }
 
 // Status returns the guest's last known power state.
 func (p *Power) Status() string {
 	return cmp.Or(p.reached, p.State.Status())
-}
-
-// StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
-func StopOptions(d settings.Document) (timeout time.Duration, force bool) {
-	attributes := settings.Fields(d.Values["stop"])
-	// The value is already validated. It is missing after an import, where the default is fine.
-	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
-	if err != nil {
-		timeout = time.Minute
-	}
-	flag, known := attributes["force"].(types.Bool)
-	return timeout, !known || flag.IsNull() || flag.ValueBool()
 }
 
 // warn reports the warnings of a task, if it has any. heading names the guest.

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -92,6 +93,8 @@ type Change struct {
 	changed []changedSetting
 	// ownership is the guest's ownership state at the last refresh.
 	ownership string
+	// states are the lasting states that the last refresh found.
+	states gueststate.States
 	// pending is what the last refresh found beside the devices.
 	pending guests.PendingVolumes
 	// hotplugInputs is the value of [guests.PrivateHotplugInputs], or nil in the state of an earlier release.

@@ -126,6 +126,9 @@ func (k checker) check(ctx context.Context) {
 			})
 		}
 		if c.Client != nil && !f.HasError() && !f.isHalted {
+			k.Decided.Steps = c.checkStates(ctx, f)
+		}
+		if c.Client != nil && !f.HasError() && !f.isHalted {
 			f.run(ctx, c, checks.Last)
 		}
 	}

@@ -62,6 +62,10 @@ func (a announcement) pendingChanges() consequences.Statement {
 		power = a.Plan.Power()
 	}
 	s := a.Kind.PendingChanges(a.State, power, names)
+	if deferred, isDeferred := a.deferredReboot(); isDeferred && a.allowsReboot() {
+		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. The apply does not restart it, because %s. %s The next apply after that restarts it.",
+			consequences.Capitalized(a.who()), strings.Join(names, ", "), deferred.Cause, deferred.Remedy)
+	}
 	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
 		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
 			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",

@@ -40,7 +40,14 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		if !l.Replaced {
 			successor.PlanRemoval(ctx, r, state, req, resp)
 		}
-		if loss, wasRead := checkLoss(ctx, r, l, diags); wasRead {
+		loss, wasRead := checkLoss(ctx, r, l, diags)
+		if !diags.HasError() {
+			if refusals := destroyRefusals(ctx, r, state, guests.PrivateStates.Get(ctx, req.Private, diags)); refusals != nil {
+				rejectLoss(l, refusals, diags)
+				return nil
+			}
+		}
+		if wasRead {
 			saveUsesChecked(ctx, resp.Private, diags)
 			return loss
 		}

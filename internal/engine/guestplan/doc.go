@@ -49,6 +49,10 @@
 // replacement, -replace and a tainted guest get the same checks (replacement.go). An unknown value
 // alone does not force replacement (unknown.go).
 //
+// # States
+//
+// states.go lists what the update does, and asks package gueststate whether the guest's state allows that.
+//
 // # Nodes
 //
 // The plan finds the nodes that fit a guest, and the apply chooses one (placement.go). place.go plans a

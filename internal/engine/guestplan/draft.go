@@ -71,6 +71,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
 	d.mayReturn = guests.PrivateReturns.Get(ctx, req.Private, d.Diags)
 	d.inheritance = func() *settings.Inheritance { return guests.PrivateInheritance.Get(ctx, req.Private, d.Diags) }
+	d.states = guests.PrivateStates.Get(ctx, req.Private, d.Diags)
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, req.Private, d.Diags)
 	if resp.Diagnostics.HasError() {
 		return nil
@@ -84,6 +85,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 		d.Predecessor = guests.PlannedPredecessor.Get(ctx, req.Private, d.Diags)
 	}
 	trackReplacement(ctx, r, d, req, resp)
+	d.planResume()
 	d.sameTags = guests.SameTags(ctx, d.Client, d.Config.Values[guests.TagsName], d.State.Values[guests.TagsName])
 	return d
 }

@@ -120,7 +120,7 @@ func checkReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 // planReadiness leaves it to the apply whether a stopped member that is not ready becomes ready.
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(guests.RollingFields(d.Config)["group"]) != ""
-	isDown := d.State.Status() == guests.PowerStopped && settings.IsFalse(guests.RollingFields(d.State)["ready"])
+	isDown := (d.State.Status() == guests.PowerStopped || d.Decided.Resumes) && settings.IsFalse(guests.RollingFields(d.State)["ready"])
 	mayStart := d.RunsReinstall || d.MayChangePower()
 	if isMember && isDown && mayStart {
 		guests.SetRolling(d.Plan, "ready", types.BoolUnknown())

@@ -189,7 +189,7 @@ func (c *Change) MayChangePower() bool {
 			return true
 		}
 	}
-	return guests.ChangesPower(c.Plan, c.State) || c.HAChangesPower()
+	return c.Decided.Resumes || guests.ChangesPower(c.Plan, c.State) || c.HAChangesPower()
 }
 
 // HasUnknownPower reports whether an unknown value decides if the guest is stopped, started or rebooted.

@@ -168,8 +168,13 @@ func (c course) addPowerSteps(steps *predict.Steps) {
 	}
 }
 
-// mayReboot reports whether the reboot attribute lets the update reboot the guest.
+// mayReboot reports whether the reboot attribute and the guest's state let the update reboot the guest.
 func (c *Change) mayReboot() bool {
+	_, isDeferred := c.deferredReboot()
+	return !isDeferred && c.allowsReboot()
+}
+
+func (c *Change) allowsReboot() bool {
 	isAllowed := c.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
 	resumes := c.State.Status() == guests.PowerPaused && c.Plan.Power() == guests.PowerRunning
 	return isAllowed && (c.State.Status() == guests.PowerRunning || resumes) && !guests.Stops(c.Plan, c.State)

@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // Decision is what a plan decided beyond its planned state. The apply carries it out, and decides
@@ -40,6 +41,10 @@ type Decision struct {
 	UndoesReinstall bool
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool
+	// Steps are the operations that the update is certain to run, for the table of states.
+	Steps gueststate.Steps `json:",omitzero"`
+	// Resumes is set if the VM is hibernated, and is resumed before any other change.
+	Resumes bool `json:",omitempty"`
 	// Restarts is set if the apply may reboot the guest for changes that are pending. RestartsFor has their keys, so
 	// that a change which somebody makes after the plan causes no reboot.
 	Restarts    bool
@@ -98,7 +103,7 @@ func (d Decision) Clone() Decision {
 	}
 	d.StorageMap, d.DiskStorages = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages)
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
-	d.Baseline = d.Baseline.Clone()
+	d.Baseline, d.Steps.Operations = d.Baseline.Clone(), slices.Clone(d.Steps.Operations)
 	return d
 }
 

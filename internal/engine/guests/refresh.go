@@ -38,6 +38,8 @@ type Refresh struct {
 	resp     *resource.ReadResponse
 	// readErr is the error for settings that could not be read.
 	readErr error
+	// runsUnpaused is set if QEMU was asked, and the VM is not paused.
+	runsUnpaused bool
 }
 
 // BeginRead is [Resource.BeginInspection], and also returns no Refresh if the state is to be kept: the
@@ -81,10 +83,12 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
 	saveOfflineNodes(ctx, client, state.VMID(), resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
-	return ctx, &Refresh{
+	f := &Refresh{
 		Client: client, Diags: diags, State: state, Guest: guest, Inspection: inspection, Private: resp.Private,
 		Importing: settings.IsNull(state.Values["provisioned"]), Inherited: r.Data.Defaults.ReportInherited, kind: r.Kind, resource: r, resp: resp,
-	}, cancel
+	}
+	f.recordStates(ctx)
+	return ctx, f, cancel
 }
 
 // canContinue reports whether the guest can be read or is gone, and otherwise reports why not.
@@ -182,7 +186,6 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetStatus(status)
 	f.recordStanding(ctx, state, found)
 	f.warnOfFailedRecovery(ctx, state)
-	f.warnOfHalt(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)
 	if f.Importing {
@@ -240,8 +243,8 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	}
 }
 
-// power returns the guest's own power state, ignoring the effect of a running backup. Detecting a
-// pause takes an extra API call, which is made only if power is "paused".
+// power returns the guest's own power state, ignoring the effect of a running backup. A pause is
+// reported only if power is "paused".
 func (f *Refresh) power(ctx context.Context) string {
 	last := f.State.Status()
 	if last != "" && last != PowerStopped {
@@ -250,11 +253,7 @@ func (f *Refresh) power(ctx context.Context) string {
 	if f.Client.OwnPower(ctx, f.Inspection.Config, f.Inspection.Status, last) == PowerStopped {
 		return PowerStopped
 	}
-	if f.State.Power() != PowerPaused {
-		return PowerRunning
-	}
-	status, err := f.Client.Status(ctx, f.kind.Kind, f.Inspection.Node, f.Guest.VMID)
-	if err == nil && !status.Paused() {
+	if f.State.Power() != PowerPaused || f.runsUnpaused {
 		return PowerRunning
 	}
 	return PowerPaused

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -323,23 +324,9 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 
 // StopIfUp stops a VM unless it is stopped, and reports whether it was running or paused.
 func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o lifecycle.PowerOptions) (wasUp bool, _ error) {
-	err := c.Retry(ctx, func() (again bool, err error) {
-		if own == nil {
-			if own, err = c.Gate.Own(ctx, guest); err != nil {
-				return false, err
-			}
-		}
-		status, err := c.VMs.Status(ctx, own.Node(), own.VMID())
-		if err == nil && status.Lock != "" {
-			// The power state reported during a backup may be the backup's doing.
-			own = nil
-			return true, &proxmox.LockedError{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node, Lock: status.Lock}
-		}
-		wasUp = status.Running()
-		return false, err
-	})
-	if err == nil && wasUp {
+	own, found, err := lifecycle.AwaitState(ctx, c, guest, own, o.Steps(gueststate.Reinstall))
+	if err == nil && found.IsUp {
 		_, err = lifecycle.Stop(ctx, c, guest, own, o)
 	}
-	return wasUp, err
+	return found.IsUp, err
 }

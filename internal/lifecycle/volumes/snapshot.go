@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
@@ -36,7 +37,7 @@ type TakenSnapshot struct {
 // Snapshot creates a snapshot of a guest and returns it as read back from PVE. Its name is recorded
 // first in the holders of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
 func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
-	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
 	if err != nil {
 		return TakenSnapshot{}, err
 	}
@@ -144,7 +145,7 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
-	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
 	if err != nil {
 		return same, err
 	}
@@ -214,7 +215,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 	if err != nil {
 		return err
 	}
-	own, err := lifecycle.AwaitSnapshotLock(ctx, c, guest)
+	own, _, err := lifecycle.AwaitState(ctx, c, guest, nil, gueststate.Only(gueststate.Rollback))
 	if err != nil {
 		return err
 	}

@@ -185,7 +185,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if strings.Contains(errors, "remove the guest from HA") && strings.Contains(errors, "HA manager manages it") {
 			do(g, "take out of HA", func(o operator) error { return o.call("DELETE", service, nil) })
 		}
-		if strings.Contains(errors, "in error state, must be disabled") {
+		if strings.Contains(errors, "its HA resource is in the error state") {
 			do(g, "clear the HA error of", func(o operator) error { return o.call("PUT", service, params{"state": "disabled"}) })
 		}
 		if g.kind == "lxc" && failedToStart(errors, g) && w.now.in(g, "rootfs").ID == "" {
@@ -256,7 +256,7 @@ func (w *world) excuseForJobOf(g *guest) string {
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.
 func failedToStart(errors string, g *guest) bool {
 	vmid := strconv.Itoa(g.vmid)
-	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "task vzstart of "+vmid) || strings.Contains(errors, "'ct:"+vmid+"' in error state")
+	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "task vzstart of "+vmid) || strings.Contains(errors, "ha-manager set ct:"+vmid+" --state disabled")
 }
 
 // omitTakenVMIDs lets new guests get a free VMID if an operator's guest has the configured one.

@@ -215,7 +215,7 @@ func TestStartOfHalfDestroyedContainer(t *testing.T) {
 		}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "power", Value: `"running"`}}, Want: failed + "Cannot update container: volume 'ceph:vm-20001-disk-0' does not exist"},
 	}, Obstacles: []outcome{
-		failed + "Cannot update container: its HA resource is in the error state",
+		refused + "Cannot update container: its HA resource is in the error state",
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }

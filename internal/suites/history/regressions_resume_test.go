@@ -238,7 +238,7 @@ func TestFailedStopNamesHAsErrorState(t *testing.T) {
 			Troubles: []trouble{{Is: "a task fails"}},
 			Want:     failed + "Cannot update container: the storage is full",
 		},
-	}, Obstacles: []outcome{failed + "Cannot update container: its HA resource is in the error state"}})
+	}, Obstacles: []outcome{refused + "Cannot update container: its HA resource is in the error state"}})
 }
 
 func TestResumedReinstallStartsVMWithoutRefresh(t *testing.T) {

@@ -42,6 +42,7 @@ var arrows = map[string][]string{
 	"remedies":    {},
 	"generated":   {},
 	"recovery":    {},
+	"states":      {},
 	"porting":     {},
 	"proxies":     {},
 	"tree":        {},
@@ -65,6 +66,7 @@ var arrows = map[string][]string{
 	"vmids":       {"sharedread", "apierrors", "records"},
 	"sharedread":  {},
 	"guestconfig": {"codec", "records"},
+	"gueststate":  {"guestconfig"},
 	"records":     {"codec"},
 	"limiter":     {"wire", "apierrors"},
 	"wire":        {"apierrors", "codec"},
@@ -84,10 +86,10 @@ var arrows = map[string][]string{
 }
 
 // besideClient are the parts of the client that its users may import too.
-var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "limiter"}
+var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "gueststate", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "failover", "predict", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "failover", "predict", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "gueststate", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.

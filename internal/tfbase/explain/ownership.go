@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // ownership explains why a guest may not be changed.
@@ -14,7 +15,15 @@ func ownership(err error) (explanation, bool) {
 	var (
 		abandoned *lifecycle.StaleLockError
 		refusal   *proxmox.OwnershipError
+		ruledOut  *gueststate.RefusedError
 	)
+	if errors.As(err, &ruledOut) {
+		return explanation{
+			cause:   ruledOut.Cause,
+			message: Sentence(strings.Replace(err.Error(), ruledOut.Error(), ruledOut.Summary(), 1)),
+			remedy:  ruledOut.Remedy + " Then apply again.",
+		}, true
+	}
 	if errors.As(err, &abandoned) {
 		return explanation{
 			cause:   "the guest has a stale lock from a task that is no longer running",

@@ -217,8 +217,6 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case v.reinstalled.Get("protection") == "1" && !c.MayTurnProtectionOff():
 		reject("it is protected", guestplan.UnprotectRemedy)
-	case v.reinstalled.Lock() == "suspended":
-		reject("it is hibernated", "Start the VM first.")
 	case len(spares) < len(c.NewDisks) && !vmreinstall.HasStaged(v.reinstalled):
 		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
 	}

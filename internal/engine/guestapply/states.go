@@ -1,0 +1,95 @@
+package guestapply
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
+)
+
+// inAllowedState returns work, preceded by the verdict on all steps of the plan, and by the resume of a hibernated VM.
+func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if a.Decided.Resumes {
+			if err := a.mark(ctx); err != nil {
+				return err
+			}
+		}
+		// A guest without its marker gets that first, and a reinstall goes on from its holder.
+		err := a.admit(ctx, a.Decided.Steps)
+		if err != nil && !proxmox.HasOwnership(err, proxmox.Damaged) && !proxmox.HasOwnership(err, proxmox.Gone) {
+			return err
+		}
+		if a.Decided.Resumes {
+			if err := a.Power.setWith(ctx, a.Permission.Take(), lifecycle.PowerRunning); err != nil {
+				return err
+			}
+			a.State.SetStatus(guests.PowerRunning)
+		}
+		return work(ctx)
+	}
+}
+
+// admit returns an error if the guest's state rules out one of the steps. It waits for HA and QEMU, but leaves a lock to
+// the first call that meets it. The permission that it obtains serves the next change, and it reads the status
+// only if that can matter.
+func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
+	if len(steps.Operations) == 0 {
+		return nil
+	}
+	config, err := a.Permission.Obtain(ctx)
+	if err != nil {
+		return err
+	}
+	found := gueststate.Locked(config)
+	found.IsUp = guests.WasSeenUp(a.State)
+	hasHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]) || !settings.IsNull(a.Plan.Values[guestschema.HA.Name])
+	if steps.DependOnQEMU(a.Kind.Kind) || hasHA && steps.DependOnHA(a.Kind.Kind) {
+		switch found, err = lifecycle.ReadState(ctx, a.Client, config); {
+		case apierrors.IsNotFound(err): // It has just moved.
+			return a.awaitState(ctx, steps)
+		case err != nil:
+			return err
+		}
+	}
+	if slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA) {
+		found.Disarm = a.Client.View.DisarmMode(ctx) // The status shows no HA for a new resource, or an ignored one.
+	}
+	judged := found.Judge(steps)
+	if judged.Verdict != gueststate.Wait || judged.Source == gueststate.Lock {
+		return judged.Err()
+	}
+	return a.awaitState(ctx, steps)
+}
+
+// awaitState waits until the guest's state allows the steps, on whichever node that is.
+func (a *Apply) awaitState(ctx context.Context, steps gueststate.Steps) error {
+	return a.Permission.Wait(func() error {
+		own, _, err := lifecycle.AwaitState(ctx, a.Client, a.Guest, nil, steps)
+		if err == nil {
+			a.Guest.Node = own.Node()
+		}
+		return err
+	})
+}
+
+// admit returns an error if the guest could not be shut down for its destroy. That takes calls only if a forced stop is
+// not allowed. The destroy itself checks the lock, and reports a guest that cannot be read.
+func (d *Deletion) admit(ctx context.Context, guest proxmox.Guest) error {
+	steps := guests.StopOptions(d.State).Steps(gueststate.Destroy)
+	if !steps.DependOnQEMU(d.kind.Kind) {
+		return nil
+	}
+	_, _, err := lifecycle.AwaitState(ctx, d.Client, guest, nil, steps)
+	if errors.As(err, new(*gueststate.RefusedError)) || errors.As(err, new(*lifecycle.StaleLockError)) || ctx.Err() != nil {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package guestplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/consequences"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
+)
+
+// planResume has a hibernated VM resumed first if the plan starts it. The rest of the plan then sees the running VM
+// that the apply will change.
+func (d *Draft) planResume() {
+	isToRun := d.Config.Power() == guests.PowerRunning && guests.ChangesPower(d.Config, d.State)
+	if d.states.Lock == gueststate.Hibernated && isToRun && d.State.Provisioned() && !d.IsGone() {
+		d.Decided.Resumes, d.forgets = true, true
+		d.State.SetStatus(guests.PowerRunning)
+	}
+}
+
+// operations returns what an update is certain to do to its guest, in the order of the apply.
+func (c *Change) operations() []gueststate.Operation {
+	var all []gueststate.Operation
+	add := func(holds bool, operations ...gueststate.Operation) {
+		if holds {
+			all = append(all, operations...)
+		}
+	}
+	stop := guests.StopOptions(c.Plan)
+	after := c.After()
+	add(c.Decided.Resumes, gueststate.Start)
+	add(guests.Stops(c.Plan, c.State) && !c.Recreates(), stop.StopOperation())
+	add(c.RunsReinstall && c.Reinstall.Happens == predict.Yes, gueststate.Reinstall)
+	add(c.Moves() && (c.Plan.Node() != "" || c.Targets != nil), gueststate.Migrate)
+	add(slices.ContainsFunc(after.Wanted.Changed(c.Before().Wanted), func(key string) bool {
+		return after.Wanted.Get(key).IsKnown() || after.Wanted.Get(key).Exists() != predict.Maybe && c.Config.IsFullyKnown()
+	}), gueststate.Edit)
+	add(c.Decided.StopsToMove, stop.StopOperation(), gueststate.Start)
+	all = append(all, c.powerOperations()...)
+	add(after.Reboots == predict.Yes, stop.RestartOperation(c.Kind.Kind))
+	return all
+}
+
+// powerOperations returns the start and the change of HA that follow an update's writes, and precede its reboot.
+func (c *Change) powerOperations() (all []gueststate.Operation) {
+	if guests.ChangesPower(c.Plan, c.State) && c.Plan.Power() != guests.PowerStopped && c.State.Status() != guests.PowerRunning {
+		all = append(all, gueststate.Start)
+	}
+	if !c.ServiceChanged(guestschema.HA) {
+		return all
+	}
+	ha := c.Plan.Values[guestschema.HA.Name]
+	switch state := settings.TextOf(settings.Field(ha, "state")); {
+	case settings.IsNull(ha), state == proxmox.HAIgnored:
+		return append(all, gueststate.LeaveHA)
+	case !c.HAChangesPower():
+		return all
+	case state == proxmox.HAStarted:
+		return append(all, gueststate.StartByHA)
+	case state == proxmox.HADisabled:
+		return append(all, gueststate.DisableHA)
+	}
+	return append(all, gueststate.StopByHA)
+}
+
+// deferredReboot returns why the guest's state leaves a reboot pending, if it does.
+func (c *Change) deferredReboot() (_ gueststate.Judgment, isDeferred bool) {
+	if c.states == (gueststate.States{}) {
+		return gueststate.Judgment{}, false
+	}
+	stop := guests.StopOptions(c.Plan)
+	judged := c.Kind.Found(c.State, c.states).Judge(stop.Steps(append(c.powerOperations(), stop.RestartOperation(c.Kind.Kind))...))
+	return judged, judged.Verdict == gueststate.Pending
+}
+
+// checkStates refuses an update that the guest's state rules out, and returns its steps for the apply. An unfinished
+// guest has none, because its apply first waits for the task of the earlier run.
+func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps {
+	if !c.UpdatesInPlace() || c.Unfinished() || c.IsLost() {
+		return gueststate.Steps{}
+	}
+	steps := guests.StopOptions(c.Plan).Steps(c.operations()...)
+	judged := judge(ctx, c.Client, c.Kind.Found(c.State, c.states), steps, c.WasRead())
+	switch refused := judged.Refusal(); {
+	case refused != nil:
+		verb := map[gueststate.Operation]string{gueststate.Migrate: "migrate", gueststate.Reinstall: "reinstall"}[judged.Operation]
+		f.AddError(fmt.Sprintf("Cannot %s %s: %s", cmp.Or(verb, "update"), c.who(), refused.Cause), refused.Remedy+" Then plan again.")
+	case judged.Verdict == gueststate.Undone && guests.ChangesPower(c.Plan, c.State) && !c.HAChangesPower():
+		f.AddAttributeWarning(settings.At("power"), "HA undoes a change of power once it is armed",
+			fmt.Sprintf("%s returns to its requested HA state then. To prevent that, change ha.state too. %s.", consequences.Capitalized(c.who()), judged.Cause))
+	}
+	return steps
+}
+
+// judge returns the verdict on steps for the states of the last refresh. Unless that is known to be this run's, a
+// refusal has to be confirmed by the cluster's lists.
+func judge(ctx context.Context, client *proxmox.Client, found gueststate.Found, steps gueststate.Steps, isFresh bool) gueststate.Judgment {
+	judged := found.Judge(steps)
+	if judged.Refusal() == nil || isFresh {
+		return judged
+	}
+	found.States = guests.ListedStates(ctx, client, found.VMID)
+	return found.Judge(steps)
+}
+
+// destroyRefusals returns why the states of the last refresh rule out the destroy of a state's guest.
+func destroyRefusals(ctx context.Context, r *guests.Resource, state settings.Document, states gueststate.States) []guests.Refusal {
+	client := r.Data.Client
+	_, isFresh := client.View.CachedConfig(r.Kind.Kind, state.Node(), state.VMID())
+	refused := judge(ctx, client, r.Kind.Found(state, states), guests.StopOptions(state).Steps(gueststate.Destroy), isFresh).Refusal()
+	if refused == nil {
+		return nil
+	}
+	return []guests.Refusal{{Cause: refused.Cause, Remedy: refused.Remedy}}
+}

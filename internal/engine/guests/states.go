@@ -1,0 +1,86 @@
+package guests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// PrivateStates passes the states that do not end by themselves from the refresh to the plan. Most guests have none.
+// A saved plan contains the record, so the plan that its apply repeats reaches the same verdicts.
+const PrivateStates tfbase.PrivateKey[gueststate.States] = "states"
+
+// ListedStates returns the states of a guest according to the cluster's lists. Its lock and QEMU's status are some
+// seconds old there.
+func ListedStates(ctx context.Context, client *proxmox.Client, vmid int) gueststate.States {
+	listed, _, _ := client.View.Guest(ctx, vmid) // What cannot be read has no state.
+	states := gueststate.States{Lock: listed.Lock}
+	if !slices.Contains([]string{"unknown", PowerRunning, PowerStopped}, listed.Status) {
+		states.QEMU = listed.Status
+	}
+	if listed.HAState == "" {
+		return states
+	}
+	managed := states
+	managed.HA, managed.Disarm = listed.HAState, client.View.DisarmMode(ctx)
+	if managed.Lasting() == states.Lasting() {
+		return managed
+	}
+	// A disarmed manager keeps the service of a guest that has left HA.
+	if status, err := client.View.HA(ctx); err == nil && slices.Contains([]string{"", proxmox.HAIgnored}, status.Service(vmid).Requested) {
+		return states
+	}
+	return managed
+}
+
+// recordStates records the guest's lasting states for the plan, and warns of a VM that QEMU has halted by itself.
+// Only a VM that is listed as paused or halted costs a call.
+func (f *Refresh) recordStates(ctx context.Context) {
+	var states gueststate.States
+	if !f.Gone() {
+		states = ListedStates(ctx, f.Client, f.Guest.VMID)
+	}
+	listedAsHalted := states.QEMU != ""
+	if states.Lock, states.QEMU = "", ""; !f.Gone() && f.Inspection.Config != nil {
+		states.Lock = f.Inspection.Config.Lock()
+	}
+	if f.Inspection.Status.Running() && (listedAsHalted && states.Lock == "" || f.State.Power() == PowerPaused) {
+		status, err := f.Client.Status(ctx, f.kind.Kind, f.Inspection.Node, f.Guest.VMID)
+		states.QEMU, f.runsUnpaused = status.Halted(), err == nil && !status.Paused()
+	}
+	if states = states.Lasting(); states == (gueststate.States{}) {
+		PrivateStates.Drop(ctx, f.Private, f.Diags)
+		return
+	}
+	PrivateStates.Set(ctx, f.Private, states, f.Diags)
+	if states.QEMU != "" && states.QEMU != gueststate.Paused {
+		f.Diags.AddWarning("A VM is halted, although its status is running", fmt.Sprintf("QEMU has halted %s in the state %s. %s",
+			f.kind.Describe(f.State), states.QEMU, f.kind.Found(f.State, states).Describe(gueststate.QEMU).Remedy))
+	}
+}
+
+// Found returns the guest of a state as an operation finds it if it has these states.
+func (k *Kind) Found(state settings.Document, states gueststate.States) gueststate.Found {
+	return gueststate.Found{States: states, Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), IsUp: WasSeenUp(state)}
+}
+
+// StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
+func StopOptions(d settings.Document) lifecycle.PowerOptions {
+	attributes := settings.Fields(d.Values["stop"])
+	// The value is already validated. It is missing after an import, where the default is fine.
+	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
+	if err != nil {
+		timeout = time.Minute
+	}
+	flag, known := attributes["force"].(types.Bool)
+	return lifecycle.PowerOptions{ShutdownTimeout: timeout, ForceStop: !known || flag.IsNull() || flag.ValueBool()}
+}

@@ -1,0 +1,130 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
+	"terraform-provider-proxmox/internal/proxmox/limiter"
+)
+
+// Steps returns operations with the options' choice of a forced stop.
+func (o PowerOptions) Steps(operations ...gueststate.Operation) gueststate.Steps {
+	return gueststate.Steps{Operations: operations, MayForce: o.ForceStop || o.ShutdownTimeout == 0}
+}
+
+// StopOperation returns how [Stop] stops a guest.
+func (o PowerOptions) StopOperation() gueststate.Operation {
+	if o.ShutdownTimeout == 0 {
+		return gueststate.Stop
+	}
+	return gueststate.Shutdown
+}
+
+// RestartOperation returns how [Restart] restarts a guest. PVE's reboot has no timeout of zero, never forces a VM to
+// stop, and always forces a container.
+func (o PowerOptions) RestartOperation(kind guestconfig.Kind) gueststate.Operation {
+	if o.ShutdownTimeout > 0 && (o.ForceStop || kind == guestconfig.KindVM) {
+		return gueststate.Reboot
+	}
+	return gueststate.Restart
+}
+
+// ReadState reads the status of a guest whose configuration was read, and returns its states.
+func ReadState(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (gueststate.Found, error) {
+	status, err := c.Status(ctx, config.Kind, config.Node, config.VMID)
+	return c.StateOf(ctx, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, status), err
+}
+
+// AwaitState returns a permission and the guest's states once they allow the steps. It returns a
+// [*gueststate.RefusedError] or a [*StaleLockError] for a state that does not end by itself. own may be nil.
+func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, steps gueststate.Steps) (*proxmox.Owned, gueststate.Found, error) {
+	needsStatus := steps.DependOnHA(guest.GuestKind()) || steps.DependOnQEMU(guest.GuestKind())
+	var locks lockWatch
+	var awaited gueststate.Judgment
+	for pause := pollInterval / 4; ; pause, own = min(2*pause, maxIdlePollInterval), nil {
+		var found gueststate.Found
+		var err error
+		if own == nil {
+			if own, err = c.Gate.Own(ctx, guest); err != nil {
+				return nil, found, err
+			}
+		}
+		guest.Node, found = own.Node(), gueststate.Locked(own.Config())
+		if needsStatus {
+			found, err = ReadState(ctx, c, own.Config())
+		}
+		switch judged := found.Judge(steps); {
+		case apierrors.IsNotFound(err): // It has just moved.
+		case err != nil:
+			return nil, found, err
+		case judged.Verdict == gueststate.Wait:
+			if err := locks.check(ctx, c, guest, found.Lock); err != nil {
+				return nil, found, err
+			}
+			awaited = judged
+		case judged.Err() == nil && awaited.Source == gueststate.HA && found.Kind == guestconfig.KindContainer && !found.IsUp:
+			// HA starts a container that it has moved in a later round.
+			if err := AwaitHARestart(ctx, c, guest); err != nil {
+				return nil, found, err
+			}
+			awaited = gueststate.Judgment{}
+		default:
+			return own, found, judged.Err()
+		}
+		if err := c.Clock.Sleep(ctx, pause); err != nil {
+			if found.Lock != "" {
+				return nil, found, fmt.Errorf("%w: %w", err, lockOf(guest, found.Lock))
+			}
+			return nil, found, fmt.Errorf("%w while waiting for %s, because %s. %s", err, guest, awaited.Cause, awaited.Remedy)
+		}
+	}
+}
+
+// AwaitUnlocked is [AwaitState] for an operation that only a lock can prevent.
+func AwaitUnlocked(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, operation gueststate.Operation) (*proxmox.Owned, error) {
+	own, _, err := AwaitState(ctx, c, guest, nil, gueststate.Only(operation))
+	return own, err
+}
+
+// mustWaitError aborts an attempt at a change, which is made again once the guest's state allows the steps.
+type mustWaitError struct{ steps gueststate.Steps }
+
+func (*mustWaitError) Error() string { return "the guest is in a state that has to end first" }
+
+// admit returns nil if an attempt of [performUnlocked] may go on with a guest as it was found.
+func admit(found gueststate.Found, steps gueststate.Steps) error {
+	judged := found.Judge(steps)
+	if judged.Verdict == gueststate.Wait {
+		return &mustWaitError{steps}
+	}
+	return judged.Err()
+}
+
+// performUnlocked is [proxmox.Gate.PerformAt]. If PVE rejects the call for the guest's lock, or the call returns
+// the result of [admit], it waits or refuses as the table of states says, instead of repeating the call.
+func performUnlocked(
+	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
+) (*proxmox.Owned, error) {
+	for {
+		used, err := c.Gate.PerformAt(ctx, at, guest, own, func(own *proxmox.Owned) error {
+			err := call(own)
+			if apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) && own.Config().Lock() != "" {
+				return cmp.Or(admit(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Edit)), err)
+			}
+			return err
+		})
+		var wait *mustWaitError
+		if !errors.As(err, &wait) {
+			return used, err
+		}
+		if own, _, err = AwaitState(ctx, c, guest, nil, wait.steps); err != nil {
+			return used, err
+		}
+	}
+}
