@@ -259,6 +259,15 @@ func (m *migration) finish(locals []localVolume, copies []*volume) {
 			}
 		}
 	}
+	for i, v := range locals {
+		if v.mirrored { // The target node writes this line, and always names the format.
+			d := guestconf.ParseDrive(g.conf[v.mirroredSlot])
+			if d.File() == copies[i].volid {
+				d["format"] = copies[i].format
+				g.conf[v.mirroredSlot] = d.Print()
+			}
+		}
+	}
 	delete(g.conf, "lock")
 	m.lab.setNode(g, m.to)
 	m.lab.updateReplicationSources(m.vmid)

@@ -15,6 +15,8 @@ type sdnState struct {
 	sdn struct {
 		running map[string]*objectFile
 		version int
+		// lockToken is "" unless the configuration is locked.
+		lockToken string
 	}
 }
 
@@ -32,11 +34,12 @@ var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile, fabr
 func (l *Lab) routeSDN() {
 	l.handle("GET", sdnPath, sdnIndex)
 	l.handle("PUT", sdnPath, sdnApply)
-	l.serve(l.sdnZones())
-	l.serve(sdnVnets())
-	l.serve(sdnSubnets())
-	l.serve(l.sdnControllers())
-	l.serve(sdnDNS())
+	l.serveSDN(l.sdnZones())
+	l.serveSDN(sdnVnets())
+	l.serveSDN(sdnSubnets())
+	l.serveSDN(l.sdnControllers())
+	l.serveSDN(sdnDNS())
+	l.routeSDNLock()
 	l.routeFabrics()
 	l.routeNodeSDN()
 }
@@ -257,6 +260,12 @@ func pendingObject(running, configured params) params {
 // appears only in the task log.
 func sdnApply(c *call) (any, error) {
 	l := c.lab
+	if err := c.checkSDNLock("could not commit SDN config"); err != nil {
+		return nil, err
+	}
+	if !c.params.has("release-lock") || c.params.boolean("release-lock") {
+		l.sdn.lockToken = ""
+	}
 	l.sdn.version++
 	l.sdn.running = map[string]*objectFile{}
 	for _, name := range sdnFiles {

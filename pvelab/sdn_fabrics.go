@@ -146,6 +146,9 @@ func listFabricNodes(c *call) (any, error) {
 // changingFabrics changes a copy of the configuration, and stores it if it is valid as a whole.
 func changingFabrics(action string, change func(*call, fabricConfig) error) handler {
 	return func(c *call) (any, error) {
+		if err := c.checkSDNLock(action + " failed"); err != nil {
+			return nil, err
+		}
 		stored := c.lab.fabrics()
 		if digest := c.params.str("digest"); digest != "" && digest != stored.digest() {
 			return nil, fail("%s failed: detected modified configuration - file changed by other user? Try again.", action)
