@@ -69,10 +69,10 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 			needed = "Datastore.Audit" // Files take no space of a guest.
 		}
 		detail = fmt.Sprintf("If the storage exists, grant the token %s on /storage/%s. Storages that the "+
-			"token can see there: %s.", needed, name, cmp.Or(strings.Join(storageNames(storages), ", "), "none"))
+			"token can see there: %s.", needed, name, enabledStorages(storages))
 	case !listed:
 		summary = fmt.Sprintf("There is no storage %q on node %s", name, node)
-		detail = "Storages that the token can see there: " + strings.Join(storageNames(storages), ", ") + "." + ifProvidedLater
+		detail = "Storages that the token can see there: " + enabledStorages(storages) + "." + ifProvidedLater
 	case !bool(storage.Enabled):
 		summary = fmt.Sprintf("Storage %q is not enabled on node %s", name, node)
 		detail = "It is " + WhyNotEnabled(ctx, client, name) + ". Enable it in Proxmox VE, or choose another." + ifProvidedLater
@@ -109,13 +109,16 @@ func WhyNotEnabled(ctx context.Context, client *proxmox.Client, storage string) 
 	}
 }
 
-func storageNames(storages proxmox.NodeStorages) []string {
+// enabledStorages names the storages that a node can use. Its list also has those that are disabled, or limited to other nodes.
+func enabledStorages(storages proxmox.NodeStorages) string {
 	var all []string
 	for _, s := range storages {
-		all = append(all, s.Storage)
+		if s.Enabled {
+			all = append(all, s.Storage)
+		}
 	}
 	slices.Sort(all)
-	return all
+	return cmp.Or(strings.Join(all, ", "), "none")
 }
 
 // ifProvidedLater ends a refusal that another resource may end. A plan sees only the resources that it depends on.

@@ -50,3 +50,9 @@ var textNoSnapshots = regexp.MustCompile(`snapshot feature is not available`)
 
 // IsSnapshotUnsupported reports whether a snapshot failed because one of the guest's volumes cannot have any.
 func IsSnapshotUnsupported(err error) bool { return matchesAny(reasons(err), textNoSnapshots) }
+
+var textNoTemporaryFile = regexp.MustCompile(`write to temporary file failed`)
+
+// IsUploadNotBuffered reports whether a node could not write an upload to /var/tmp, where it keeps the file until
+// a task copies it to the storage. The response does not always have the reason.
+func IsUploadNotBuffered(err error) bool { return matchesAny(reasons(err), textNoTemporaryFile) }

@@ -259,6 +259,13 @@ func conflict(err error) (explanation, bool) {
 			cause:  "it was changed concurrently",
 			remedy: "Nothing was written. Apply again: the new plan includes the other change.",
 		}, true
+	case apierrors.IsSDNLocked(err):
+		return explanation{
+			cause: "another tool has locked the SDN configuration",
+			remedy: "Apply again when that tool, such as Proxmox Datacenter Manager, has finished. The lock never expires: if the tool was interrupted, " +
+				"release it on a node with `pvesh delete /cluster/sdn/lock --force 1`. Then check the pending changes under Datacenter, SDN, " +
+				"because the next apply of the SDN includes those of that tool.",
+		}, true
 	case apierrors.IsLockTimeout(err) && errors.As(err, &failed):
 		return explanation{
 			cause:  "timed out waiting for another operation's lock",

@@ -11,6 +11,12 @@ func storageFailure(err error) (explanation, bool) {
 			remedy: "Check it on the node with `pvesm status`, and apply again once it responds. The node may also be waiting for another " +
 				"of its storages, or be overloaded.",
 		}, true
+	case apierrors.IsUploadNotBuffered(err):
+		return explanation{
+			cause: "the node cannot write the upload to /var/tmp",
+			remedy: "Free space in /var/tmp on the node, and apply again; `df -h /var/tmp` shows how much is left. Proxmox VE keeps the whole file there " +
+				"before it copies it to the storage. An upload for another node also passes through /var/tmp on the endpoint's node.",
+		}, true
 	case apierrors.IsBrokenRBDList(err):
 		return explanation{cause: "Ceph cannot list the storage's images", remedy: brokenRBDListRemedy}, true
 	case apierrors.IsSnapshotUnsupported(err):

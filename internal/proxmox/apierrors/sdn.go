@@ -1,0 +1,8 @@
+package apierrors
+
+import "regexp"
+
+var textSDNLocked = regexp.MustCompile(`invalid lock token provided`)
+
+// IsSDNLocked reports whether a change was rejected because somebody else has locked the SDN configuration.
+func IsSDNLocked(err error) bool { return matchesAny(reasons(err), textSDNLocked) }
