@@ -48,6 +48,9 @@ func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
 
 // recordOutcome tells the later plans of the run, such as those of clones and HA rules, what this one makes of the guest.
 func (d *Draft) recordOutcome() {
+	if d.Client != nil && guests.HasServices(d.Plan) {
+		d.Data.Run().RecordHA(d.Plan.VMID(), !settings.IsNull(d.Config.Values[guestschema.HA.Name]))
+	}
 	if d.Client == nil || !d.Changes() || len(d.Replaces) > 0 {
 		return
 	}

@@ -97,8 +97,8 @@ type Kind struct {
 
 	// Validate checks a configuration without the cluster.
 	Validate func(config settings.Document, diags *diag.Diagnostics)
-	// Adjust corrects the plan of a new or existing object where that needs the cluster. Unlike Check,
-	// it also runs in a plan without changes.
+	// Adjust corrects the plan of a new or existing object where that needs the cluster, or compares it with the
+	// other objects of the run. Unlike Check, it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
 	// Planned returns what the plans of other resources are to see of a new or changed object in List, such as
 	// [PlannedKeys]. It must return no secret.

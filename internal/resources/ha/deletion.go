@@ -42,6 +42,9 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
 	}
+	if !change.Plan.Exists() {
+		forgetRule(change)
+	}
 	if !change.IsRecreated() {
 		change.Client.View.PlanObject(proxmox.HARulesPath, name, proxmox.DeletedHARule)
 	}

@@ -29,11 +29,12 @@ var haRule = objects.Kind{
 	Name: "ha_rule", Noun: "HA rule", ID: "{name}",
 	Doc: "Manages an HA rule, which sets either the nodes that guests run on or avoid (`nodes`) or whether guests run together or apart " +
 		"(`affinity` alone).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
-		"`proxmox_container`. Proxmox VE rejects rules that contradict each other.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
+		"`proxmox_container`. The plan fails if rules of the configuration contradict each other, or if a negative rule has more guests than the cluster has nodes.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
 		"one no longer holds them back. The plan names them, and fails if that would restart several containers of a `rolling_update` group at once.",
 	List: proxmox.HARulesPath, Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
-	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Planned: plannedRule(ruleSettings), Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
+	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Planned: plannedRule(ruleSettings),
+	Adjust: rejectContradictions, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
 	Settings: settings.Group{Arrange: planRuleType, Settings: ruleSettings},
 }
 
@@ -218,49 +219,4 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 	}
 	req.Params.Set("resources", strings.Join(guests, ","))
 	return nil
-}
-
-func checkRule(ctx context.Context, c *objects.Change) {
-	checkGroupsAreConverted(ctx, c)
-	checkAffinity(c)
-	checkAvoidedNodes(ctx, c)
-	checkMoves(ctx, c, ruleSettings)
-}
-
-// checkAffinity rejects affinity rules that PVE would reject at apply.
-func checkAffinity(c *objects.Change) {
-	guests, known := c.Plan.Values["guests"].(types.Set)
-	if !known || !settings.IsNull(c.Plan.Values["nodes"]) || settings.IsNull(c.Plan.Values["affinity"]) {
-		return
-	}
-	if !guests.IsUnknown() && len(guests.Elements()) < 2 {
-		c.Diags.AddAttributeError(path.Root("guests"), "Invalid HA rule: affinity needs at least two guests", "Add another guest, or set nodes instead of affinity.")
-	}
-	if !settings.IsNull(c.Plan.Values["strict"]) {
-		c.Diags.AddAttributeError(path.Root("strict"), "Invalid HA rule: strict applies only to a rule with nodes", "An affinity rule is always strict. Remove the strict attribute.")
-	}
-}
-
-func hasNegativeNodeRules(v proxmox.Version) bool {
-	return v.AtLeast(9, 3) || v.AtLeast(9, 2) && v.Patch >= 6
-}
-
-// checkAvoidedNodes rejects negative node rules that PVE would reject at apply.
-func checkAvoidedNodes(ctx context.Context, c *objects.Change) {
-	avoided := settings.Entries(c.Plan.Values["nodes"])
-	if c.Plan.Text("affinity") != proxmox.HANegative || len(avoided) == 0 {
-		return
-	}
-	if version, err := c.Client.Cluster.Version(ctx); err == nil && !hasNegativeNodeRules(version) {
-		c.Diags.AddAttributeError(path.Root("affinity"), "PVE "+version.String()+" has no negative node rules", "Remove affinity and list the other nodes, or upgrade the cluster to 9.2.6.")
-	}
-	for _, value := range avoided {
-		if priority, _ := value.(types.Int64); priority.ValueInt64() != 0 {
-			c.Diags.AddAttributeError(path.Root("nodes"), "Invalid HA rule: a negative rule has no priorities", "Set the priority of each avoided node to 0.")
-		}
-	}
-	nodes, err := c.Client.View.Nodes(ctx)
-	if err == nil && !slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return avoided[node.Node] == nil }) {
-		c.Diags.AddAttributeError(path.Root("nodes"), "Invalid HA rule: it avoids every node", "Remove the nodes that the guests may run on.")
-	}
 }

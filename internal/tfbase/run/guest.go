@@ -19,6 +19,8 @@ type Guest struct {
 	IsRemoved bool
 	// IsChanged is set if the run creates or changes a VM or runs a command in it, and MayBeReinstalled if it may reinstall it.
 	IsChanged, MayBeReinstalled bool
+	// LacksHA is set if the run has planned the guest without the ha attribute.
+	LacksHA bool
 	// Update is nil unless the run updates the guest in place.
 	Update *Update
 	// Created has a new guest on each node on which it may be created.

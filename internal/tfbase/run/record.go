@@ -75,6 +75,11 @@ func (r *Run) RecordChanging(vmid int, reinstalls bool) {
 // RecordNew sets [Guest.IsNew]. The apply does so for a VMID that it has chosen.
 func (r *Run) RecordNew(vmid int) { r.change(vmid, func(g *Guest) { g.IsNew = vmid != 0 }) }
 
+// RecordHA sets [Guest.LacksHA].
+func (r *Run) RecordHA(vmid int, isConfigured bool) {
+	r.change(vmid, func(g *Guest) { g.LacksHA = vmid != 0 && !isConfigured })
+}
+
 // RecordUpdate sets [Guest.Update].
 func (r *Run) RecordUpdate(vmid int, update Update) {
 	r.change(vmid, func(g *Guest) { g.Update = &update })
