@@ -215,24 +215,41 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 		c := complaint{world: w, said: p.said(address), step: s, plan: p, before: before, guest: before.guestOf(p.changes[address].Before)}
 		for _, each := range c.Diagnostics().Errors() {
 			c.text = each.Summary + ": " + each.Detail
-			if !c.hasCause() {
-				w.fail("an error has no cause: "+identity.ReplaceAllString(each.Summary, ""), "%s: %s", address, each.Detail)
+			kind := "an error has no cause: " + identity.ReplaceAllString(each.Summary, "")
+			switch holds, isListed := c.hasCause(); {
+			case holds:
+			case isListed:
+				w.fail(kind, "%s: %s", address, each.Detail)
+			case w.leavesGuestDown(p, before):
+				w.fail(kind+", and a guest is down", "%s: %s", address, each.Detail)
+			default:
+				w.failHarmlessly(kind, "%s: %s", address, each.Detail)
 			}
 		}
 	}
 }
 
-// hasCause reports whether there is a cause for the error. A plan may also refuse for one that is not listed, since
-// that changes nothing, and the history has to converge by its advice. So may the plan that an apply repeats.
-func (c complaint) hasCause() bool {
+// leavesGuestDown reports whether a failed apply leaves a resource without a running guest that had one, and was to keep it.
+func (w *world) leavesGuestDown(p *plan, before *truth) bool {
+	return slices.ContainsFunc(keys(p.changes), func(address string) bool {
+		s := p.said(address)
+		was, is := before.guestOf(s.Before), w.now.guestOf(w.state.values(address))
+		return isGuest(address) && s.Verb != protocol.Delete && s.isMeantToRun() && was != nil && was.running && (is == nil || !is.running)
+	})
+}
+
+// hasCause reports whether there is a cause for the error, and whether [causes] lists one. A plan may also
+// refuse for one that is not listed, since that changes nothing, and the history has to converge by its advice.
+// So may the plan that an apply repeats.
+func (c complaint) hasCause() (holds, isListed bool) {
 	for _, each := range causes {
 		if c.match = each.message.FindStringSubmatch(c.text); c.match != nil {
-			return each.holds(c)
+			return each.holds(c), true
 		}
 	}
 	after := c.now.guestOf(c.state.values(c.address))
 	isUntouched := after == nil || c.guest != nil && maps.Equal(c.guest.config, after.config)
-	return c.Verb == protocol.Refused || (c.plan.hasUnknown(c.address) || c.clonesUnfinishedTemplate()) && isUntouched
+	return c.Verb == protocol.Refused || (c.plan.hasUnknown(c.address) || c.clonesUnfinishedTemplate()) && isUntouched, false
 }
 
 // clonesUnfinishedTemplate reports whether a new guest's template is finished by the same run, so that the

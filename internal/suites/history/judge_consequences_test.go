@@ -37,6 +37,8 @@ var (
 	userDataRun    = saying("a run of the user data", `runs the user data again`, `may run the user data again`)
 
 	allConsequences = []consequence{restart, shutdown, liveMigration, coldMigration, disconnection, pendingChange, reinstallation, deletion, userDataRun}
+	// sideEffects are those that no configuration asks for, so nothing is missing if they do not happen.
+	sideEffects = []consequence{restart, disconnection, pendingChange}
 )
 
 // announces reports whether the plan says that one of some consequences will or may happen.
@@ -67,7 +69,11 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 		switch e := effects[c.name]; {
 		case s.warns(c.will):
 			if r.counts[c.counter("will")]++; !e.happened {
-				r.fail(c.name+" of a "+typeOf(s.address)+" is announced, and does not happen", "%s", s.address)
+				fail := r.fail
+				if slices.Contains(sideEffects, c) {
+					fail = r.failHarmlessly
+				}
+				fail(c.name+" of a "+typeOf(s.address)+" is announced, and does not happen", "%s", s.address)
 			}
 		case s.warns(c.may):
 			r.counts[c.counter("may")]++

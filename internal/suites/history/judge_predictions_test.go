@@ -13,6 +13,7 @@ const judgedGuests = "applies of a guest whose predictions were judged"
 var predictedParts = &predictions.Tally{}
 
 // checkPredictions compares what the plans have predicted and announced with the lab, unless something has interfered with the apply.
+// A wrong prediction is harmless by itself: other checks judge the result, and each loss or outage that the plan did not announce.
 func (r *run) checkPredictions(start *predictions.Start) {
 	r.noteUnrecorded()
 	if r.drifted || len(r.step.Troubles) > 0 || r.step.SilentAgent {
@@ -44,7 +45,7 @@ func (r *run) checkPredictions(start *predictions.Start) {
 			if r.dependsOnUnrecorded(fault.Part, g) {
 				continue
 			}
-			r.fail(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
+			r.failHarmlessly(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
 		}
 	}
 }

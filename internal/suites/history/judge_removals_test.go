@@ -46,7 +46,7 @@ func (r *run) checkUnusedSlots(s said, after *guest) {
 	}
 	for _, slot := range slices.Concat(keys(planned), keys(after.config)) {
 		if strings.HasPrefix(slot, "unused") && (planned[slot] == nil) != (after.config[slot] == "") {
-			r.fail("the plan shows other unused volumes than the apply leaves", "%s has %q in %s, but devices is planned as %v", s.address, after.config[slot], slot, planned)
+			r.failHarmlessly("the plan shows other unused volumes than the apply leaves", "%s has %q in %s, but devices is planned as %v", s.address, after.config[slot], slot, planned)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const fixedSeeds, inheritingSeeds, failingSeeds = 630, 30, 100
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
 	histories = flag.Int("histories", fixedSeeds, "the number of histories")
-	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are")
+	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are, and tolerate rare harmless failures")
 	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
 	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk")
 )
@@ -39,6 +39,7 @@ func TestHistories(t *testing.T) {
 	}
 	counted, kinds := counts{killedInMove: 0, migrationSource: 0, noTemporaryVM: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, reroutedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
 	predictedParts = &predictions.Tally{}
+	fresh := search{isTimed: *duration > 0}
 	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h, next := generate(seed, versionOf(seed))
@@ -48,6 +49,9 @@ func TestHistories(t *testing.T) {
 				if count == 1 {
 					t.Logf("%s\n%s", r.history.source("TestName"), strings.Join(r.diary, "\n"))
 				}
+				return
+			}
+			if fresh.tolerate(seed, r) {
 				return
 			}
 			if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
@@ -65,6 +69,11 @@ func TestHistories(t *testing.T) {
 	for _, kind := range keys(kinds) {
 		t.Errorf("%d histories: %s", kinds[kind], kind)
 	}
+	if report, isTooMany := fresh.report(counted["histories"]); isTooMany {
+		t.Error(report)
+	} else if fresh.isTimed {
+		t.Log(report)
+	}
 	summary := fmt.Sprintf("from seed %d:", first)
 	for _, name := range keys(counted) {
 		summary += fmt.Sprintf("\n%6d %s", counted[name], name)
@@ -78,7 +87,7 @@ func shrunk(t *testing.T, r result) result {
 	t.Helper()
 	shrink(r.history, func(h history) bool {
 		again := playAgain(t, h)
-		fails := again.failure != nil && again.failure.kind == r.failure.kind
+		fails := again.failure != nil && again.failure.kind == r.failure.kind && again.failure.isHarmless == r.failure.isHarmless
 		if fails {
 			r = again
 		}

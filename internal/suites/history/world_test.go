@@ -128,12 +128,17 @@ type memory struct {
 type counts map[string]int
 
 // failure is a broken rule. Failures of one kind are the same to [shrink].
-type failure struct{ kind, detail string }
+type failure struct {
+	kind, detail string
+	// isHarmless is set by [world.failHarmlessly].
+	isHarmless bool
+}
 
 // result is how a history went.
 type result struct {
-	// history has the steps up to the failure.
+	// history has the steps up to the failure, or all of them if that is harmless.
 	history history
+	// failure is the first one that is not harmless, or else the first.
 	failure *failure
 	missed  []string
 	diary   []string
@@ -350,7 +355,14 @@ func (w *world) note(format string, args ...any) {
 
 // fail records that a rule is broken.
 func (w *world) fail(kind, format string, args ...any) {
-	w.t.record(kind, fmt.Sprintf(format, args...))
+	w.t.record(failure{kind: kind, detail: fmt.Sprintf(format, args...)})
+}
+
+// failHarmlessly records an inexact prediction, or an error of an apply that the plan could have shown. The history
+// goes on, so that such a fault hides no other.
+func (w *world) failHarmlessly(kind, format string, args ...any) {
+	w.note("harmless: %s: %s", kind, fmt.Sprintf(format, args...))
+	w.t.record(failure{kind: kind, detail: fmt.Sprintf(format, args...), isHarmless: true})
 }
 
 // reporter takes the place of the test, so that a failed history can be shrunk before it is reported.
@@ -366,11 +378,11 @@ type findings struct {
 	diary []string
 }
 
-func (r *reporter) record(kind, detail string) {
+func (r *reporter) record(f failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.first == nil {
-		r.first = &failure{kind, detail}
+	if r.first == nil || r.first.isHarmless && !f.isHarmless {
+		r.first = &f
 	}
 }
 
@@ -380,16 +392,17 @@ func (r *reporter) Context() context.Context { return r.ctx }
 
 func (r *reporter) Helper() {}
 
+// Failed reports whether a failure ends the history.
 func (r *reporter) Failed() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.first != nil
+	return r.first != nil && !r.first.isHarmless
 }
 
 // Errorf records what the CLI would reject, unless the provider was killed before it could respond.
 func (r *reporter) Errorf(format string, args ...any) {
 	if kind, _, _ := strings.Cut(format, ":"); r.ctx.Err() == nil {
-		r.record("the CLI rejects the response: "+kind, fmt.Sprintf(format, args...))
+		r.record(failure{kind: "the CLI rejects the response: " + kind, detail: fmt.Sprintf(format, args...)})
 	}
 }
 
