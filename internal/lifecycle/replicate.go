@@ -160,6 +160,29 @@ func ReplicatedVolumes(ctx context.Context, c *proxmox.Client, config *guestconf
 	return volumes
 }
 
+// ReplicasOn returns the volumes with a guest's VMID that another node has on the guest's replicated storages,
+// as far as they can be listed.
+func ReplicasOn(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node string) (volids []string) {
+	storages := map[string]bool{}
+	for volid := range ReplicatedVolumes(ctx, c, config) {
+		storages[codec.Disk{Volume: volid}.Storage()] = true
+	}
+	for storage := range storages {
+		volumes, _ := c.View.Files(ctx, node, storage, "") // The job reports a storage that fails.
+		for _, volume := range volumes {
+			if int(volume.VMID) == config.VMID && !(codec.Disk{Volume: volume.VolID}).IsCloudInit() {
+				volids = append(volids, volume.VolID)
+			}
+		}
+	}
+	return volids
+}
+
+// HasStaleReplicas reports whether a node has the replica of a volume that the guest no longer has.
+func HasStaleReplicas(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node string) bool {
+	return slices.ContainsFunc(ReplicasOn(ctx, c, config, node), func(volid string) bool { return !config.RefersTo(volid) })
+}
+
 // RunReplication runs each of a guest's jobs that is selected once, and waits for the results.
 func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, selects func(proxmox.ReplicationJob) bool) error {
 	jobs, err := c.Replication.Jobs(ctx)

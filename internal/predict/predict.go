@@ -245,6 +245,9 @@ func (r *run) rebootIfPending() {
 
 // applyPending puts all pending changes into effect.
 func (r *run) applyPending() {
+	if r.Kind == guestconfig.KindContainer {
+		r.applyPendingMounts()
+	}
 	for _, key := range slices.Sorted(maps.Keys(r.Pending)) {
 		r.takeEffect(key)
 	}

@@ -107,6 +107,25 @@ func (r *run) release(slot string, device Value, deletes bool) {
 	}
 }
 
+// applyPendingMounts follows Proxmox VE, which begins with the removals, and lists the old volume of each changed mount
+// point as unused. One that stays attached loses that slot only in the end, so the others get higher numbers.
+func (r *run) applyPendingMounts() {
+	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Pending)), func(key string) bool { return !guestconfig.MountSlots.Has(key) })
+	slices.SortStableFunc(slots, func(a, b string) int { return cmp.Compare(r.Wanted.Get(a).Exists(), r.Wanted.Get(b).Exists()) })
+	var temporary []string
+	for _, slot := range slots {
+		old := r.Current.Get(slot)
+		r.takeEffect(slot)
+		if volid := old.Volume(); old.Storage() != "" && !IsUnnamed(volid) && r.Wanted.hasVolume(volid, guestconfig.IsMount) && len(r.unusedSlotsOf(volid)) == 0 {
+			temporary = append(temporary, r.detach(volid))
+		}
+	}
+	for _, slot := range temporary {
+		r.set(slot, Value{})
+	}
+	r.detached = slices.DeleteFunc(r.detached, func(slot string) bool { return slices.Contains(temporary, slot) })
+}
+
 // detach gives a volume the lowest unused slot that is free, and returns that.
 func (r *run) detach(volid string) string {
 	for i := 0; ; i++ {

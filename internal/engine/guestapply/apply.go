@@ -122,7 +122,7 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 		return nil
 	}
 	a.result, a.identity = &resp.State, resp.Identity
-	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Volumes.configured(a.Managed))
+	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Kind.ConfiguredVolumes(a.Managed))
 	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -151,7 +151,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.Inheritance.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
-		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Volumes.configured(a.Managed))
+		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Kind.ConfiguredVolumes(a.Managed))
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.createdGuest.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}

@@ -136,8 +136,7 @@ func (r *Replicas) hasDeletedVolume() bool {
 
 // addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its jobs.
 func (r *Replicas) addsVolume() bool {
-	isEmpty := func(slot string) bool { return r.State.Devices()[slot] == nil }
-	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && slices.ContainsFunc(r.Volumes.configured(r.Plan), isEmpty)
+	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && r.Kind.FillsVolumeSlot(r.Plan, r.State)
 }
 
 // mayReuseName reports whether the update adds a volume after it has deleted or moved one.
@@ -162,7 +161,7 @@ func (r *Replicas) freeStaleNames(ctx context.Context) error {
 	}
 	prior := r.priorDevices()
 	return r.freeNames(ctx, func(job proxmox.ReplicationJob) bool {
-		return slices.ContainsFunc(r.volumesOn(ctx, job.Target, prior), func(volid string) bool { return !prior.RefersTo(volid) })
+		return lifecycle.HasStaleReplicas(ctx, r.Client, prior, job.Target)
 	})
 }
 
@@ -187,29 +186,11 @@ func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.Replicati
 	return nil
 }
 
-// volumesOn returns the volumes with the guest's VMID that another node has on the guest's replicated storages,
-// as far as they can be listed.
-func (r *Replicas) volumesOn(ctx context.Context, node string, config *guestconfig.Config) (volids []string) {
-	storages := map[string]bool{}
-	for volid := range lifecycle.ReplicatedVolumes(ctx, r.Client, config) {
-		storages[codec.Disk{Volume: volid}.Storage()] = true
-	}
-	for storage := range storages {
-		volumes, _ := r.Client.View.Files(ctx, node, storage, "") // The job reports a storage that fails.
-		for _, volume := range volumes {
-			if int(volume.VMID) == r.Guest.VMID && !(codec.Disk{Volume: volume.VolID}).IsCloudInit() {
-				volids = append(volids, volume.VolID)
-			}
-		}
-	}
-	return volids
-}
-
 // occupiedTargets returns the new targets that already have volumes with the guest's VMID.
 func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []string {
 	config := r.lastRead()
 	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool {
-		return config == nil || target == r.Guest.Node || slices.Contains(guests.ReplicaTargets(r.State), target) || len(r.volumesOn(ctx, target, config)) == 0
+		return config == nil || target == r.Guest.Node || slices.Contains(guests.ReplicaTargets(r.State), target) || len(lifecycle.ReplicasOn(ctx, r.Client, config, target)) == 0
 	})
 }
 

@@ -193,20 +193,6 @@ func (v *Volumes) expectFrom(source *guestconfig.Config) {
 	v.creationSlots = v.creationSlots.With(v.Kind.Attached(guests.AllValues(source)))
 }
 
-// configured returns the slots of the volumes that a document configures.
-func (v *Volumes) configured(d settings.Document) (slots []string) {
-	for _, g := range v.Kind.Table.Groups {
-		switch configured := d.Values[g.Name]; {
-		case g.Volume == nil, settings.IsNull(configured):
-		case g.Slots == nil:
-			slots = append(slots, g.Device)
-		default:
-			slots = slices.AppendSeq(slots, maps.Keys(settings.Entries(configured)))
-		}
-	}
-	return slots
-}
-
 // fromCreation returns the slots of those volumes of an unfinished guest that come from its creation.
 func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(v.Kind.VolumeSlots(guests.AllValues(config)), v.creationSlots.Excludes)

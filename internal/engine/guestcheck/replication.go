@@ -1,7 +1,6 @@
 package guestcheck
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,7 +29,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	if !guests.HasServices(c.Plan) || c.Creates() && (!addsJob || f.HasError()) {
 		return
 	}
-	before, after := c.Before(), c.After()
+	before := c.Before()
 	entering := map[string]predict.Value{}
 	for slot, device := range drivesOf(c) {
 		had := before.Wanted.Get(slot)
@@ -41,7 +40,8 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		}
 	}
 	unused := unusedVolumes(c, addsJob)
-	if !addsJob && (len(entering)+len(unused) == 0 || !staysReplicated(ctx, c, f)) {
+	recreatesJobs := c.Recreates() && c.Decided.ReplacesVolumes // PVE does not destroy a container that has one.
+	if !addsJob && (len(entering)+len(unused) == 0 && !recreatesJobs || !staysReplicated(ctx, c, f)) {
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -58,11 +58,31 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	for _, v := range unused {
 		hasVolumes = checkReplicatedUnused(c, f, storages, v) || hasVolumes
 	}
-	knowsAll := after.Wanted.KnowsSlots(slices.Concat(guestconfig.VolumeSlots, guestconfig.MountSlots)) || c.Creates() && c.Source == nil && c.Config.IsFullyKnown()
-	if addsJob && !hasVolumes && knowsAll && (len(entering) > 0 || !c.Creates() || hasExcluded(c)) {
-		f.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate",
-			"Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. Remove the replication attribute.")
+	if (addsJob || recreatesJobs) && !hasVolumes && knowsVolumes(c) && (len(entering) > 0 || !c.Creates() || hasExcluded(c)) {
+		rejectEmptyJob(c, f, addsJob)
 	}
+}
+
+// knowsVolumes reports whether it is known in which slots the resulting guest has volumes.
+func knowsVolumes(c *guestplan.Change) bool {
+	slots := guestconfig.VolumeSlots
+	if c.Kind.Kind == guestconfig.KindContainer {
+		slots = guestconfig.MountSlots
+	}
+	return c.After().Wanted.KnowsSlots(slots) || c.Creates() && c.Source == nil && c.Config.IsFullyKnown()
+}
+
+// rejectEmptyJob rejects a job that the apply adds, or creates again, for a guest without a volume to replicate.
+func rejectEmptyJob(c *guestplan.Change, f *guestplan.Findings, isAdded bool) {
+	detail := "Each of its volumes is on shared storage, which HA can reach from every node, or has replicate = false. "
+	if !isAdded {
+		detail += "A reinstall has to create the container's replication jobs again, which Proxmox VE then rejects. "
+	}
+	remedy := "Remove the replication attribute."
+	if len(guests.ReplicaTargets(c.Config)) == 0 {
+		remedy = "Delete the guest's replication jobs first, in Proxmox VE or in an apply of their own."
+	}
+	f.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate", detail+remedy)
 }
 
 // drivesOf returns the drives and mount points of the resulting guest, by slot. The disks of a source that cannot be
@@ -210,42 +230,6 @@ func replicatedAt(c *guestplan.Change, slot string) path.Path {
 		}
 	}
 	return settings.At(guestschema.Replication.Name)
-}
-
-// ReplicaNames rejects deleting and adding replicated volumes on one storage while a job cannot run in between.
-// PVE gives a deleted volume's name out again, and only a run of the job deletes that volume's replica. If a
-// new volume has the name by then, the job fails for good, and a failover attaches the deleted data.
-func ReplicaNames(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if len(guests.ReplicaTargets(c.Plan)) == 0 || len(c.Decided.DeletedSlots) == 0 || c.Recreates() {
-		return
-	}
-	reusesName := false
-	for added, device := range drivesOf(c) {
-		isNew := c.Device(added) == "" && predict.IsUnnamed(device.Volume()) && !device.IsCDROM() && isExcluded(device) == predict.No
-		reusesName = reusesName || isNew && slices.ContainsFunc(c.Decided.DeletedSlots, func(slot string) bool {
-			deleted := c.Before().Wanted.Get(slot)
-			if isExcluded(deleted) == predict.Yes || deleted.Storage() != device.Storage() {
-				return false
-			}
-			isShared, err := c.Client.View.SharesStorage(ctx, c.Node, device.Storage())
-			return err != nil || !isShared
-		})
-	}
-	if !reusesName {
-		return
-	}
-	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
-	nodes, nodesErr := c.Client.View.Nodes(ctx)
-	if f.CouldNotCheck("whether the replication jobs can run", cmp.Or(jobsErr, nodesErr)) {
-		return
-	}
-	for target, job := range managedJobs(c, jobs) {
-		if slices.Contains(guests.ReplicaTargets(c.Plan), target) && (bool(job.Disabled) || proxmox.AbsenceOf(nodes, job.Target) != "") {
-			f.AddAttributeError(settings.At(guestschema.Replication.Name).AtMapKey(target), "Cannot delete and add a volume while a replication job cannot run",
-				fmt.Sprintf("The job %s is disabled, or %s is not online. The new volume could get the name of the deleted one's replica, which breaks the job for good. "+
-					"Add the new volume in one apply and delete the old one in the next, or remove %s from replication.", job.ID, job.Target, target))
-		}
-	}
 }
 
 // staysReplicated reports whether an existing guest is replicated after the apply: by its own

@@ -110,6 +110,7 @@ func (d *Draft) planRemovals() {
 		case r.Destroys:
 			d.PlanDeletion(r.Slot, "")
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
+		case codec.RequestsVolume(volid) && d.staysAttached(d.Outgoing()[r.Slot]):
 		default:
 			if codec.RequestsVolume(volid) { // A pending mount point has no volume yet, unlike the one that it replaces.
 				volid = cmp.Or(d.Outgoing()[r.Slot], volid)
@@ -133,6 +134,16 @@ func (c *Change) IsAlsoElsewhere(slot string) bool {
 	for other, device := range guests.DevicesIn(c.State) {
 		if other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other) && codec.VolumeIn(device) == c.OwnVolume(slot) {
 			return true
+		}
+	}
+	return false
+}
+
+// staysAttached reports whether a volume is in a slot that the plan does not remove, or enters one at the next start.
+func (c *Change) staysAttached(volid string) bool {
+	for slot, device := range guests.DevicesIn(c.State) {
+		if guestconfig.IsDrive(slot) && !guests.IsDetached(slot) && codec.VolumeIn(device) == volid {
+			return !slices.ContainsFunc(c.Removals(), func(r Removal) bool { return r.Slot == slot })
 		}
 	}
 	return false

@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -197,14 +198,11 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 // the new size. If there is none, it uses the holder. v has the actual size, see [ReadVolume].
 func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
 	defer c.View.DropDisks(v.Disk.Storage())
-	user, err := ResizingUser(ctx, c, v)
-	switch {
-	case err != nil:
-	case v.Disk.Size != nil && v.Disk.Size.Satisfies(size):
-	case user == nil:
-		err = growThrough(ctx, c, v, v.Holder, size)
-	default:
-		err = growThrough(ctx, c, v, user.Guest, size)
+	err := growWhereAttached(ctx, c, v, size)
+	// The same apply may migrate or destroy that VM, or detach the volume, while the resize waits for the VM's lock.
+	for attempt := 1; attempt < growAttempts && (apierrors.IsNotFound(err) || proxmox.HasOwnership(err, proxmox.Gone)); attempt++ {
+		c.View.Drop("")
+		err = growWhereAttached(ctx, c, v, size)
 	}
 	if err != nil {
 		return err
@@ -216,6 +214,20 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 		}
 		return proxmox.ConfigUpdate{Set: map[string]string{now.Slot: withProperty(config.Get(now.Slot), "size", size.String())}}, nil
 	})
+}
+
+// growAttempts allows for a VM that both migrates and detaches the volume.
+const growAttempts = 3
+
+func growWhereAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
+	switch user, err := ResizingUser(ctx, c, v); {
+	case err != nil, v.Disk.Size != nil && v.Disk.Size.Satisfies(size):
+		return err
+	case user == nil:
+		return growThrough(ctx, c, v, v.Holder, size)
+	default:
+		return growThrough(ctx, c, v, user.Guest, size)
+	}
 }
 
 // ResizingUser returns the VM through which to resize a volume, or nil for its holder. It fails if

@@ -211,7 +211,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 	}
 	slots := slices.Concat(keys(before.config), keys(after.config))
 	for _, slot := range slots {
-		var changed, isOther, isCarried bool
+		var changed, isOther, isCarried, growsAlong bool
 		switch setting := cmp.Or(before.config[slot], after.config[slot]); {
 		case netSlot.MatchString(slot):
 			changed = before.config[slot] != after.config[slot]
@@ -220,6 +220,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			was, is := r.before.in(before, slot), r.now.in(after, slot)
 			changed = was.Contents != is.Contents || was.Size != is.Size && !r.plan.grows(was) || storageOf(was) != storageOf(is)
 			isCarried = was.Contents == is.Contents && was.Size == is.Size && s.Planning.Contains("Those on "+storageOf(was)+" go to "+storageOf(is)+".")
+			growsAlong = was.Contents == is.Contents && storageOf(was) == storageOf(is) && was.Size < is.Size && s.warnsOfGrowing(slot)
 			isOther = was.Contents.Disk != s.shown(slot).Contents.Disk
 			// A backup omits an EFI disk that is not in use. A restore keeps its line, and may give the name to another disk.
 			isStaleLine := slot == "efidisk0" && r.restored[placeOf(was)] && before.config[slot] == text(s.Before, "devices."+slot)
@@ -239,7 +240,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 		case isOther:
 			r.fail("a device of a "+typeOf(s.address)+" is changed that the plan did not show", "%s %s: the plan showed %q, the apply changed %q to %q",
 				s.address, slot, text(s.Before, "devices."+slot), before.config[slot], after.config[slot])
-		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned") && !s.warnsOfDetaching(slot) && !isCarried:
+		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned") && !s.warnsOfDetaching(slot) && !isCarried && !growsAlong:
 			r.fail("a device of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, slot, before.config[slot], after.config[slot])
 		}
 	}

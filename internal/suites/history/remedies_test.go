@@ -39,6 +39,18 @@ var remedies = []struct {
 	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
+	{regexp.MustCompile(`Remove (\w+) from replication for this apply`), func(r refusal) {
+		r.postponed = append(r.postponed, set(r.address, "replication", r.block["replication"]))
+		r.edit("replication."+r.match[1], nil)
+	}},
+	{regexp.MustCompile(`Delete the guest's replication jobs first`), func(r refusal) {
+		r.stale = true
+		r.byHand(func() { _ = r.call("DELETE", "/cluster/replication/"+strconv.Itoa(r.guest.vmid)+byOperator, nil) })
+	}},
+	{regexp.MustCompile(`its volume is also in (\w+).* first, in an apply of its own or in Proxmox VE`), func(r refusal) {
+		r.edit(r.attributeOf(r.match[1]), nil)
+		r.inPVE("PUT", "/config", params{"delete": r.match[1]})
+	}},
 	{regexp.MustCompile(`until its reinstall is finished.* configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
 	{regexp.MustCompile(`(?s)cannot migrate.*re-create the whole job`), func(r refusal) {
 		r.postponed = append(r.postponed, set(r.address, "node", r.block["node"]))

@@ -58,6 +58,11 @@ func (s said) warnsOfDetaching(slot string) bool {
 	return s.Planning.Warnings().Contains(slot + " (" + s.shown(slot).ID + ") as an unused disk")
 }
 
+// warnsOfGrowing reports whether a warning of the plan says that a slot's volume grows through another slot.
+func (s said) warnsOfGrowing(slot string) bool {
+	return regexp.MustCompile(`also grows (\w+, )*` + slot + `, `).MatchString(s.Planning.Warnings().String())
+}
+
 // grows reports whether the plan changes the size of a proxmox_volume.
 func (p *plan) grows(v pvelab.Volume) bool {
 	return slices.ContainsFunc(keys(p.changes), func(address string) bool {

@@ -55,6 +55,7 @@ var checks = guestplan.Checks{
 		guestcheck.SnapshottedRemovals,
 		guestcheck.SnapshottedOutgoing,
 		guestcheck.IncomingVolumes,
+		guestcheck.VolumesInTwoSlots,
 		guestcheck.Version,
 		guestcheck.Privileges(usesOf),
 		guestcheck.InheritedAccess,

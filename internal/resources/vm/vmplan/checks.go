@@ -67,6 +67,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.SnapshottedRemovals,
 			guestcheck.SnapshottedOutgoing,
 			guestcheck.IncomingVolumes,
+			guestcheck.VolumesInTwoSlots,
 			guestcheck.Version,
 			guestcheck.Privileges(v.usesOf),
 			guestcheck.InheritedAccess,

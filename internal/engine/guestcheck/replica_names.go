@@ -1,0 +1,128 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// ReplicaNames rejects a new volume if a replication job would have to run first, and cannot.
+// PVE gives a deleted volume's name out again, and only a run of the job deletes that volume's replica. If a
+// new volume has the name by then, the job fails for good, and a failover attaches the deleted data.
+func ReplicaNames(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if rejectReuseWithoutRun(ctx, c, f); !f.HasError() {
+		rejectFailingRun(ctx, c, f)
+	}
+}
+
+// rejectReuseWithoutRun rejects deleting and adding replicated volumes on one storage while a job cannot run in between.
+func rejectReuseWithoutRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if len(guests.ReplicaTargets(c.Plan)) == 0 || len(c.Decided.DeletedSlots) == 0 || c.Recreates() {
+		return
+	}
+	reusesName := false
+	for added, device := range drivesOf(c) {
+		isNew := c.Device(added) == "" && predict.IsUnnamed(device.Volume()) && !device.IsCDROM() && isExcluded(device) == predict.No
+		reusesName = reusesName || isNew && slices.ContainsFunc(c.Decided.DeletedSlots, func(slot string) bool {
+			deleted := c.Before().Wanted.Get(slot)
+			if isExcluded(deleted) == predict.Yes || deleted.Storage() != device.Storage() {
+				return false
+			}
+			isShared, err := c.Client.View.SharesStorage(ctx, c.Node, device.Storage())
+			return err != nil || !isShared
+		})
+	}
+	if !reusesName {
+		return
+	}
+	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
+	nodes, nodesErr := c.Client.View.Nodes(ctx)
+	if f.CouldNotCheck("whether the replication jobs can run", cmp.Or(jobsErr, nodesErr)) {
+		return
+	}
+	for target, job := range managedJobs(c, jobs) {
+		if slices.Contains(guests.ReplicaTargets(c.Plan), target) && (bool(job.Disabled) || proxmox.AbsenceOf(nodes, job.Target) != "") {
+			f.AddAttributeError(settings.At(guestschema.Replication.Name).AtMapKey(target), "Cannot delete and add a volume while a replication job cannot run",
+				fmt.Sprintf("The job %s is disabled, or %s is not online. The new volume could get the name of the deleted one's replica, which breaks the job for good. "+
+					"Add the new volume in one apply and delete the old one in the next, or remove %s from replication.", job.ID, job.Target, target))
+		}
+	}
+}
+
+// rejectFailingRun rejects an update for which the apply would run a job that is certain to fail. It runs a job before
+// its first change if the target has an old replica, and before it adds a volume if it has deleted or moved one.
+func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.UpdatesInPlace() || c.Unfinished() || c.Recreates() || len(guests.ReplicaTargets(c.State)) == 0 || !c.Kind.FillsVolumeSlot(c.Plan, c.State) {
+		return
+	}
+	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
+	nodes, nodesErr := c.Client.View.Nodes(ctx)
+	storages, storagesErr := c.Client.View.Storages(ctx, c.State.Node())
+	if f.CouldNotCheck("whether the replication jobs can run", cmp.Or(jobsErr, nodesErr, storagesErr)) {
+		return
+	}
+	failing := slotsThatFailReplication(c, storages)
+	leaves := func(slot string) bool { return slices.Contains(c.Decided.DeletedSlots, slot) || movesVolume(c, slot) }
+	staying := slices.DeleteFunc(slices.Clone(failing), leaves)
+	runsInBetween := slices.ContainsFunc(slices.Collect(maps.Keys(c.State.Devices())), leaves)
+	prior := &guestconfig.Config{Kind: c.Kind.Kind, Node: c.State.Node(), VMID: c.State.VMID(), Current: guests.DevicesIn(c.State)}
+	keys := map[string]string{}
+	for key, job := range managedJobs(c, jobs) {
+		keys[job.ID] = key
+	}
+	for _, job := range jobs {
+		key := keys[job.ID]
+		isRemoved := job.Removing != "" || key != "" && !slices.Contains(guests.ReplicaTargets(c.Plan), key)
+		if int(job.Guest) != c.State.VMID() || isRemoved || proxmox.AbsenceOf(nodes, job.Target) != "" {
+			continue
+		}
+		switch {
+		case !bool(job.Disabled) && runsInBetween && len(staying) > 0:
+			rejectAddedVolume(c, f, job, key, describeFailing(c, staying[0]))
+		case !bool(job.Disabled) && len(failing) == 0, !lifecycle.HasStaleReplicas(ctx, c.Client, prior, job.Target):
+		case len(failing) > 0:
+			rejectAddedVolume(c, f, job, key, describeFailing(c, failing[0]))
+		default:
+			rejectAddedVolume(c, f, job, key, "it is disabled")
+		}
+	}
+}
+
+// slotsThatFailReplication returns the sorted slots whose volumes fail each run of the guest's jobs before the update.
+func slotsThatFailReplication(c *guestplan.Change, storages proxmox.NodeStorages) (slots []string) {
+	before := c.Before()
+	for slot, device := range before.Current.All() {
+		isLeftover := guestconfig.UnusedSlots.Has(slot) && c.Decided.Deletes.Has(device.Volume())
+		if before.Owns(slot, device) && !isLeftover && isExcluded(device) == predict.No && failsReplication(storages, device.Storage()) {
+			slots = append(slots, slot)
+		}
+	}
+	slices.Sort(slots)
+	return slots
+}
+
+func describeFailing(c *guestplan.Change, slot string) string {
+	return fmt.Sprintf("%s is on %s, and Proxmox VE replicates only volumes on ZFS", slot, c.Before().Current.Get(slot).Storage())
+}
+
+// rejectAddedVolume reports a job that cannot run. key is the job's in the replication attribute, or "".
+func rejectAddedVolume(c *guestplan.Change, f *guestplan.Findings, job proxmox.ReplicationJob, key, obstacle string) {
+	at, remedy := settings.At(guestschema.Replication.Name), "Delete the job first, and create it again after this apply."
+	if key != "" {
+		at, remedy = at.AtMapKey(key), fmt.Sprintf("Remove %s from replication for this apply, and add it again in the next.", key)
+	}
+	f.AddAttributeError(at, "Cannot add a volume while a replication job cannot run",
+		fmt.Sprintf("The job %s of %s cannot run: %s. %s A new volume could otherwise get the name of an old replica on %s, "+
+			"which only a run deletes, and that would break the job for good.", job.ID, c.Kind.Describe(c.State), obstacle, remedy, job.Target))
+}

@@ -1,0 +1,76 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// VolumesInTwoSlots checks the changes of a volume that the guest has in several slots, which Proxmox VE permits.
+// It rejects a move: that fails for a VM, and deletes the volume of a container's other mount point.
+func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.UpdatesInPlace() || c.RunsReinstall {
+		return
+	}
+	before, after := c.Before(), c.After()
+	for _, slot := range slices.Sorted(maps.Keys(drivesOf(c))) {
+		had, others := before.Current.Get(slot), otherSlotsOf(before, before.Current, slot)
+		staying := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return after.Wanted.Get(other).Exists() == predict.No })
+		switch size := settings.Field(c.Kind.DeviceIn(c.Config, slot), "size_gib"); {
+		case len(others) == 0:
+			warnOfSecondSlot(c, f, slot)
+		case movesVolume(c, slot):
+			f.AddError(fmt.Sprintf("Cannot move %s of %s: its volume is also in %s", slot, c.Kind.Describe(c.State), strings.Join(others, ", ")),
+				fmt.Sprintf("Remove %s first, in an apply of its own or in Proxmox VE. That only detaches %s from there, and its data stays in %s.",
+					strings.Join(others, ", "), had.Volume(), slot))
+		case len(staying) > 0 && guests.MustGrow(guestconfig.SizeIn(had.Text), size):
+			f.AddWarning("A volume grows that is also in another slot",
+				fmt.Sprintf("Growing %s of %s also grows %s, because both have the volume %s. Proxmox VE keeps showing the old size there. "+
+					"Raise size_gib there too, or remove one of the slots, which keeps the data.", slot, c.Kind.Describe(c.State), strings.Join(staying, ", "), had.Volume()))
+		}
+	}
+}
+
+// warnOfSecondSlot warns if the update puts a slot's volume into a later slot too. A subvolume can be mounted twice.
+func warnOfSecondSlot(c *guestplan.Change, f *guestplan.Findings, slot string) {
+	after := c.After()
+	volid, others := after.Volume(slot), otherSlotsOf(after.Guest, after.Wanted, slot)
+	isNew := len(otherSlotsOf(c.Before(), c.Before().Wanted, slot)) == 0
+	if isNew && len(others) > 0 && slot < others[0] && !strings.Contains(volid, "subvol-") {
+		f.AddWarning("A volume is attached twice, which can corrupt its data",
+			fmt.Sprintf("%s gets %s in %s and in %s. Attach it in only one slot, unless the guest never uses both at once.",
+				c.Kind.Describe(c.State), volid, slot, strings.Join(others, ", ")))
+	}
+}
+
+// otherSlotsOf returns the sorted other slots that have the volume of a slot, if that is the guest's own.
+func otherSlotsOf(g predict.Guest, values predict.Values, slot string) (others []string) {
+	volid := values.Get(slot).Volume()
+	if volid == "" || predict.IsUnnamed(volid) || codec.RequestsVolume(volid) || !g.Owns(slot, values.Get(slot)) {
+		return nil
+	}
+	for other, device := range values.All() {
+		if other != slot && guestconfig.IsDrive(other) && device.Volume() == volid {
+			others = append(others, other)
+		}
+	}
+	slices.Sort(others)
+	return others
+}
+
+// movesVolume reports whether the update moves the volume in a slot to another storage or format, other than by a migration.
+func movesVolume(c *guestplan.Change, slot string) bool {
+	disk, configured := codec.Disk{Volume: c.OwnVolume(slot)}, c.Kind.DeviceIn(c.Config, slot)
+	storage, format := settings.TextOf(settings.Field(configured, "storage")), settings.TextOf(settings.Field(configured, "format"))
+	differs := storage != "" && storage != disk.Storage() || format != "" && format != disk.VolumeFormat()
+	return differs && disk.Storage() != "" && !c.RunsReinstall && !c.ArrivesAsConfigured(slot)
+}
