@@ -131,6 +131,7 @@ func TestContradictingRulesFailThePlan(t *testing.T) {
 			if errs := planAll(); len(errs) > 0 {
 				t.Fatal(errs)
 			}
+			lab.NextRun(t)
 			objecttest.Settle(t, lab, rules[last], named(last, test.remedy))
 		})
 	}
