@@ -66,8 +66,8 @@ func TestMigrationToAnotherStorageType(t *testing.T) {
 	a.wantError(migrate, "cannot migrate from storage type 'zfspool' to 'dir'")
 	a.wantLine(100, "scsi0", "local-lvm:vm-100-disk-0,size=1G")
 	a.must("POST qemu/100/status/start", migrate)
-	a.wantLine(100, "scsi0", "local-dir:100/vm-100-disk-0.raw,size=1G")
-	a.wantLine(100, "scsi1", "local-dir:100/vm-100-disk-1.raw,size=1G")
+	a.wantLine(100, "scsi0", "local-dir:100/vm-100-disk-0.raw,format=raw,size=1G")
+	a.wantLine(100, "scsi1", "local-dir:100/vm-100-disk-1.raw,format=raw,size=1G")
 }
 
 func TestMoveOfRunningVM(t *testing.T) {
@@ -120,10 +120,10 @@ func TestLiveMigrationNamesDisksBySlot(t *testing.T) {
 	a.must("POST qemu vmid=100&virtio0=local-lvm:1", "PUT qemu/100/config scsi9=local-lvm:2", "PUT qemu/100/config delete=scsi9",
 		"PUT qemu/100/config scsi2=local-lvm:3", "PUT qemu/100/config scsi10=local-lvm:4", "POST qemu/100/status/start",
 		"POST qemu/100/migrate target=pve2&online=1&with-local-disks=1")
-	a.wantLine(100, "scsi10", "local-lvm:vm-100-disk-0,size=4G")
+	a.wantLine(100, "scsi10", "local-lvm:vm-100-disk-0,format=raw,size=4G")
 	a.wantLine(100, "unused0", "local-lvm:vm-100-disk-1")
-	a.wantLine(100, "scsi2", "local-lvm:vm-100-disk-2,size=3G")
-	a.wantLine(100, "virtio0", "local-lvm:vm-100-disk-3,size=1G")
+	a.wantLine(100, "scsi2", "local-lvm:vm-100-disk-2,format=raw,size=3G")
+	a.wantLine(100, "virtio0", "local-lvm:vm-100-disk-3,format=raw,size=1G")
 }
 
 func TestMigrationNeedsRoomOnAThickStorage(t *testing.T) {
