@@ -21,7 +21,7 @@ func imageOn(t *testing.T, storage string) protocol.Object {
 	disk := make([]byte, 1<<16)
 	copy(disk[0x8001:], "CD001")
 	protocol.Must(t, os.WriteFile(file, disk, 0o600))
-	return protocol.Object{"node": "pve1", "storage": storage, "source_file": file}
+	return protocol.Object{"node": "pve1", "storage": storage, "content": "iso", "source_file": file}
 }
 
 func TestMissingStorageListsOnlyThoseOfTheNode(t *testing.T) {
