@@ -204,6 +204,8 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		CorosyncStopped *bool `json:"corosync_stopped,omitempty"`
 		BootedAlone     *bool `json:"booted_without_corosync,omitempty"`
 		Restart         bool  `json:"restart,omitempty"`
+
+		Architecture string `json:"architecture,omitempty"`
 	}{}
 	err, f, node := decodeStrict(r, &body), a.lab.faults, r.PathValue("node")
 	for _, change := range []struct {
@@ -229,6 +231,9 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.HAAgentStopped != nil {
 		err = f.StopHAAgent(node, *body.HAAgentStopped)
+	}
+	if err == nil && body.Architecture != "" {
+		err = f.SetArchitecture(node, body.Architecture)
 	}
 	if err == nil && body.Restart {
 		err = f.RestartDaemons(node)

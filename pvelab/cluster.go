@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ func (l *Lab) initCluster() {
 	}
 	for i, name := range l.opts.Nodes {
 		l.nodes[name] = newNode(l, name, i+1)
+		l.nodes[name].isARM = slices.Contains(l.opts.ARMNodes, name)
 	}
 }
 

@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/scripts"
@@ -23,6 +24,9 @@ func (l *Lab) addFixtures() error {
 	defer l.mu.Unlock()
 	l.addDefaultStorages()
 	l.appliances = slices.Clone(defaultAppliances)
+	if len(l.opts.ARMNodes) > 0 {
+		l.appliances = append(l.appliances, armAppliance)
+	}
 	for _, n := range l.nodes {
 		n.addBridge("vmbr1")
 	}
@@ -55,18 +59,22 @@ func (l *Lab) addDefaultStorages() {
 // template, and some snippets, which cannot be uploaded through the API.
 func (l *Lab) addDefaultFiles() error {
 	local := l.storages["local"]
+	files := map[string]int64{
+		"iso/debian-13.1.0-amd64-netinst.iso":            783 << 20,
+		"vztmpl/debian-13-standard_13.1-1_amd64.tar.zst": 123 << 20,
+		"vztmpl/debian-13-standard_13.1-2_amd64.tar.zst": 124 << 20,
+		"import/debian-13-genericcloud-amd64.qcow2":      414 << 20,
+		"snippets/user.yaml":                             64,
+		"snippets/vendor.yaml":                           64,
+		"snippets/network.yaml":                          64,
+		"snippets/meta.yaml":                             64,
+		"snippets/hook.pl":                               64,
+	}
+	if len(l.opts.ARMNodes) > 0 {
+		maps.Copy(files, armFiles)
+	}
 	for _, n := range l.opts.Nodes {
-		for name, size := range map[string]int64{
-			"iso/debian-13.1.0-amd64-netinst.iso":            783 << 20,
-			"vztmpl/debian-13-standard_13.1-1_amd64.tar.zst": 123 << 20,
-			"vztmpl/debian-13-standard_13.1-2_amd64.tar.zst": 124 << 20,
-			"import/debian-13-genericcloud-amd64.qcow2":      414 << 20,
-			"snippets/user.yaml":                             64,
-			"snippets/vendor.yaml":                           64,
-			"snippets/network.yaml":                          64,
-			"snippets/meta.yaml":                             64,
-			"snippets/hook.pl":                               64,
-		} {
+		for name, size := range files {
 			v, err := local.addFile(n, name, size)
 			if err != nil {
 				return err
@@ -131,6 +139,9 @@ func (l *Lab) addDefaultTemplate(t defaultTemplate) error {
 		"vmgenid": newUUID(),
 	}
 	l.guests[t.vmid] = g
+	if l.hostArch(node) == archARM {
+		return l.makeARMTemplate(g, s)
+	}
 	return nil
 }
 

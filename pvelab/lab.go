@@ -28,6 +28,9 @@ type Options struct {
 	// Nodes are the node names. The first node serves [Lab.URL]. Defaults to pve1, pve2 and pve3,
 	// or to pve1 with Standalone.
 	Nodes []string
+	// ARMNodes are those of the nodes that have the architecture aarch64. With any, the default content also has an
+	// ARM cloud image and container template. If the first node is one, the VM templates are ARM templates.
+	ARMNodes []string
 	// Standalone simulates a single node without a cluster, so /cluster/status has no cluster name.
 	Standalone bool
 	// Listen is the address of the first node's API. Defaults to 127.0.0.1:0.
@@ -163,7 +166,7 @@ func (o *Options) setDefaults() error {
 	if o.Speed < 0 {
 		return fmt.Errorf("invalid speed %v: it must not be negative", o.Speed)
 	}
-	return nil
+	return o.checkARMNodes()
 }
 
 // Start opens one listener per node, the first at [Options].Listen.

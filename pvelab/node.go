@@ -1,11 +1,10 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
-
-	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // node is a cluster node.
@@ -15,6 +14,8 @@ type node struct {
 	id     int
 	ip     string
 	online bool
+	// isARM is set for a node with the architecture aarch64.
+	isARM bool
 	// shuttingDown is set while the node shuts down, and until it boots again.
 	shuttingDown bool
 	booted       time.Time
@@ -117,10 +118,10 @@ func nodeIndex(c *call) (any, error) {
 	return subdirs("name", c.lab.index(names, ociImages, "query-oci-repo-tags")...), nil
 }
 
-// nodeCPUModels lists the built-in CPU models for VMs.
-func nodeCPUModels(*call) (any, error) {
+// nodeCPUModels lists the built-in CPU models for VMs. PVE does not forward the call, so c.node is the responding node.
+func nodeCPUModels(c *call) (any, error) {
 	out := []map[string]any{}
-	for _, model := range formats.CPUModels {
+	for _, model := range c.lab.cpuModelsOf(cmp.Or(c.params.str("arch"), c.lab.hostArch(c.node)), c.node) {
 		out = append(out, map[string]any{"name": model, "custom": 0, "vendor": "default"})
 	}
 	return out, nil
@@ -130,7 +131,7 @@ func nodeStatus(c *call) (any, error) {
 	l := c.lab
 	n := l.nodes[c.node]
 	kernel := map[string]any{
-		"sysname": "Linux", "machine": "x86_64", "release": l.release.kernel, "version": "#1 SMP PREEMPT_DYNAMIC PMX",
+		"sysname": "Linux", "machine": l.hostArch(c.node), "release": l.release.kernel, "version": "#1 SMP PREEMPT_DYNAMIC PMX",
 	}
 	memory := map[string]any{"total": int64(nodeMemory), "used": n.memory(), "free": nodeMemory - n.memory()}
 	cpu := map[string]any{

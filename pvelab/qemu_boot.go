@@ -10,6 +10,9 @@ import (
 // findsSystem reports whether a VM's firmware finds an operating system. PVE lets it try only the devices in the boot
 // order, and the lab has no network boot server. A VM without disks always boots, so that a test needs none.
 func (l *Lab) findsSystem(g *guest) bool {
+	if l.lacksFirmware(g) {
+		return false
+	}
 	order, legacy := bootOrder(g.conf["boot"]), orDefault(guestconf.ParseProps(strings.TrimSpace(g.conf["boot"]), "legacy")["legacy"], "cdn")
 	hasDisks := false
 	for _, slot := range guestconf.BootSlots {

@@ -226,7 +226,7 @@ func (cr *creation) build(log logger) error {
 	for key, value := range made {
 		conf.set(key, value)
 	}
-	l.fillNew(conf)
+	l.fillNew(conf, cr.c.node)
 	g.conf = conf
 	g.roundTripTexts()
 	if cr.pool != "" {
@@ -236,7 +236,7 @@ func (cr *creation) build(log logger) error {
 }
 
 // fillNew adds the options that PVE generates for every new VM.
-func (l *Lab) fillNew(conf guestConfig) {
+func (l *Lab) fillNew(conf guestConfig, node string) {
 	conf.set("meta", fmt.Sprintf("creation-qemu=%s,ctime=%d", qemuVersion, l.clock.Now().Unix()))
 	if conf["boot"] == "" {
 		conf.set("boot", printBootOrder(conf.defaultBootOrder()))
@@ -244,7 +244,7 @@ func (l *Lab) fillNew(conf guestConfig) {
 	if conf["smbios1"] == "" {
 		conf["smbios1"] = "uuid=" + newUUID()
 	}
-	if conf["vmgenid"] == "" || conf["vmgenid"] == "1" {
+	if (conf["vmgenid"] == "" || conf["vmgenid"] == "1") && l.vmArch(conf, node) != archARM { // As in create_vm.
 		conf["vmgenid"] = newUUID()
 	}
 	if pinned := l.pinnedMachine(conf["machine"], conf["ostype"]); pinned != "" {

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,7 +21,12 @@ func (l *Lab) machineVersions() []string {
 
 func nodeMachineTypes(c *call) (any, error) {
 	out := []map[string]any{}
+	isARM := cmp.Or(c.params.str("arch"), c.lab.hostArch(c.node)) == archARM
 	for _, version := range c.lab.machineVersions() {
+		if isARM {
+			out = append(out, map[string]any{"id": "virt-" + version, "type": "virt", "version": version})
+			continue
+		}
 		for _, kind := range words("i440fx q35") {
 			out = append(out, map[string]any{"id": "pc-" + kind + "-" + version, "type": kind, "version": version})
 		}

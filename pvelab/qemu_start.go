@@ -153,10 +153,7 @@ func (o guestConfig) maxVCPUs() int64 { return max(parseCount(o["cores"]), 1) * 
 func (o guestConfig) vcpus() int64 { return cmp.Or(parseCount(o["vcpus"]), o.maxVCPUs()) }
 
 func (o guestConfig) checkVCPUs() error {
-	switch {
-	case o["arch"] == "aarch64" && o.hotplugFeatures()["cpu"] && o.vcpus() > 1:
-		return fail("Hotplug of non x86_64 CPU not yet supported")
-	case o.vcpus() > o.maxVCPUs():
+	if o.vcpus() > o.maxVCPUs() {
 		return fail(qemuExited)
 	}
 	return nil

@@ -22,7 +22,7 @@ var defaultAppliances = []appliance{
 func newAppliance(os, title, template string) appliance {
 	parts := strings.Split(template, "_")
 	return appliance{
-		"template": template, "package": parts[0], "version": parts[1], "os": os, "type": "lxc", "section": "system", "architecture": "amd64",
+		"template": template, "package": parts[0], "version": parts[1], "os": os, "type": "lxc", "section": "system", "architecture": templateArch(template),
 		"headline": title, "description": "A small " + os + " system.", "maintainer": "Proxmox Support Team <support@proxmox.com>",
 		"infopage": "https://pve.proxmox.com/wiki/Linux_Container", "source": applianceSource, "location": applianceSource + "/system/" + template,
 		"md5sum": sum("md5", []byte(template)), "sha512sum": sum("sha512", []byte(template)),

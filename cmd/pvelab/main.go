@@ -128,6 +128,7 @@ func parse(args []string, messages io.Writer) (pvelab.Options, []string, error) 
 		flags.PrintDefaults()
 	}
 	nodes := flags.Int("nodes", 3, "number of nodes, named pve1, pve2 and so on; 1 is a standalone node")
+	armNodes := flags.String("arm-nodes", "", "nodes with the architecture aarch64, separated by commas, such as pve2,pve3")
 	templates := flags.Bool("templates", true, "create the VM templates 9000 and 9001")
 	speed := flags.Float64("speed", 10, "how many times faster tasks run than on a real node")
 	version := flags.String("version", "9.2", "Proxmox VE version to simulate: 9.2 or 8.4")
@@ -141,6 +142,9 @@ func parse(args []string, messages io.Writer) (pvelab.Options, []string, error) 
 	}
 	o := pvelab.Options{
 		Version: cmp.Or(*version, flags.Lookup("version").DefValue), Standalone: *nodes == 1, Listen: *listen, Speed: *speed, NoTemplates: !*templates, EarlyHA: *earlyHA,
+	}
+	if *armNodes != "" {
+		o.ARMNodes = strings.Split(*armNodes, ",")
 	}
 	for i := range *nodes {
 		o.Nodes = append(o.Nodes, "pve"+strconv.Itoa(i+1))

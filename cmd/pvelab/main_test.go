@@ -140,7 +140,7 @@ func TestOtherEndpointsAreTheNodesAfterTheFirst(t *testing.T) {
 func TestBadArguments(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{
-		{"--nodes", "0"}, {"--version", "7"}, {"--speed", "-1"}, {"--listen", "nowhere"}, {"serve"}, {"--bogus"},
+		{"--nodes", "0"}, {"--version", "7"}, {"--speed", "-1"}, {"--listen", "nowhere"}, {"serve"}, {"--bogus"}, {"--arm-nodes", "pve1,pve4"},
 	} {
 		if err := serve(t.Context(), args, io.Discard, io.Discard); err == nil {
 			t.Errorf("the arguments %q are accepted, want an error", args)

@@ -103,7 +103,7 @@ func checkCPU(cpu map[string]string, allowed []string) error {
 		return errors.New("CPU is missing cputype")
 	}
 	// Whether a custom model exists depends on the cluster, so the handlers check that.
-	if !strings.HasPrefix(model, "custom-") && !slices.Contains(CPUModels, model) {
+	if !strings.HasPrefix(model, "custom-") && !slices.Contains(CPUModels, model) && !slices.Contains(ARMCPUModels, model) {
 		return valueError("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
 	}
 	for _, flag := range strings.Split(cpu["flags"], ";") {
