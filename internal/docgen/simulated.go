@@ -4,10 +4,10 @@ const thisResource = "this resource"
 
 // simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "`replication` on real ZFS, parts of `rolling_update`, " +
+	"resources/proxmox_vm": "ARM, `replication` on real ZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, and `ha.auto_rebalance`",
-	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha.auto_rebalance`, OCI images, and volumes on Ceph RBD",
-	"resources/proxmox_template":             "moving a template, and `customize` with a distribution other than Debian 13",
+	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha.auto_rebalance`, OCI images, ARM, and volumes on Ceph RBD",
+	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
 	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, and iSCSI sessions",
@@ -38,7 +38,7 @@ var simulatedOnly = map[string]string{
 	"data-sources/proxmox_backups":           "Proxmox Backup Server with its `verification`",
 	"data-sources/proxmox_guest_file":        "binary files near the size limit",
 	"data-sources/proxmox_replication":       "replication on real ZFS, and the checks of a job's target",
-	"data-sources/proxmox_failover":          "the checks of MTUs and of HA's states `recovery` and `freeze`, and replication on real ZFS",
+	"data-sources/proxmox_failover":          "the checks of MTUs, of architectures and of HA's states `recovery` and `freeze`, and replication on real ZFS",
 }
 
 // simulatedNote returns the paragraph that follows a page's opening, or "".

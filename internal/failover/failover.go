@@ -130,9 +130,13 @@ func (c *Cluster) Permitted(g Guest, rule proxmox.HARule) []string {
 // Check reports whether a guest can start on each of the nodes. A cause is listed once, with all nodes
 // that have it.
 func (c *Cluster) Check(ctx context.Context, g Guest, nodes []string) Verdict {
+	return c.checkNeeds(ctx, g, append(g.needs(), need{kind: needsProcessor}), nodes)
+}
+
+func (c *Cluster) checkNeeds(ctx context.Context, g Guest, needs []need, nodes []string) Verdict {
 	var verdict Verdict
 	var causes []obstacle
-	where, needs := map[obstacle][]string{}, g.needs()
+	where := map[obstacle][]string{}
 	for _, node := range nodes {
 		isFit := true
 		for _, n := range needs {

@@ -24,6 +24,8 @@ const (
 	// needsHardware belongs to one node. needsDeviceFile may exist on any, but no call shows it.
 	needsHardware
 	needsDeviceFile
+	// needsProcessor is a node that can run the guest's system. It belongs to no key.
+	needsProcessor
 )
 
 // need is what one key of a guest's configuration requires of a node.

@@ -30,6 +30,8 @@ func (c *Cluster) obstacleTo(ctx context.Context, g Guest, n need, node string) 
 	switch n.kind {
 	case needsBridge:
 		return c.checkBridge(ctx, g, n, node)
+	case needsProcessor:
+		return c.checkArchitecture(ctx, g, node)
 	case needsMapping:
 		return c.checkMapping(ctx, n, node)
 	case needsHardware:
@@ -192,7 +194,7 @@ func (c *Cluster) Unreplicable(ctx context.Context, g Guest) []string {
 		}
 	}
 	g.Values = copied
-	return c.Check(ctx, g, g.Targets).Problems
+	return c.checkNeeds(ctx, g, g.needs(), g.Targets).Problems
 }
 
 // checkBridge requires a bridge. PVE omits those that the token may not use, so only one that is listed on

@@ -179,6 +179,9 @@ type Resource struct {
 	Disk   codec.Int   `json:"disk"`
 	// StorageType is the plugin of a storage.
 	StorageType string `json:"plugintype"`
+	// HostArchitecture and CgroupMode are those of a node: see [View.Architecture].
+	HostArchitecture Architecture `json:"host-arch"`
+	CgroupMode       codec.Int    `json:"cgroup-mode"`
 
 	// name and template may be unknown: see [Resource.Reported].
 	name     string

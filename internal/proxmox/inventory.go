@@ -21,6 +21,8 @@ type Inventory struct {
 	OfflineNodes []string
 	// nodes are the members of the cluster.
 	nodes nodeStatuses
+	// architectures has the nodes that have reported theirs.
+	architectures map[string]Architecture
 	// indexes maps VMIDs to indexes in Guests.
 	indexes map[int]int
 	// named maps names to indexes in Guests.
@@ -107,6 +109,8 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	slices.Sort(found.inUse.Reserved)
 	slices.Sort(found.inUse.Guests)
 	found.nodes = maps.Clone(nodes)
+	found.architectures = architecturesIn(resources)
+	cacheValue(c.View, architecturesKey, found.architectures)
 	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
 	if wire.NeedOf(ctx) == wire.NeedsNothing && !nodes.majorityOnline() {

@@ -97,16 +97,27 @@ func (s *NodeService) Time(ctx context.Context, node string) (time.Time, error) 
 
 // CPUModels lists the CPU models available to VMs on a node, including the custom models
 // ("custom-…") that the token can see.
+//
+// PVE does not forward this call to the node. qemu-server's get_cpu_models lists the models for the architecture of
+// the responding node unless another is named, and only for its own one the model host.
 func (s *NodeService) CPUModels(ctx context.Context, node string) ([]string, error) {
 	var models []struct {
 		Name string `json:"name"`
 	}
-	if err := s.c.get(ctx, at("nodes", node, "capabilities", "qemu", "cpu"), nil, &models); err != nil {
+	query := url.Values{}
+	if armNodes, _ := s.c.View.ARMNodes(ctx); len(armNodes) > 0 { // Older versions reject the parameter.
+		architecture, _ := s.c.View.Architecture(ctx, node)
+		setNonEmpty(query, "arch", string(architecture))
+	}
+	if err := s.c.get(ctx, at("nodes", node, "capabilities", "qemu", "cpu"), query, &models); err != nil {
 		return nil, err
 	}
 	names := make([]string, len(models))
 	for i, model := range models {
 		names[i] = model.Name
+	}
+	if len(query) > 0 && !slices.Contains(names, "host") {
+		names = append(names, "host")
 	}
 	return names, nil
 }

@@ -197,12 +197,12 @@ func TestViewIsSwept(t *testing.T) {
 	c.View.mu.Lock()
 	defer c.View.mu.Unlock()
 	for key := range c.View.entries {
-		if read := key.of(); read.what != "guests" && read.what != "live" {
+		if read := key.of(); read.what != "guests" && read.what != "architectures" && read.what != "live" {
 			t.Errorf("the expired entry %s of %s is still cached", read.what, read.id)
 		}
 	}
-	if len(c.View.entries) != 2 {
-		t.Errorf("%d entries are cached, want the 2 fresh ones", len(c.View.entries))
+	if len(c.View.entries) != 3 {
+		t.Errorf("%d entries are cached, want the 3 fresh ones", len(c.View.entries))
 	}
 }
 

@@ -10,6 +10,7 @@ type model struct {
 	Status          string                  `tfsdk:"status"`
 	AnswersAPI      *bool                   `tfsdk:"answers_api"`
 	Version         *string                 `tfsdk:"version"`
+	Architecture    *string                 `tfsdk:"architecture"`
 	TLSFingerprint  *string                 `tfsdk:"tls_fingerprint"`
 	CPUs            *int64                  `tfsdk:"cpus"`
 	MemoryBytes     *int64                  `tfsdk:"memory_bytes"`

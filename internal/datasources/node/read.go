@@ -42,10 +42,13 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 	if r.apiNode != "" {
 		m.AnswersAPI = new(node.Node == r.apiNode)
 	}
+	architecture, err := r.client.View.Architecture(ctx, node.Node)
+	explain.AddError(diags, "read the architectures of the nodes", err)
+	m.Architecture = nilIfZero(string(architecture))
 	if !node.Online() {
 		return m
 	}
-	err := r.readDetails(ctx, node.Node, &m, diags)
+	err = r.readDetails(ctx, node.Node, &m, diags)
 	action := fmt.Sprintf("read node %q", node.Node)
 	if apierrors.IsUnavailable(err) {
 		explain.AddWarning(diags, action, err)

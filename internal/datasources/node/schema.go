@@ -48,6 +48,7 @@ func nodeAttributes() map[string]schema.Attribute {
 		"status":          computed.String("The node's status as the cluster sees it: `online`, `offline` or `unknown`."),
 		"answers_api":     computed.Bool("Whether this node serves the provider's API requests. Null without `Sys.Audit` on `/`."),
 		"version":         computed.String("The version of Proxmox VE on the node, such as `9.2.11`. Null when the node does not respond."),
+		"architecture":    computed.String("The architecture of the node's processor: `x86_64` or `aarch64`. Null before Proxmox VE 9.2, and if the node has not reported it."),
 		"tls_fingerprint": computed.String("The SHA-256 fingerprint of the node's certificate, in the format of the provider's `tls_fingerprint` setting. Null when the fingerprint is not known."),
 		"bridges": schema.MapNestedAttribute{
 			Computed: true,

@@ -23,9 +23,10 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	r := &settings.Reader{Purpose: settings.Settling}
 	if a.Latest != nil {
 		r.Values = guests.EffectiveValues(a.Latest)
+		r.IsOnARMNode = a.Decided.IsARMNode(a.Latest.Node)
 	}
 	if a.Latest != nil && a.Defaults.ReportInherited {
-		a.Kind.Inherit(state, a.Latest, attr.Value.IsUnknown)
+		a.Kind.Inherit(state, a.Latest, r.IsOnARMNode, attr.Value.IsUnknown)
 	}
 	state.Put(r.Object(a.Kind.Table, "", state.Object()))
 	a.readErr = r.Err()

@@ -46,7 +46,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 		return create(g, slot, settings.Fields(planned))
 	}}
 	w.IsNew, w.Baseline, w.Running = a.IsAsCopied(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
-	w.Storages = a.Decided.DiskStorages
+	w.Storages, w.IsOnARMNode = a.Decided.DiskStorages, a.Decided.IsARMNode(config.Node)
 	if a.changesOnly() {
 		w.Unchanged = maps.Clone(a.unchanged)
 		maps.DeleteFunc(w.Unchanged, func(at string, _ bool) bool { return a.isReinstalled(at) })

@@ -113,7 +113,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		return
 	}
 	state.Values = state.Nulls()
-	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing}
+	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing, IsOnARMNode: client.View.IsARMNode(ctx, listed.Node)}
 	state.Put(r.Object(d.table, "", nil))
 	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, status))
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), unread)

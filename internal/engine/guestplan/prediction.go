@@ -186,7 +186,7 @@ func (p startingPoint) lastKnown() predict.Guest {
 				delete(state.Values, group.Name)
 			}
 		}
-		new(settings.Writer).Predict(p.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
+		(&settings.Writer{IsOnARMNode: p.Decided.IsARMNode(g.Node)}).Predict(p.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
 			device := p.predictor.NewDevice(p.Change, group, slot)
 			if predict.IsUnnamed(device.Volume()) { // The volume exists, so it need not be where a new one would go.
 				return predict.NewVolume(settings.TextOf(settings.Field(p.Kind.DeviceIn(p.State, slot), "storage")))

@@ -74,6 +74,7 @@ func (d *Draft) PlanReverts(ctx context.Context) {
 	p := reverter{Draft: d, omitted: d.Kind.Table.Omissions(d.Applied, d.Config, d.State)}
 	p.planUnlistedNames()
 	if len(p.omitted.Settings)+len(p.omitted.Devices) > 0 {
+		d.LoadARMNodes(ctx)
 		p.origins = &origins{c: d.Change, record: d.inheritance()}
 		p.planOmittedDevices(ctx)
 		p.planOmittedSettings(ctx)
@@ -106,7 +107,7 @@ func (p reverter) planUnlistedNames() {
 func (p reverter) baselineValues(origin *Origin) predict.Values {
 	values := predict.ValuesOf(origin.values)
 	p.predictor.WriteBaseline(p.Change, origin, &values, func() {
-		new(settings.Writer).Predict(p.Kind.Table, &values, p.Config.Object(), p.Config.Object(), func(g *settings.Group, slot string) predict.Value {
+		(&settings.Writer{IsOnARMNode: p.IsOnARMNode()}).Predict(p.Kind.Table, &values, p.Config.Object(), p.Config.Object(), func(g *settings.Group, slot string) predict.Value {
 			if g.Volume != nil {
 				return predict.NewVolume("") // Its storage does not matter here.
 			}
@@ -139,7 +140,7 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 		for _, each := range o.WithPartners(p.Config) {
 			baseline.Values[each.At.String()] = value
 		}
-		if r := (Revert{o, baseline.In(guestsBy[origin], o), origin}); !o.Row.Kept || p.planReturn(r, value) {
+		if r := (Revert{o, baseline.In(guestsBy[origin], o, p.IsOnARMNode()), origin}); !o.Row.Kept || p.planReturn(r, value) {
 			p.reverts.Settings = append(p.reverts.Settings, r)
 		}
 	}

@@ -81,7 +81,12 @@ func (k *Kind) IsVolume(key, value string) bool {
 
 // AllSettings reads all settings in a configuration's values into an object of the table's type.
 func (k *Kind) AllSettings(values map[string]string) attr.Value {
-	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(k.Table, "", nil)
+	return k.AllSettingsOn(values, false)
+}
+
+// AllSettingsOn is [Kind.AllSettings] with the defaults of the guest's node.
+func (k *Kind) AllSettingsOn(values map[string]string, isOnARMNode bool) attr.Value {
+	return (&settings.Reader{Values: values, Purpose: settings.Importing, IsOnARMNode: isOnARMNode}).Object(k.Table, "", nil)
 }
 
 // Describe names the guest of a state for messages.

@@ -38,7 +38,11 @@ const PrivateHotplugInputs tfbase.PrivateKey[map[string]string] = "hotplug_input
 // HotplugInputs are the keys whose old values most often decide whether a change stays pending.
 var HotplugInputs = []string{"agent", "balloon", "boot", "cores", "features", "hotplug", "machine", "memory", "ostype", "sockets", "vcpus"}
 
-// SavePending writes [PrivateHotplugInputs] and [PrivatePendingVolumes].
+// PrivateArchitecture contains the key arch of a VM that has one. The state lacks an inherited architecture, on which
+// the planned slot of a new seed or cloud-init drive depends.
+const PrivateArchitecture tfbase.PrivateKey[string] = "architecture"
+
+// SavePending writes [PrivateHotplugInputs], [PrivateArchitecture] and [PrivatePendingVolumes].
 func SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
 	inputs := map[string]string{}
 	for _, key := range HotplugInputs {
@@ -47,6 +51,9 @@ func SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconf
 		}
 	}
 	PrivateHotplugInputs.Set(ctx, to, inputs, diags)
+	if config.Kind == guestconfig.KindVM {
+		PrivateArchitecture.SetOrDrop(ctx, to, config.Wanted("arch"), diags)
+	}
 
 	var incoming, foreign []string
 	for _, slot := range config.PendingKeys() {

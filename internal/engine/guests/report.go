@@ -107,8 +107,8 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 }
 
 // Inherit sets the settings that isOpen selects to the guest's actual values.
-func (k *Kind) Inherit(state settings.Document, config *guestconfig.Config, isOpen func(attr.Value) bool) {
-	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettings(EffectiveValues(config)), isOpen))
+func (k *Kind) Inherit(state settings.Document, config *guestconfig.Config, isOnARMNode bool, isOpen func(attr.Value) bool) {
+	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettingsOn(EffectiveValues(config), isOnARMNode), isOpen))
 }
 
 // HasUnknownEntry reports whether a value is unknown, or is a map with an unknown entry.

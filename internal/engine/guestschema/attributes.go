@@ -115,7 +115,7 @@ func placementAttribute(kind string) schema.Attribute {
 			stringvalidator.OneOf("spread"), stringvalidator.AlsoRequires(path.MatchRoot("allowed_nodes")), stringvalidator.ConflictsWith(path.MatchRoot("node")),
 		},
 		MarkdownDescription: fmt.Sprintf("How the node of a new %[1]s is chosen. The only value, `spread`, chooses during the apply: of the `allowed_nodes` that are online and have "+
-			"the %[1]s's storages and bridges, it takes the node with the least configured guest memory relative to its total memory. "+
+			"the %[1]s's storages, bridges and architecture, it takes the node with the least configured guest memory relative to its total memory. "+
 			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. "+
 			"An existing %[1]s stays where it is, unless its node leaves `allowed_nodes`: its new node is then chosen in the same way.", kind),
 	}

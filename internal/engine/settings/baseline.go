@@ -41,16 +41,16 @@ func (b Baseline) Of(o Omission) attr.Value {
 }
 
 // In is like [Baseline.Of], but takes a default that depends on other settings from the resulting guest.
-func (b Baseline) In(guest predict.Values, o Omission) attr.Value {
+func (b Baseline) In(guest predict.Values, o Omission, isOnARMNode bool) attr.Value {
 	own := b.Values[o.At.String()]
 	if value := b.Of(o); o.Row.Otherwise == nil || value.IsUnknown() || o.Row.textIn(own.Text) != "" {
 		return value
 	}
 	isOpen := false
-	value := o.Row.Omitted(Surroundings{Own: own.Text, Get: func(key string) string {
+	value := o.Row.Omitted(Surroundings{Own: own.Text, Get: withNode(isOnARMNode, func(key string) string {
 		isOpen = isOpen || !guest.Get(key).IsKnown()
 		return guest.Get(key).Text
-	}})
+	})})
 	if isOpen {
 		return o.Row.Form.Unknown()
 	}

@@ -34,6 +34,22 @@ func (s *Setting) Omitted(in Surroundings) attr.Value {
 // follow the disk to a storage with another default.
 const StorageType = "(storage type)"
 
+// OnARMNode is the key for which [Surroundings.Get] returns "1" if the guest's node is known to be an ARM node.
+const OnARMNode = "(on an ARM node)"
+
+// withNode returns a [Surroundings.Get] that also has the key [OnARMNode].
+func withNode(isARM bool, get func(key string) string) func(string) string {
+	return func(key string) string {
+		switch {
+		case key != OnARMNode:
+			return get(key)
+		case isARM:
+			return "1"
+		}
+		return ""
+	}
+}
+
 // DiskStorage is the storage that a disk is on after an apply.
 type DiskStorage struct {
 	Name string `json:"name"`
@@ -67,7 +83,7 @@ func (t target) isImplied(text string, values predict.Values) (holds predict.Fac
 		inputs, isOpen = append(inputs, key), isOpen || !isKnown
 		return other
 	}
-	isDefault := s.Implied(text, Surroundings{Own: values.Get(t.key).Text, Get: get})
+	isDefault := s.Implied(text, Surroundings{Own: values.Get(t.key).Text, Get: withNode(t.isOnARMNode, get)})
 	return predict.Known(isDefault).Unless(isOpen), inputs
 }
 

@@ -18,6 +18,8 @@ type Reader struct {
 	Filled bool
 	// Storages is [Writer.Storages] of the last apply.
 	Storages map[string]DiskStorage
+	// IsOnARMNode is the value of [OnARMNode].
+	IsOnARMNode bool
 	// problems are the errors for values that could not be parsed.
 	problems []error
 }
@@ -169,7 +171,7 @@ func (r *Reader) implies(s *Setting, slotKey string, value attr.Value) bool {
 		}
 		return r.Values[key]
 	}
-	return s.Implied != nil && s.Implied(s.Form.Print(value), Surroundings{Own: get(s.keyIn(slotKey)), Get: get})
+	return s.Implied != nil && s.Implied(s.Form.Print(value), Surroundings{Own: get(s.keyIn(slotKey)), Get: withNode(r.IsOnARMNode, get)})
 }
 
 // own reads a setting of an object that the resource manages entirely. It keeps values that PVE
@@ -209,7 +211,7 @@ func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	}
 	text, ok := s.Place.Get(r.Values[s.keyIn(slotKey)])
 	if !ok {
-		return s.Omitted(Surroundings{Own: r.Values[s.keyIn(slotKey)], Get: func(key string) string { return r.Values[key] }})
+		return s.Omitted(Surroundings{Own: r.Values[s.keyIn(slotKey)], Get: withNode(r.IsOnARMNode, func(key string) string { return r.Values[key] })})
 	}
 	value, err := s.Form.Parse(text)
 	if err != nil {

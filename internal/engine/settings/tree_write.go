@@ -29,6 +29,8 @@ type Writer struct {
 	Running map[string]string
 	// Storages has, by slot, the storages on which the defaults of disks depend.
 	Storages map[string]DiskStorage
+	// IsOnARMNode is the value of [OnARMNode].
+	IsOnARMNode bool
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
@@ -158,7 +160,7 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	if s.Source != Configured && s.Source != Required || isIrreversible {
 		return
 	}
-	to := target{row: s, at: at, key: s.keyIn(slotKey)}
+	to := target{row: s, at: at, key: s.keyIn(slotKey), isOnARMNode: w.IsOnARMNode}
 	if !IsNull(config) && IsKnown(planned) {
 		to.text, to.storageType = s.Form.Print(planned), w.storageTypeOf(to.key)
 	}
@@ -189,6 +191,7 @@ type target struct {
 	key, text string
 	// storageType is the value of [StorageType].
 	storageType string
+	isOnARMNode bool
 	// isExact is set if a more specific value does not do in place of the text.
 	isExact bool
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // NodeOf returns the node that a plan is checked on.
@@ -17,8 +18,14 @@ func NodeOf(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) Nod
 	if name == "" || c.Client == nil {
 		return Node{}
 	}
+	processorOf := func(node string) processor {
+		return processor{c.Decided.IsARMNode(node), func() bool {
+			architecture, err := c.Client.View.Architecture(ctx, node)
+			return !f.CouldNotCheck("the architecture of the node", err) && architecture == proxmox.X86
+		}}
+	}
 	return Node{
-		name: name, isNew: c.Moves() && c.KeepsRunning(),
+		name: name, isNew: c.Moves() && c.KeepsRunning(), processor: processorOf(name), former: processorOf(c.State.Node()),
 		bridgeMTU: func(bridge string) int { return c.Client.View.LargestMTU(ctx, name, bridge) },
 		machineTypes: func() []string {
 			types, err := c.Client.View.MachineTypes(ctx, name)

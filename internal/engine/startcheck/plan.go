@@ -37,6 +37,7 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 		}
 	}
 
+	facts.isNew = c.Creates()
 	var before source
 	if !c.Creates() {
 		before = predicted{c.Kind.Table, c.Before().Wanted}
@@ -95,6 +96,8 @@ type predicted struct {
 func (p predicted) slots(name string) ([]string, bool) {
 	return p.table.Sub(name).PredictedSlots(p.values)
 }
+
+func (p predicted) value(key string) predict.Value { return p.values.Get(key) }
 
 func (p predicted) text(at string) (string, bool) {
 	value := p.table.PredictedAt(p.values, at)

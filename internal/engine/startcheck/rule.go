@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/predict"
 )
 
 // source is all settings of a guest, by path, such as "pci.hostpci0.pcie".
@@ -20,6 +22,8 @@ type source interface {
 	text(path string) (value string, known bool)
 	// slots returns the sorted slots of a map of devices. Unless complete is set, there may be more.
 	slots(name string) (slots []string, complete bool)
+	// value returns one of PVE's keys, without any default.
+	value(key string) predict.Value
 }
 
 // consequence is what PVE does about a broken rule.
@@ -57,6 +61,10 @@ type Facts struct {
 	Major func() int
 	// Node is the guest's planned node.
 	Node Node
+	// InheritsGenerationID is set for a new VM whose source has the option vmgenid.
+	InheritsGenerationID bool
+	// isNew is set for a guest that the plan creates.
+	isNew bool
 }
 
 // Node tells what a node has. A rule calls a function only if its result matters, because that may take an
@@ -70,6 +78,15 @@ type Node struct {
 	bridgeMTU    func(bridge string) int
 	// OpensByPath reports whether the disk in a slot is known to be a file or a device of the node.
 	OpensByPath func(slot string) bool
+	// processor is the node's, and former that of the node which the guest is on before the apply.
+	processor
+	former processor
+}
+
+// processor tells the architecture of a node. Neither is true of one whose architecture is not known.
+type processor struct {
+	isARM bool
+	isX86 func() bool
 }
 
 // guest is what a rule reads. It notes whether the rule has read an unknown value.
@@ -89,6 +106,16 @@ func (g *guest) text(path string) string {
 	g.undecided = g.undecided || !known
 	return value
 }
+
+// key returns the text of one of PVE's keys that has no property string, or "" if it is not set.
+func (g *guest) key(name string) string {
+	text, known := g.source.value(name).Plain()
+	g.undecided = g.undecided || !known
+	return text
+}
+
+// hasKey reports whether one of PVE's keys is known to be set.
+func (g *guest) hasKey(name string) bool { return g.source.value(name).Exists() == predict.Yes }
 
 func (g *guest) on(path string) bool { return g.text(path) == "true" }
 
@@ -160,8 +187,9 @@ func (r *rule) detailBefore(facts Facts, before source, slot string) string {
 		}
 	}
 	if facts.Node.isNew {
-		facts.Node = Node{}
+		facts.Node = Node{former: facts.Node.former}
 	}
+	facts.Node.processor = facts.Node.former
 	return r.detail(&guest{Facts: facts, source: before, slot: slot})
 }
 

@@ -37,6 +37,8 @@ var (
 	hotplug   = with(numa, o{"hotplug": []any{"disk", "network", "memory"}})
 )
 
+func arm(config o) o { return with(config, o{"architecture": "aarch64"}) }
+
 func memory(mib any) o { return o{"memory": o{"mib": mib}} }
 
 func node(attributes o) o {
@@ -87,6 +89,33 @@ var vmCases = []planCase{
 
 	{o{"cpu": o{"vcpus": 2}}, "cores times sockets is 1"},
 	{o{"architecture": "aarch64", "hotplug": []any{"cpu"}, "cpu": o{"cores": 2}}, "requires the x86_64"},
+	{arm(o{"cdrom": o{"ide2": o{"volume_id": "none"}}}), "a drive in ide2"},
+	{arm(o{"disks": o{"ide0": o{"size_gib": 1}}}), "a drive in ide0"},
+	{arm(o{"cloud_init": o{"drive_slot": "ide3"}}), "a drive in ide3"},
+	{arm(o{"seed": o{"storage": "seeds", "slot": "ide1", "user_data": "#cloud-config\n{}"}}), "a drive in ide1"},
+	{arm(o{"cdrom": o{"sata0": o{"volume_id": "none"}}, "serial": o{"serial0": o{}}, "machine": o{"type": "virt"}}), ""},
+	{o{"node": "pve3", "cdrom": o{"ide2": o{"volume_id": "none"}}}, "a drive in ide2"},
+	{arm(o{"template": 9000, "drop_inherited": []any{"ide2"}, "cpu": o{"type": "max"}, "bios": "ovmf", "boot_order": nil}), "--delete vmgenid"},
+	{arm(o{"bios": "seabios"}), "without any firmware"},
+	{arm(o{"bios": "seabios", "args": "-kernel /boot/vmlinuz"}), ""},
+	{arm(o{"machine": o{"type": "q35"}}), `Set machine.type = "virt"`},
+	{o{"machine": o{"type": "virt"}}, "is an x86 VM"},
+	{arm(o{"cpu": o{"type": "x86-64-v3"}}), "is an ARM VM"},
+	{o{"node": "pve3", "cpu": o{"type": "EPYC"}}, "is an ARM VM"},
+	{o{"cpu": o{"type": "cortex-a72"}}, "is an x86 VM"},
+	{arm(o{"cpu": o{"type": "cortex-a72"}}), ""},
+	{arm(o{"cpu": o{"type": "host"}}), "not that of its node"},
+	{o{"node": "pve3", "architecture": "x86_64", "kvm": true}, "Set kvm = false"},
+	{o{"node": "pve3", "cpu": o{"type": "cortex-a72"}}, "Set it to host or max"},
+	{o{"node": "pve3", "cpu": o{"type": "cortex-a72"}, "kvm": false}, ""},
+	{o{"node": "pve3", "cpu": o{"type": "host"}, "kvm": true}, ""},
+	{arm(o{"cpu": o{"type": "max", "flags": []any{"+aes"}}}), "CPU flags"},
+	{arm(o{"cpu": o{"type": "max", "phys_bits": "40"}}), "Remove cpu.phys_bits"},
+	{arm(o{"tpm": o{}}), "a TPM"},
+	{arm(o{"serial": o{"serial1": o{}}}), "Keep only serial0"},
+	{arm(o{"parallel": o{"parallel0": o{"device": "/dev/parport0"}}}), "a parallel port"},
+	{arm(o{"agent": o{"enabled": true, "type": "isa"}}), "ISA port"},
+	{arm(o{"watchdog": o{"model": "ib700"}}), "i6300esb"},
 	{o{"bios": "ovmf", "cpu": o{"type": "kvm32"}}, "64-bit CPU type"},
 	{o{"amd_sev": o{"type": "std"}}, "SEV requires UEFI"},
 	{o{"intel_tdx": o{"type": "tdx", "attestation": false}}, "TDX requires UEFI"},
@@ -155,6 +184,7 @@ var slot = regexp.MustCompile(`\.[a-z]+\d+(\.|$)`)
 func TestEachRule(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
+	protocol.Must(t, lab.Faults().SetArchitecture("pve3", "aarch64"))
 	lab.LoginAsRoot(t)
 	broken := map[[2]string]bool{}
 	run := func(resource string, base o, cases []planCase) {

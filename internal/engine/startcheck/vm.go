@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-var vmRules = slices.Concat(memoryRules, machineRules, deviceRules, pciRules, nodeRules)
+var vmRules = slices.Concat(memoryRules, machineRules, architectureRules, deviceRules, pciRules, nodeRules)
 
 var cpuTypesOf32Bits = []string{"486", "pentium", "pentium2", "pentium3", "coreduo", "athlon", "kvm32", "qemu32"}
 
@@ -19,12 +19,6 @@ var machineRules = []rule{
 		}
 		return ""
 	}},
-	{
-		at: "hotplug", summary: "CPU hotplug requires the x86_64 architecture",
-		check: when(func(g *guest) bool {
-			return g.text("architecture") == "aarch64" && g.has("hotplug", "cpu") && g.integer("cpu.vcpus") != 1 && g.maxVCPUs() > 1
-		}, "Remove cpu from hotplug."),
-	},
 	{
 		at: "bios", summary: "UEFI requires a 64-bit CPU type",
 		check: when(func(g *guest) bool { return g.isUEFI() && slices.Contains(cpuTypesOf32Bits, g.text("cpu.type")) },

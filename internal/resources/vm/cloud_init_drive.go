@@ -112,7 +112,7 @@ func (d *cloudInitDrive) add(config *guestconfig.Config, values map[string]strin
 	if settings.IsNull(d.Managed.Values[vmsettings.CloudInitGroup.Name]) || vmmodel.DriveLocationOf(config).Slot != "" || d.isLeftAlone() {
 		return nil
 	}
-	slot, err := vmmodel.SlotForDrive(d.Managed, d.moved.Slot, values)
+	slot, err := vmmodel.SlotForDrive(d.Managed, d.moved.Slot, values, d.isARM(config))
 	if err != nil {
 		return err
 	}

@@ -132,13 +132,13 @@ func (c *customization) awaitSuccess(ctx context.Context, config *guestconfig.Co
 		return customizeFailure{
 			cause: fmt.Sprintf("timed out after %s, and the guest never read the seed", limit),
 			remedy: fmt.Sprintf("Check that the image boots with this bios, and has cloud-init and a driver for the drive %s; cloud_init.%s selects another drive. %s",
-				slot, vmsettings.DriveSlotName, cpuAdvice(config)),
+				slot, vmsettings.DriveSlotName, c.cpuAdvice(config)),
 			console: showsBoot,
 		}
 	}
 	return customizeFailure{
 		cause:   fmt.Sprintf("timed out after %s waiting for cloud-init", limit),
-		remedy:  "Check that the image boots and has cloud-init, or raise customize.timeout. " + cpuAdvice(config),
+		remedy:  "Check that the image boots and has cloud-init, or raise customize.timeout. " + c.cpuAdvice(config),
 		console: showsBoot,
 	}
 }
@@ -253,9 +253,9 @@ func buildDigest(plan settings.Document, recipe string) string {
 // createOrTakeOver creates the VM that becomes a customized template, or continues with the one of
 // an earlier run that was killed.
 func (c *customization) createOrTakeOver(ctx context.Context, spec lifecycle.VMSpec, wanted seedconfig.Customize) error {
-	recipe := wanted.Recipe(ctx)
+	recipe, slot := wanted.Recipe(ctx), vmmodel.CustomizeSlot(c.Managed, c.isARM(&guestconfig.Config{Node: spec.Node}))
 	record := records.Customization{
-		Stage: records.Customizing, Slot: vmmodel.CustomizeSlot(c.Managed), Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(c.Plan, recipe),
+		Stage: records.Customizing, Slot: slot, Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(c.Plan, recipe),
 	}
 	if record.Slot == "" {
 		return vmmodel.ErrNoCustomizeSlot
@@ -307,10 +307,11 @@ const (
 )
 
 // cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
-func cpuAdvice(config *guestconfig.Config) string {
+func (c *customization) cpuAdvice(config *guestconfig.Config) string {
 	model, _ := vmsettings.CPUType.Get(config.Get("cpu"))
 	model = cmp.Or(model, vmsettings.DefaultCPU)
 	switch {
+	case c.isARM(config):
 	case model == "kvm64", model == "qemu64":
 		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. ", model)
 	case strings.HasPrefix(model, "x86-64-v2"):

@@ -33,7 +33,8 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if node == "" {
 		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
-	w, err := a.wanted(&guestconfig.Config{Kind: guestconfig.KindVM, Node: node})
+	blank := &guestconfig.Config{Kind: guestconfig.KindVM, Node: node}
+	w, err := a.wanted(blank)
 	if err != nil {
 		return lifecycle.VMSpec{}, err
 	}
@@ -43,6 +44,9 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	delete(values, "description")
 	if values[vmmodel.ControllerKey] == "" {
 		values[vmmodel.ControllerKey] = vmmodel.NewController
+	}
+	if values[vmmodel.FirmwareKey] == "" && a.isARM(blank) {
+		values[vmmodel.FirmwareKey] = vmmodel.ARMFirmware
 	}
 	bootFromImage(values, a.Plan)
 	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a UUID only if no SMBIOS field is set.

@@ -18,7 +18,7 @@ func seedAttribute() schema.Attribute {
 	attributes["slot"] = schema.StringAttribute{
 		Optional: true, Computed: true, Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)},
 		MarkdownDescription: "The CD-ROM slot for the seed image. Defaults to the slot of the template's cloud-init drive, " +
-			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`. In any slot, the seed of a new VM replaces that drive.",
+			"else the first free one of `ide2`, `ide0`, `ide1` and `ide3`, or `scsi30` for an ARM VM. In any slot, the seed of a new VM replaces that drive.",
 	}
 	attributes["replace_on_change"] = schema.BoolAttribute{
 		Optional: true,

@@ -69,9 +69,9 @@ func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err e
 	s.wanted, s.wasDisplaced = &wanted, s.saved.IsDisplaced(s.State)
 	s.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
-		slot := vmmodel.SlotForSeed(config.WantedValues(), s.Guest.UID, s.obsolete, s.Managed)
+		slot := vmmodel.SlotForSeed(config.WantedValues(), s.Guest.UID, s.obsolete, s.Managed, s.isARM(config))
 		if slot == "" {
-			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots, ", "))
+			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots(s.isARM(config)), ", "))
 		}
 		wanted.Slot = types.StringValue(slot)
 	}

@@ -115,7 +115,7 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			vmmodel.TemplateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
 	state = state.Clone()
-	reader := &settings.Reader{Values: guests.EffectiveValues(inspection.Config), Purpose: settings.Refreshing}
+	reader := &settings.Reader{Values: guests.EffectiveValues(inspection.Config), Purpose: settings.Refreshing, IsOnARMNode: client.View.IsARMNode(ctx, inspection.Node)}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing
 		guests.OmitStaleIPConfigs(reader.Values)

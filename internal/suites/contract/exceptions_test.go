@@ -155,6 +155,10 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"A primary GPU changes the defaults of the display and of cpu.hidden, which an import shows. PVE stores neither.",
 	},
 	{
+		`(vm|template)/architecture/.*`, `^the plan did not show (kvm: (true|false) -> (true|false)|cpu\.type: (kvm64|max) -> (kvm64|max)|vga\.type: (std|virtio) -> (std|virtio))$`,
+		"The architecture changes the defaults of kvm, the CPU type and the display, which an import shows. PVE stores none of them.",
+	},
+	{
 		`(vm|container)/ha\.state/.*`, `^the plan did not show power:`,
 		"The requested HA state is the guest's power state, which an import shows in both attributes.",
 	},

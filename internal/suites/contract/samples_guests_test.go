@@ -118,6 +118,9 @@ var vmSamples = map[string]sample{
 	"scsi_controller":                   of("virtio-scsi-pci", "pvscsi"),
 	"hotplug":                           of("network", "disk"),
 
+	"vm.architecture": of("x86_64", "aarch64").and(o{"/drop_inherited": []any{"ide2"}, "/cpu.type": "max", "/bios": "ovmf", "/efi_disk": o{}}).
+		after(put("/nodes/pve1/qemu/9000/config", "delete=vmgenid")),
+
 	"cpu.affinity": of("0", "0-1"), "cpu.flags": of("+aes", "-pcid"), "cpu.hv_vendor_id": of("one", "two"), "cpu.phys_bits": of("host", "40"),
 	"cpu.type": of("host", "x86-64-v3"), "cpu.vcpus": needs(o{"cores": 4}),
 	"memory.balloon_mib": of(256, 384), "memory.hugepages memory.keep_hugepages": needs(o{"/cpu.numa": true}),

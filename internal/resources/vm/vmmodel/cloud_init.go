@@ -18,8 +18,21 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// CloudInitSlots are the slots for a cloud-init drive, in PVE's order of preference.
-var CloudInitSlots = []string{"ide2", "ide0", "ide1", "ide3"}
+var (
+	// ideDriveSlots are in PVE's order of preference.
+	ideDriveSlots = []string{"ide2", "ide0", "ide1", "ide3"}
+	// scsiDriveSlots are far from the slots in which clones add their disks.
+	scsiDriveSlots = []string{"scsi30", "scsi29", "scsi28", "scsi27"}
+)
+
+// CloudInitSlots returns the slots for a seed or a cloud-init drive, the best first. An ARM VM lacks the IDE bus to which
+// qemu-server's print_drivedevice_full attaches an IDE drive.
+func CloudInitSlots(isARM bool) []string {
+	if isARM {
+		return scsiDriveSlots
+	}
+	return ideDriveSlots
+}
 
 // DriveLocation is the actual or configured location of a cloud-init drive. An empty field accepts any
 // value. Both are empty for a VM without the drive.
@@ -110,8 +123,8 @@ var ErrPasswordHashed = errors.New("the VM is running with an os_type that is no
 	`which Windows cannot use. Set power = "stopped" for this apply, or restart the VM with the new os_type first`)
 
 // SlotForDrive returns the slot of a cloud-init drive that is created. former is the slot that it leaves, or "".
-func SlotForDrive(config settings.Document, former string, values map[string]string) (string, error) {
-	slots := DriveSlotsOf(config)
+func SlotForDrive(config settings.Document, former string, values map[string]string, isARM bool) (string, error) {
+	slots := DriveSlotsOf(config, isARM)
 	if slot := cmp.Or(DriveLocationIn(config).Slot, former); slot != "" {
 		slots = []string{slot}
 	}

@@ -17,31 +17,28 @@ import (
 )
 
 // ErrNoCustomizeSlot is the error for a template that has no free slot for its seed.
-var ErrNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, so there is none for the seed of customize: free one, or set cloud_init." + vmsettings.DriveSlotName)
-
-// scsiDriveSlots are far from the slots in which clones add their disks.
-var scsiDriveSlots = []string{"scsi30", "scsi29", "scsi28", "scsi27"}
+var ErrNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, or scsi27 to scsi30 on ARM, so there is none for the seed of customize: free one, or set cloud_init." + vmsettings.DriveSlotName)
 
 // DriveSlotsOf returns the slots for a new cloud-init drive, the best first. On q35 the IDE slots are
 // SATA ports, which the kernels of cloud images may not see, and with UEFI they may find the drive too
 // late. A customized template is known to run Linux, which has the VirtIO driver.
-func DriveSlotsOf(d settings.Document) []string {
+func DriveSlotsOf(d settings.Document, isARM bool) []string {
 	customizes := !settings.IsNull(d.Values[CustomizeName])
 	isQ35 := strings.Contains(settings.TextOf(settings.Fields(d.Values["machine"])["type"]), "q35")
 	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), NewController), "virtio")
-	if customizes && hasVirtIO && (isQ35 || d.Text("bios") == "ovmf") {
-		return slices.Concat(scsiDriveSlots, CloudInitSlots)
+	if !isARM && customizes && hasVirtIO && (isQ35 || d.Text("bios") == "ovmf") {
+		return slices.Concat(scsiDriveSlots, ideDriveSlots)
 	}
-	return CloudInitSlots
+	return CloudInitSlots(isARM)
 }
 
 // CustomizeSlot returns the drive for the seed: the one that later becomes the cloud-init drive. It
 // returns "" if none is free.
-func CustomizeSlot(d settings.Document) string {
+func CustomizeSlot(d settings.Document, isARM bool) string {
 	if slot := DriveLocationIn(d).Slot; slot != "" {
 		return slot
 	}
-	for _, slot := range DriveSlotsOf(d) {
+	for _, slot := range DriveSlotsOf(d, isARM) {
 		if d.Disks()[slot] == nil && d.CDROMs()[slot] == nil {
 			return slot
 		}

@@ -208,17 +208,18 @@ func InheritedSeeds(values map[string]string, uid string, config settings.Docume
 
 // SlotForSeed picks the drive for a seed without a configured slot, or returns "" if none is free. obsolete are
 // the drives whose inherited seeds are ejected.
-func SlotForSeed(values map[string]string, uid string, obsolete []string, config settings.Document) string {
+func SlotForSeed(values map[string]string, uid string, obsolete []string, config settings.Document, isARM bool) string {
 	if own := SeedDrives(values, uid, config); len(own) > 0 {
 		return own[0] // An apply that failed has inserted it.
 	}
 	if len(obsolete) > 0 {
 		return obsolete[0]
 	}
-	if drive := DriveLocationOf(&guestconfig.Config{Current: values}).Slot; drive != "" && config.CDROMs()[drive] == nil {
+	drive := DriveLocationOf(&guestconfig.Config{Current: values}).Slot
+	if isUsable := !isARM || !slices.Contains(ideDriveSlots, drive); drive != "" && isUsable && config.CDROMs()[drive] == nil {
 		return drive
 	}
-	for _, slot := range CloudInitSlots {
+	for _, slot := range CloudInitSlots(isARM) {
 		if config.CDROMs()[slot] == nil && config.Disks()[slot] == nil && HasNoMedium(values[slot]) {
 			return slot
 		}

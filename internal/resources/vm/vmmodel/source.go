@@ -61,6 +61,13 @@ const ControllerKey = "scsihw"
 // one.
 const NewController = "virtio-scsi-single"
 
+// FirmwareKey is the configuration key of bios.
+const FirmwareKey = "bios"
+
+// ARMFirmware is the firmware of an ARM VM without a template. With PVE's default, qemu-server's config_to_command
+// loads none. PVE's web interface also sets this one.
+const ARMFirmware = "ovmf"
+
 // IsClone reports whether a VM is, or will be, cloned from a template.
 func IsClone(d settings.Document) bool { return !settings.IsNull(d.Values["template"]) }
 

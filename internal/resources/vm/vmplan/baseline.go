@@ -17,17 +17,20 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// WriteBaseline adds the controller of a VM without a template, and the boot order. It keeps the VM able to boot, and
+// WriteBaseline adds the controller and firmware of a VM without a template, and the boot order. It keeps the VM able to boot, and
 // its display on a port that exists.
-func (*vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values, write func()) {
+func (v *vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values, write func()) {
 	if origin.IsNone && values.Get(vmmodel.ControllerKey).Text == "" {
 		values.Set(vmmodel.ControllerKey, predict.Value{Text: vmmodel.NewController})
 	}
 	keepBootHardware(c, origin, values)
 	source := values.Texts()
 	write()
+	if origin.IsNone {
+		v.writeFirmware(c, values)
+	}
 	if order := settings.At("boot_order"); c.Applied.Has(order) && settings.IsNull(c.Config.At(order)) {
-		values.Set(guests.BootKey, baselineBootOrder(c, origin, source, values))
+		values.Set(guests.BootKey, v.baselineBootOrder(c, origin, source, values))
 	}
 	values.Set(vmsettings.DisplayKey, baselineDisplay(c, values.Get(vmsettings.DisplayKey)))
 }
@@ -35,7 +38,7 @@ func (*vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, val
 // keepBootHardware leaves a VM its firmware and its SCSI controller if no source tells that its system boots with
 // Proxmox VE's defaults, SeaBIOS and an LSI controller. An edit that also removes the EFI disk gives up UEFI on purpose.
 func keepBootHardware(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values) {
-	const bios = "bios"
+	const bios = vmmodel.FirmwareKey
 	isGone, hasEFIDisk := origin.Problem != "", hasDeviceAfter(c, vmsettings.EFIGroup.Device) && !c.Kind.OnlyTemplates
 	losesEFIDisk := c.Device(vmsettings.EFIGroup.Device) != "" && !hasEFIDisk
 	if values.Get(bios).Text == "" && (isGone && !losesEFIDisk || origin.IsNone && hasEFIDisk) {
@@ -61,7 +64,7 @@ func baselineDisplay(c *guestplan.Change, inherited predict.Value) predict.Value
 }
 
 // baselineBootOrder returns the boot order of a new VM, without the devices that the existing one lacks.
-func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map[string]string, values *predict.Values) predict.Value {
+func (v *vmFacts) baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map[string]string, values *predict.Values) predict.Value {
 	isUnknown := func(name string) bool { return !settings.IsFullyKnown(c.Config.Values[name]) }
 	if slices.ContainsFunc([]string{"disks", "cdrom", "network", "usb", "pci", "cloud_init"}, isUnknown) {
 		return predict.Unknown
@@ -84,7 +87,7 @@ func baselineBootOrder(c *guestplan.Change, origin *guestplan.Origin, source map
 		for _, slot := range c.Decided.Baseline.Staying {
 			values.Set(slot, predict.Value{Text: c.Device(slot)})
 		}
-		writeCloudInitDrive(c, values)
+		writeCloudInitDrive(c, values, v.isARM(c, *values))
 		order, _ = vmmodel.FirstBootOrder(values.Texts(), c.Plan)
 		systems = slices.Collect(maps.Keys(vmmodel.ConfiguredImages(c.Plan))) // The first disk may be empty.
 	}

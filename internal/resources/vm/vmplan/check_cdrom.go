@@ -25,10 +25,6 @@ func checkDrives(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if slot := settings.TextOf(c.Config.Seed()["slot"]); !settings.IsNull(c.Config.CDROMs()[slot]) {
 		f.AddAttributeError(settings.At("seed").AtName("slot"), slot+" is configured for both a CD-ROM drive and the seed", "Remove this slot from the cdrom attribute, or set seed.slot to another slot.")
 	}
-	if seed := c.Config.Values["seed"]; settings.IsKnown(seed) && settings.IsNull(settings.Fields(seed)["slot"]) && !slices.ContainsFunc(vmmodel.CloudInitSlots, func(slot string) bool { return isUnclaimed(c, slot) }) {
-		f.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
-			"Drives or disks are configured in all of "+strings.Join(vmmodel.CloudInitSlots, ", ")+". Leave one of them free, or set seed.slot.")
-	}
 	for _, slot := range driveSlots(c) {
 		if _, isDisk := c.Config.Disks()[slot]; isDisk {
 			f.AddAttributeError(driveAt(c, slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The slot is configured in disks, too. A drive needs another slot.")
@@ -41,6 +37,24 @@ func checkDrives(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			keepCloudInitDrive(c, f, slot)
 		case !device.IsCDROM():
 			f.AddAttributeError(driveAt(c, slot), "Cannot add a CD-ROM drive: "+slot+" is a disk", "The VM has "+slot+"="+device.Text()+". A drive needs another slot.")
+		}
+	}
+}
+
+// checkRoomForSeed rejects a seed without a slot if all that it could get are configured for something else.
+func (v *vmFacts) checkRoomForSeed(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if seed := c.Config.Values["seed"]; !settings.IsKnown(seed) || !settings.IsNull(settings.Field(seed, "slot")) {
+		return
+	}
+	for _, isARM := range []bool{false, true} {
+		slots := vmmodel.CloudInitSlots(isARM)
+		if slices.ContainsFunc(slots, func(slot string) bool { return isUnclaimed(c, slot) }) {
+			continue
+		}
+		// If the architecture is not known yet, IDE drives tell that it is x86.
+		if isARM == (v.isARM(c, c.After().Wanted) == predict.Yes) {
+			f.AddAttributeError(settings.At("seed"), "There is no free drive for the seed",
+				"Drives or disks are configured in all of "+strings.Join(slots, ", ")+". Leave one of them free, or set seed.slot.")
 		}
 	}
 }

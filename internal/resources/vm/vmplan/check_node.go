@@ -28,7 +28,7 @@ import (
 func checkNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	c.EachChange(func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
 		switch {
-		case s.Key == "cpu" && s.Name == "type" && settings.IsNull(c.Config.Values["architecture"]):
+		case s.Key == "cpu" && s.Name == "type" && !suitsOtherArchitecture(c, settings.TextOf(planned)):
 			checkCPUType(ctx, c, f, at, settings.TextOf(planned))
 		case s.Key == "cores", s.Key == "sockets":
 			checkCPUCount(ctx, c, f)

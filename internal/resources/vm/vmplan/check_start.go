@@ -25,6 +25,7 @@ func changesRunning(c *guestplan.Change) bool {
 // checkStart rejects the settings with which PVE would not start the VM.
 func checkStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	facts := startcheck.Facts{Running: changesRunning(c), Node: startcheck.NodeOf(ctx, c, f)}
+	facts.InheritsGenerationID = c.Creates() && startcheck.IsGenerationID(c.Before().Wanted.Get("vmgenid").Text)
 	if c.Client != nil {
 		facts.Major = majorVersion(ctx, c, f)
 		facts.Node.OpensByPath = func(slot string) bool { return opensByPath(ctx, c, slot) }

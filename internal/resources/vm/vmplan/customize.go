@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -86,7 +87,7 @@ func checkCustomize(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	knowsSlots := !slices.ContainsFunc([]string{"disks", "cdrom", "machine", "bios"}, c.HasUnknown)
 	knowsDrive := !settings.IsUnknown(c.Config.Values["cloud_init"]) && !hasUnknownDriveLocation(c.Config)
-	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(c.Config) == "" {
+	if knowsSlots && knowsDrive && vmmodel.CustomizeSlot(c.Config, vmsettings.IsARM(c.Config.Text("architecture"), c.IsOnARMNode())) == "" {
 		f.AddAttributeError(at, "The seed needs a drive", vmmodel.ErrNoCustomizeSlot.Error())
 	}
 	imports := c.HasUnknown("disks")

@@ -33,6 +33,8 @@ type vmFacts struct {
 	keepsDrive bool
 	// namedMachine is the value of [privateNamedMachine].
 	namedMachine bool
+	// architecture is the value of [guests.PrivateArchitecture].
+	architecture string
 	// keepsPassword is the result of [keepsImportedPassword].
 	keepsPassword bool
 	// cloned is a new clone's template, and migration an existing VM's migration, as Resolve read them.
@@ -76,6 +78,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 	p.trackSystem(ctx, p.req, p.resp)
 	p.trackNamedMachine(ctx, p.req, p.resp)
 	p.keepsPassword = keepsImportedPassword(ctx, p.Config, p.Applied, p.req.Private, p.Diags)
+	p.architecture = guests.PrivateArchitecture.Get(ctx, p.req.Private, p.Diags)
 	p.fill(ctx)
 	p.planDiskStorages(ctx, guests.PrivateDiskStorages.Get(ctx, p.req.Private, p.Diags))
 	p.recordAttaches(ctx, p.resp)
@@ -88,6 +91,7 @@ func (p vmPlanner) Resolve(ctx context.Context) {
 	if p.Client != nil {
 		p.Data.Run().RecordChanging(p.Plan.VMID(), p.RunsReinstall)
 	}
+	p.LoadARMNodes(ctx)
 	p.planImportedPassword()
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)
@@ -110,6 +114,7 @@ func (p templatePlanner) Fill(ctx context.Context) { p.fillTemplate(ctx) }
 
 // Resolve plans what a template releases for its migration.
 func (p templatePlanner) Resolve(ctx context.Context) {
+	p.LoadARMNodes(ctx)
 	if p.Client != nil && p.Moves() && p.Plan.Node() != "" {
 		p.migration = queryMigration(ctx, p.Change, p.Plan.Node())
 		p.planReleases()

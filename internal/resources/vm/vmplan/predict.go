@@ -64,9 +64,13 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 		}
 		v.writeExtraDisks(c, values)
 		writeSettings(values)
-		writeCloudInitDrive(c, values)
+		if c.Creates() && !inherits(c.Plan) {
+			v.writeFirmware(c, values)
+		}
+		isARM := v.isARM(c, *values)
+		writeCloudInitDrive(c, values, isARM)
 		if !c.Kind.OnlyTemplates {
-			writeSeed(c, values, before)
+			writeSeed(c, values, before, isARM)
 			v.removeDisplacedDrive(c, values, before)
 		}
 	}
@@ -107,7 +111,7 @@ func addNewDisks(c *guestplan.Change, steps *predict.Steps) {
 }
 
 // writeCloudInitDrive adds or moves the drive through which PVE passes cloud_init.
-func writeCloudInitDrive(c *guestplan.Change, values *predict.Values) {
+func writeCloudInitDrive(c *guestplan.Change, values *predict.Values, isARM predict.Fact) {
 	given := c.Config.Values[vmsettings.CloudInitGroup.Name]
 	if settings.IsNull(given) {
 		return
@@ -115,7 +119,8 @@ func writeCloudInitDrive(c *guestplan.Change, values *predict.Values) {
 	texts := values.Texts()
 	actual, wanted := vmmodel.DriveLocationOf(&guestconfig.Config{Current: texts}), vmmodel.DriveLocationIn(c.Config)
 	hasUnknownSlot := given.IsUnknown() || settings.IsUnknown(settings.Field(given, vmsettings.DriveSlotName))
-	if hasUnknownSlot || actual.Slot == "" && !values.KnowsSlots(guestconfig.DiskSlots) {
+	hasOpenDefault := wanted.Slot == "" && isARM == predict.Maybe
+	if hasUnknownSlot || actual.Slot == "" && (hasOpenDefault || !values.KnowsSlots(guestconfig.DiskSlots)) {
 		if actual.Slot != "" {
 			values.Set(actual.Slot, predict.Unknown)
 		}
@@ -130,7 +135,7 @@ func writeCloudInitDrive(c *guestplan.Change, values *predict.Values) {
 		values.Set(actual.Slot, predict.Value{})
 		delete(texts, actual.Slot)
 	}
-	slot, err := vmmodel.SlotForDrive(c.Config, actual.Slot, texts)
+	slot, err := vmmodel.SlotForDrive(c.Config, actual.Slot, texts, isARM == predict.Yes)
 	if err != nil {
 		return // The apply fails.
 	}
@@ -143,7 +148,7 @@ func writeCloudInitDrive(c *guestplan.Change, values *predict.Values) {
 
 // writeSeed inserts the seed, and ejects those that are no longer wanted. before has the values from before
 // the settings were written.
-func writeSeed(c *guestplan.Change, values *predict.Values, before map[string]string) {
+func writeSeed(c *guestplan.Change, values *predict.Values, before map[string]string, isARM predict.Fact) {
 	uid, hasImage, empty := c.Plan.UID(), vmmodel.HasSeedImage(c.Plan), predict.Value{Text: vmsettings.EmptyDrive}
 	var obsolete []string
 	if !c.State.Provisioned() {
@@ -169,7 +174,10 @@ func writeSeed(c *guestplan.Change, values *predict.Values, before map[string]st
 	slot := settings.TextOf(seed["slot"])
 	isChosen := seed != nil && settings.IsNull(c.Config.Seed()["slot"]) && values.KnowsSlots(guestconfig.DiskSlots)
 	if slot == "" && isChosen {
-		slot = vmmodel.SlotForSeed(before, uid, obsolete, c.Config)
+		slot = vmmodel.SlotForSeed(before, uid, obsolete, c.Config, isARM == predict.Yes)
+		if isARM == predict.Maybe && slot != vmmodel.SlotForSeed(before, uid, obsolete, c.Config, true) {
+			slot = ""
+		}
 	}
 	if slot == "" {
 		for _, drive := range values.Keys(guestconfig.DiskSlots) {

@@ -113,7 +113,7 @@ var CloudInitGroup = &settings.Group{
 		{
 			Name: DriveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
 			Doc: "The slot of the cloud-init drive, such as `scsi1` for images without IDE drivers. Defaults to the template's, or the first free one of " +
-				"`ide2`, `ide0`, `ide1` and `ide3`; for a template with `customize` and q35 or UEFI, to `scsi30`. A change needs a stopped VM, or `reboot = \"auto\"`.",
+				"`ide2`, `ide0`, `ide1` and `ide3`; for an ARM VM, and for a template with `customize` and q35 or UEFI, to `scsi30`. A change needs a stopped VM, or `reboot = \"auto\"`.",
 		},
 		{
 			Name: DriveStorageName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.StorageName()}},

@@ -69,7 +69,7 @@ var machineGroup = &settings.Group{
 		{
 			Name: "type", Key: "machine", Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
 			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{stringvalidator.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
-			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default. " +
+			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
 		},
 		{
@@ -136,9 +136,9 @@ var vgaGroup = &settings.Group{
 	Doc: "The display.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Otherwise: displayBesideGPU, Place: DisplayType, Absent: types.StringValue("std"),
+			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Otherwise: displayByOthers, Place: DisplayType, Absent: types.StringValue("std"),
 			Form: settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
-			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set.",
+			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set, and an ARM VM gets `virtio`.",
 		},
 		{
 			Name: "memory_mib", Key: DisplayKey, Place: settings.Prop{Name: "memory"}, Form: settings.Integer{Least: 4, Most: 512},

@@ -20,14 +20,11 @@ import (
 
 func isWindows(vm settings.Surroundings) bool { return strings.HasPrefix(vm.Get("ostype"), "w") }
 
-// isX86 reports whether the VM has the architecture that Proxmox VE 8 and 9 are released for.
-func isX86(vm settings.Surroundings) bool { return vm.Get("arch") != "aarch64" }
+func impliedKVM(text string, vm settings.Surroundings) bool { return text == "1" && !isEmulated(vm) }
 
-func impliedKVM(text string, vm settings.Surroundings) bool { return text == "1" && isX86(vm) }
-
-// impliedCPU holds only with KVM. The default is qemu64 without it.
+// impliedCPU holds only with KVM. The default is qemu64 without it. That of an ARM VM has changed within Proxmox VE 9.2.
 func impliedCPU(text string, vm settings.Surroundings) bool {
-	return text == DefaultCPU && vm.Get("kvm") != "0" && isX86(vm)
+	return text == DefaultCPU && vm.Get("kvm") != "0" && !isARM(vm) && !isEmulated(vm)
 }
 
 func impliedVCPUs(text string, vm settings.Surroundings) bool {
@@ -42,9 +39,9 @@ func impliedVCPUs(text string, vm settings.Surroundings) bool {
 	return text == strconv.Itoa(count("cores")*count(sockets))
 }
 
-// impliedMachine does not hold for Windows, which gets a fixed version.
+// impliedMachine does not hold for Windows, which gets a fixed version. default_machine_for_arch has the two defaults.
 func impliedMachine(text string, vm settings.Surroundings) bool {
-	return text == "pc" && !isWindows(vm) && isX86(vm)
+	return (text == "pc" || text == "virt") && !isWindows(vm) && isARM(vm) == (text == "virt")
 }
 
 // hasPrimaryGPU reports whether a PCI device is the VM's primary GPU.
@@ -75,6 +72,9 @@ func displayBesideGPU(vm settings.Surroundings) attr.Value {
 
 // impliedDisplay does not hold for Windows before Vista or an old machine version, which get cirrus.
 func impliedDisplay(text string, vm settings.Surroundings) bool {
+	if text == "virtio" { // The node comes first, so that the result on x86 depends on no other key.
+		return isOnARMNode(vm) && text == settings.TextOf(displayByOthers(vm))
+	}
 	if text != "std" && text != "none" {
 		return false
 	}
@@ -82,7 +82,7 @@ func impliedDisplay(text string, vm settings.Surroundings) bool {
 		return text == settings.TextOf(other)
 	}
 	getsCirrus := slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) || !isWindows(vm) && oldMachine.MatchString(vm.Get("machine"))
-	return !getsCirrus && isX86(vm)
+	return !getsCirrus && !isARM(vm)
 }
 
 // hiddenByOthers is true beside a primary GPU, and null for a custom CPU model, which may hide KVM.

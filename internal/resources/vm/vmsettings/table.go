@@ -41,7 +41,7 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "bios", Key: "bios", Place: settings.Whole{}, Absent: types.StringValue("seabios"), Form: settings.Choice("seabios", "ovmf"),
-			Doc: "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`.",
+			Doc: "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`. An ARM VM that is created without a template gets `ovmf`.",
 		},
 		{
 			Name: "scsi_controller", Key: "scsihw", Place: settings.Whole{}, Absent: types.StringValue("lsi"), Uses: []settings.Use{hardware},
@@ -92,8 +92,8 @@ var Table = &settings.Group{
 			Doc: "Whether to enable ACPI.",
 		},
 		{
-			Name: "kvm", Key: "kvm", Implied: impliedKVM, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Uses: []settings.Use{hardware},
-			Doc: "Whether to enable KVM hardware virtualization.",
+			Name: "kvm", Key: "kvm", Implied: impliedKVM, Otherwise: kvmByArchitecture, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Uses: []settings.Use{hardware},
+			Doc: "Whether to enable KVM hardware virtualization. A VM of another `architecture` than its node's runs without it.",
 		},
 		{
 			Name: "allow_reboot", Key: "reboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
@@ -115,8 +115,8 @@ var Table = &settings.Group{
 			Doc:  "Extra arguments for QEMU's command line, for experts.",
 		},
 		{
-			Name: "architecture", Key: "arch", Place: settings.Whole{}, Root: settings.Always, Form: settings.Choice("x86_64", "aarch64"),
-			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's.",
+			Name: "architecture", Key: ArchitectureKey, Place: settings.Whole{}, Root: settings.Always, Form: settings.Choice("x86_64", "aarch64"),
+			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/vm-settings.md#arm).",
 		},
 		guestschema.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),

@@ -1,0 +1,94 @@
+package guestcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// System is what a guest gets its programs from: an image, a template or a backup.
+type System struct {
+	// At is its attribute, and Name names it in a sentence.
+	At   path.Path
+	Name string
+	// Architecture is "" if it is not known.
+	Architecture proxmox.Architecture
+}
+
+// ForeignSystem warns of a system that the processor of the guest's node does not run. It is no error, because a file's
+// name may be wrong, and a node may have an emulator for programs. Placement skips the node if another allowed one fits.
+func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, system System) {
+	if system.Architecture == "" || c.Node == "" {
+		return
+	}
+	fits := func(node string) bool {
+		isARM := c.Client.View.IsARMNode(ctx, node)
+		return isARM && system.Architecture == proxmox.ARM || !isARM && system.Architecture == proxmox.X86
+	}
+	if fits(c.Node) {
+		return
+	}
+	actual, err := c.Client.View.Architecture(ctx, c.Node)
+	if f.CouldNotCheck("the architecture of the node", err) || actual == "" {
+		return
+	}
+	add := f.AddAttributeWarning
+	if c.Creates() && c.IsForCandidate() && slices.ContainsFunc(c.Config.AllowedNodes(), fits) {
+		add = f.AddAttributeError
+	}
+	add(system.At, foreignSystemSummary,
+		fmt.Sprintf("Choose a node with the architecture %s, or a system for %s. The %s would not run on %s, which is an %[2]s node, because %[5]s is for %[1]s.",
+			system.Architecture, actual, c.Kind, c.Node, system.Name))
+}
+
+const foreignSystemSummary = "A guest gets a system for another architecture"
+
+// WarnOfForeignImage is [ForeignSystem] for a VM that has an architecture of its own, whatever its node is.
+func WarnOfForeignImage(c *guestplan.Change, f *guestplan.Findings, system System, own proxmox.Architecture) {
+	if system.Architecture != own {
+		f.AddAttributeWarning(system.At, foreignSystemSummary,
+			fmt.Sprintf("Choose an image for %s, or change architecture. The %s would not boot, because %s is for %s.", own, c.Kind, system.Name, system.Architecture))
+	}
+}
+
+// tiedByArchitecture returns why a guest cannot run on a target of another architecture, or "". PVE checks that
+// neither in migrate_vm_precondition nor in the migration's task.
+func tiedByArchitecture(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+	view, target := c.Client.View, c.Plan.Node()
+	if view.IsARMNode(ctx, c.State.Node()) == view.IsARMNode(ctx, target) {
+		return "", nil
+	}
+	from, _ := view.Architecture(ctx, c.State.Node()) // With an ARM node in the cluster, these make no call.
+	to, _ := view.Architecture(ctx, target)
+	c, err := c.Read(ctx)
+	if err != nil || from == "" || to == "" {
+		return "", err
+	}
+	before := c.Before().Current
+	if c.Kind.Kind == guestconfig.KindContainer {
+		if system := cmp.Or(proxmox.ArchitectureNamed(before.Get("arch").Text), from); system != to {
+			return fmt.Sprintf("the container's system is for %s, but %s is an %s node", system, target, to), nil
+		}
+		return "", nil
+	}
+
+	// create_vm gives only x86 VMs a generation ID. That tells of a VM that HA or an operator has moved to the wrong node.
+	returns := (before.Get("vmgenid").Text != "") == (to == proxmox.X86) && (to == proxmox.X86 || before.Get("bios").Text == "ovmf")
+	isPinned := c.After().Wanted.Get("arch").Text != "" || c.HasUnknown("architecture")
+	staysEmulated := before.Get("arch").Text != "" && before.Get("kvm").Text == "0"
+	switch {
+	case !isPinned && !returns: // get_vm_arch
+		return fmt.Sprintf("the %s takes its architecture from its node, so its system is for %s, but %s is an %s node. "+
+			"To run it there in an emulator, which is slow, set architecture = %[2]q", c.Kind, from, target, to), nil
+	case c.KeepsRunning() && !staysEmulated: // config_to_command uses KVM on only one of the two.
+		return fmt.Sprintf(`a running VM cannot migrate from an %s node to an %s node, so set power = "stopped" for this apply`, from, to), nil
+	}
+	return "", nil
+}

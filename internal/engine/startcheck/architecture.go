@@ -1,0 +1,132 @@
+package startcheck
+
+import (
+	"fmt"
+	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// architectureRules are about ARM VMs, and about VMs that their node emulates. The comments name the functions of
+// qemu-server, which passes most of these settings on to a QEMU that rejects them.
+var architectureRules = []rule{
+	ideDrive("ide0"), ideDrive("ide1"), ideDrive("ide2"), ideDrive("ide3"),
+	{ // create_vm generates the ID only for x86, and config_to_command adds its device for any VM that has one.
+		at: "architecture", summary: "An ARM VM cannot have a VM generation ID",
+		check: when(func(g *guest) bool { return g.isARM() && g.hasGenerationID() },
+			"The VM, its template or its backup was created for x86, and so has the option vmgenid. Use a template for ARM, or a node or architecture for x86. "+
+				"If the system on its disks is for ARM, run `qm set VMID --delete vmgenid` for the template or the existing VM."),
+	},
+	{ // config_to_command loads a firmware only for ovmf, and the ARM machine has none of its own.
+		at: "bios", summary: "An ARM VM needs UEFI to boot", then: failsInGuest,
+		check: when(func(g *guest) bool {
+			return g.isARM() && (g.key("bios") == "seabios" || g.isNew && !g.isUEFI()) && g.text("args") == ""
+		}, `SeaBIOS exists only for x86, so the VM would start without any firmware. Set bios = "ovmf" and efi_disk = {}.`),
+	},
+	{at: "machine.type", summary: "The machine type is for another architecture", check: foreignMachine},
+	{at: "cpu.type", summary: "The CPU type is for another architecture", check: foreignCPUModel},
+	{ // initialize_cpu_models has host only for the node's architecture.
+		at: "cpu.type", summary: "An emulated VM cannot have the CPU type host",
+		check: when(func(g *guest) bool { return g.cpuModel() == "host" && g.isEmulated() },
+			`The VM's architecture is not that of its node. Set cpu.type = "max", or choose a node of the VM's architecture.`),
+	},
+	{ // get_command_for_arch runs another architecture in an emulator.
+		at: "kvm", summary: "An emulated VM cannot use KVM",
+		check: when(func(g *guest) bool { return g.key("kvm") == "1" && g.isEmulated() },
+			"The VM's architecture is not that of its node. Set kvm = false, or choose a node of the VM's architecture."),
+	},
+	{at: "cpu.type", summary: "KVM on an ARM node does not run the CPU type", check: func(g *guest) string { // get_default_cpu_type
+		if g.Node.isARM && proxmox.NeedsEmulation(g.cpuModel()) && g.isARM() && g.key("kvm") != "0" {
+			return fmt.Sprintf(`cpu.type is %s. Set it to host or max, or set kvm = false to emulate it.`, g.cpuModel())
+		}
+		return ""
+	}},
+	{ // print_cpu_device
+		at: "hotplug", summary: "CPU hotplug requires the x86_64 architecture",
+		check: when(func(g *guest) bool {
+			return g.isARM() && g.has("hotplug", "cpu") && g.integer("cpu.vcpus") != 1 && g.maxVCPUs() > 1
+		}, "Remove cpu from hotplug."),
+	},
+	// get_cpu_options
+	onlyX86("cpu.flags", "CPU flags", "Set cpu.flags = [].", func(g *guest) bool { return g.text("cpu.flags") != "" }),
+	onlyX86("cpu.phys_bits", "phys_bits", "Remove cpu.phys_bits.", func(g *guest) bool { return g.text("cpu.phys_bits") != "" }),
+	// add_tpm_device uses a model for the ISA bus.
+	onlyX86("tpm", "a TPM", "Remove tpm, or add tpmstate0 to drop_inherited.", func(g *guest) bool { return g.text("tpm.version") != "" }),
+	// config_to_command puts these on the ISA bus, which the ARM machine lacks.
+	onlyX86("serial.*", "this serial port", `Keep only serial0, with device = "socket".`, func(g *guest) bool { return g.slot != "serial0" || g.key(g.slot) != "socket" }),
+	onlyX86("parallel.*", "a parallel port", "Remove the port.", func(*guest) bool { return true }),
+	onlyX86("agent.type", "an ISA port for the guest agent", `Set agent.type = "virtio".`, func(g *guest) bool { return g.text("agent.type") == "isa" && g.on("agent.enabled") }),
+	onlyX86("watchdog.model", "the watchdog ib700", `Set watchdog.model = "i6300esb".`, func(g *guest) bool { return g.text("watchdog.model") == "ib700" }),
+}
+
+// isARM reports whether the VM has the ARM architecture, its own or else its node's, as in get_vm_arch.
+func (g *guest) isARM() bool {
+	own := g.text("architecture")
+	return own == string(proxmox.ARM) || own == "" && g.Node.isARM
+}
+
+// isX86 reports whether the VM is known to have the x86 architecture. It may take an API call.
+func (g *guest) isX86() bool {
+	own := g.text("architecture")
+	return own == string(proxmox.X86) || own == "" && g.Node.isKnownAsX86()
+}
+
+// isEmulated reports whether the VM's architecture is known not to be its node's.
+func (g *guest) isEmulated() bool {
+	own := g.text("architecture")
+	return own == string(proxmox.X86) && g.Node.isARM || own == string(proxmox.ARM) && g.Node.isKnownAsX86()
+}
+
+func (n Node) isKnownAsX86() bool { return n.isX86 != nil && n.isX86() }
+
+// cpuModel returns "" for a VM with the default CPU type, which suits any architecture.
+func (g *guest) cpuModel() string {
+	if model := g.text("cpu.type"); g.source.value("cpu").Text != "" {
+		return model
+	}
+	return ""
+}
+
+func (g *guest) hasGenerationID() bool {
+	return g.InheritsGenerationID || IsGenerationID(g.key("vmgenid"))
+}
+
+// IsGenerationID reports whether a value of the key vmgenid gives a VM a generation ID.
+func IsGenerationID(value string) bool { return value != "" && value != "0" }
+
+func onlyX86(at, what, remedy string, has func(*guest) bool) rule {
+	return rule{at: at, summary: "An ARM VM cannot have " + what, check: when(func(g *guest) bool { return g.isARM() && has(g) }, remedy)}
+}
+
+// ideDrive is about a drive that print_drivedevice_full attaches to an IDE bus, which the ARM machine lacks.
+func ideDrive(slot string) rule {
+	return rule{
+		at: "architecture", summary: "An ARM VM cannot have IDE drives",
+		check: when(func(g *guest) bool { return g.isARM() && g.hasKey(slot) },
+			fmt.Sprintf("The VM has a drive in %s. Use a SCSI slot instead, in disks, cdrom, seed.slot or cloud_init.drive_slot. "+
+				"To do without an inherited drive, add %[1]s to drop_inherited.", slot)),
+	}
+}
+
+// foreignMachine is about a type that get_vm_machine passes on, whatever the architecture is.
+func foreignMachine(g *guest) string {
+	switch machine := g.text("machine.type"); {
+	case machine == "":
+	case !strings.HasPrefix(machine, "virt") && g.isARM():
+		return fmt.Sprintf(`machine.type is %s, but the VM is an ARM VM. Set machine.type = "virt".`, machine)
+	case strings.HasPrefix(machine, "virt") && g.isX86():
+		return fmt.Sprintf(`machine.type is %s, but the VM is an x86 VM. Set machine.type to pc or q35, or choose an ARM node.`, machine)
+	}
+	return ""
+}
+
+// foreignCPUModel is about a model that get_cpu_options rejects.
+func foreignCPUModel(g *guest) string {
+	switch model := g.cpuModel(); {
+	case proxmox.ArchitectureOfCPUModel(model) == proxmox.X86 && g.isARM():
+		return fmt.Sprintf(`The CPU type is %s, but the VM is an ARM VM. Set cpu.type = "max".`, model)
+	case proxmox.ArchitectureOfCPUModel(model) == proxmox.ARM && g.isX86():
+		return fmt.Sprintf(`The CPU type is %s, but the VM is an x86 VM. Set cpu.type to a model such as x86-64-v2-AES, or choose an ARM node.`, model)
+	}
+	return ""
+}

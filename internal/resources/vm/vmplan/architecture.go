@@ -1,0 +1,102 @@
+package vmplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+)
+
+// isARM tells whether a VM whose settings are written is an ARM VM on its planned node.
+func (v *vmFacts) isARM(c *guestplan.Change, values predict.Values) predict.Fact {
+	own, isKnown := values.Get(vmsettings.ArchitectureKey).Plain()
+	switch {
+	case !isKnown && (c.Creates() || c.HasUnknown("architecture")):
+		return predict.Maybe
+	case !isKnown:
+		own = v.architecture
+	}
+	hasOpenNode := own == "" && c.Creates() && c.Plan.Node() == "" && len(c.Decided.ARMNodes) > 0
+	return predict.Known(vmsettings.IsARM(own, c.IsOnARMNode())).Unless(hasOpenNode)
+}
+
+// writeFirmware gives an ARM VM without a template its firmware, as the apply does.
+func (v *vmFacts) writeFirmware(c *guestplan.Change, values *predict.Values) {
+	if values.Get(vmmodel.FirmwareKey).Exists() != predict.No {
+		return
+	}
+	if isARM := v.isARM(c, *values); isARM == predict.Yes {
+		values.Set(vmmodel.FirmwareKey, predict.Value{Text: vmmodel.ARMFirmware})
+	} else if isARM == predict.Maybe {
+		values.Set(vmmodel.FirmwareKey, predict.Unknown)
+	}
+}
+
+// checkArchitecture compares the architecture of a VM that is created or reinstalled with that of its template or image.
+func (v *vmFacts) checkArchitecture(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if _, err := c.Client.View.ARMNodes(ctx); f.CouldNotCheck("whether the node is an ARM node", err) || c.Node == "" {
+		return
+	}
+	switch {
+	case c.Creates() && c.Source != nil && !guests.IsRestored(c.Plan):
+		checkTemplateArchitecture(ctx, c, f, c.Source, c.Source.Get(vmsettings.ArchitectureKey))
+	case c.RunsReinstall && v.reinstallFrom != nil && v.reinstalled != nil:
+		checkTemplateArchitecture(ctx, c, f, v.reinstallFrom, v.reinstalled.Wanted(vmsettings.ArchitectureKey))
+	case c.Creates() && !inherits(c.Plan), c.RunsReinstall:
+		warnOfForeignImage(ctx, c, f)
+	}
+}
+
+// checkTemplateArchitecture rejects a template whose system the VM would not boot. clone_vm copies the key arch, but
+// without one, get_vm_arch gives the template and the VM the architectures of their nodes. inherited is the VM's key.
+// A configured architecture is taken to be that of the system.
+func checkTemplateArchitecture(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config, inherited string) {
+	if !settings.IsNull(c.Config.Values["architecture"]) || len(c.Decided.ARMNodes) == 0 {
+		return
+	}
+	ofSource, _ := c.Client.View.Architecture(ctx, template.Node) // With an ARM node in the cluster, these make no call.
+	ofNode, _ := c.Client.View.Architecture(ctx, c.Node)
+	system, actual := cmp.Or(template.Get(vmsettings.ArchitectureKey), string(ofSource)), cmp.Or(inherited, string(ofNode))
+	if system == "" || actual == "" || system == actual {
+		return
+	}
+	f.AddAttributeError(settings.At("template"), fmt.Sprintf("Template %d is for %s, but the VM on %s is an %s VM", template.VMID, system, c.Node, actual),
+		fmt.Sprintf("The VM would not boot the template's system. Choose a template for %s, or a node with the architecture %s. "+
+			"To run the VM on %s in an emulator, which is slow, set architecture = %[2]q.", actual, system, c.Node))
+	f.Halt()
+}
+
+// warnOfForeignImage warns if the name of the image that a VM boots from has another architecture than the VM.
+func warnOfForeignImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	slot := vmmodel.FirstToBoot(vmmodel.ConfiguredImages(c.Plan))
+	image := settings.TextOf(settings.Field(c.Plan.Disks()[slot], "import_from"))
+	system := guestcheck.System{
+		At: settings.At("disks").AtMapKey(slot).AtName("import_from"), Name: "the image " + image, Architecture: proxmox.ArchitectureOfFile(image),
+	}
+	if system.Architecture == "" {
+		return
+	}
+	switch own, isKnown := c.After().Wanted.Get(vmsettings.ArchitectureKey).Plain(); {
+	case !isKnown:
+	case own == "":
+		guestcheck.ForeignSystem(ctx, c, f, system)
+	default:
+		guestcheck.WarnOfForeignImage(c, f, system, proxmox.Architecture(own))
+	}
+}
+
+// suitsOtherArchitecture reports whether a node's list of CPU types, which is for its own architecture, says nothing of a
+// VM's type. Package startcheck then judges it.
+func suitsOtherArchitecture(c *guestplan.Change, model string) bool {
+	ofModel := proxmox.ArchitectureOfCPUModel(model)
+	return !settings.IsNull(c.Config.Values["architecture"]) || ofModel != "" && (ofModel == proxmox.ARM) != c.IsOnARMNode()
+}
