@@ -179,6 +179,9 @@ func clusterResources(c *call) (any, error) {
 		for _, name := range l.members() {
 			entry := l.nodeResource(l.nodes[name], c.can("/nodes/"+name, "Sys.Audit"))
 			entry["cgroup-mode"] = 2
+			if l.nodes[name].isARM && l.has(hostArchitecture) { // broadcast_static_node_info sends none for x86.
+				entry["host-arch"] = archARM
+			}
 			out = append(out, entry)
 		}
 	}

@@ -112,7 +112,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 	if lacksEFI && !l.has(lateEFIWarning) {
 		t.warnf(noEFI)
 	}
-	if err := cmp.Or(checkMachine(g.conf["machine"]), l.checkMachineVersion(g), l.checkCommandLine(g.conf)); err != nil {
+	if err := cmp.Or(checkMachine(g.conf["machine"]), l.checkMachineVersion(g), l.checkCommandLine(g.conf), l.checkArchitecture(g)); err != nil {
 		return err
 	}
 	if err := cmp.Or(l.checkVolumes(g), l.checkMappedOnNode(g)); err != nil {

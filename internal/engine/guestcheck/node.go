@@ -60,8 +60,12 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.Halt()
 		return
 	}
-	how, refusal, err := describe(ctx, c)
-	refusal = cmp.Or(c.StorageRefusal, refusal)
+	var how string
+	refusal, err := tiedByArchitecture(ctx, c)
+	if err == nil && refusal == "" {
+		how, refusal, err = describe(ctx, c)
+		refusal = cmp.Or(c.StorageRefusal, refusal)
+	}
 	from, target := c.State.Node(), c.Plan.Node()
 	here := settings.At("node")
 	var move lifecycle.HAMove

@@ -149,7 +149,7 @@ func (d *Draft) LoadActual(ctx context.Context) {
 		d.read, _ = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid) // After an error, the prediction starts from the state.
 	}
 	if d.read != nil {
-		d.Actual = d.Kind.AllSettings(guests.EffectiveValues(d.read))
+		d.Actual = d.Kind.AllSettingsOn(guests.EffectiveValues(d.read), d.Client.View.IsARMNode(ctx, node))
 	}
 }
 

@@ -51,7 +51,7 @@ func (c *Change) isAsCopied() bool { return c.Creates() || c.Unfinished() && len
 // WriteSettings writes the configured settings, as the apply does. running is [settings.Writer.Running].
 func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
 	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.isAsCopied()}
-	w.Storages = c.Decided.DiskStorages
+	w.Storages, w.IsOnARMNode = c.Decided.DiskStorages, c.IsOnARMNode()
 	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
 		return c.predictor.NewDevice(c, g, slot)
 	})

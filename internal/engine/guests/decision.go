@@ -53,6 +53,8 @@ type Decision struct {
 	StandardBridges []string `json:",omitempty"`
 	// DiskStorages is [settings.Writer.Storages].
 	DiskStorages map[string]settings.DiskStorage `json:",omitempty"`
+	// ARMNodes are the ARM nodes of the cluster, on which a VM has other defaults.
+	ARMNodes []string `json:",omitempty"`
 	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not.
 	WarnsOfPending bool
 	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
@@ -98,7 +100,7 @@ const (
 
 // Clone returns a decision that shares no list or map with this one.
 func (d Decision) Clone() Decision {
-	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges} {
+	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges, &d.ARMNodes} {
 		*list = slices.Clone(*list)
 	}
 	d.StorageMap, d.DiskStorages = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages)
@@ -106,6 +108,9 @@ func (d Decision) Clone() Decision {
 	d.Baseline, d.Steps.Operations = d.Baseline.Clone(), slices.Clone(d.Steps.Operations)
 	return d
 }
+
+// IsARMNode reports whether a node is one of [Decision.ARMNodes].
+func (d Decision) IsARMNode(node string) bool { return slices.Contains(d.ARMNodes, node) }
 
 // StaysProtected reports whether a guest whose protection attribute is removed inherits protection.
 func (d Decision) StaysProtected() bool { return d.Baseline.Values[ProtectionName].Text == "1" }

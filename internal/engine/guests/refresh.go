@@ -156,6 +156,7 @@ func (f *Refresh) isBeingCreated() bool {
 func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state, config := f.State.Clone(), f.Inspection.Config
 	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing, Storages: PrivateDiskStorages.Get(ctx, f.Private, f.Diags)}
+	r.IsOnARMNode = f.Client.View.IsARMNode(ctx, f.Inspection.Node)
 	if f.Importing {
 		r.Purpose = settings.Importing
 		OmitStaleIPConfigs(r.Values)
@@ -172,7 +173,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
 	if f.Inherited {
-		f.kind.Inherit(state, config, settings.IsNull)
+		f.kind.Inherit(state, config, r.IsOnARMNode, settings.IsNull)
 	}
 	if prior := f.State.Values[TagsName]; SameTags(ctx, f.Client, prior, state.Values[TagsName]) {
 		state.Values[TagsName] = prior

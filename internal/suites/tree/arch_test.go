@@ -37,6 +37,7 @@ var arrows = map[string][]string{
 	"contract":    {},
 	"seeds":       {},
 	"course":      {},
+	"arm":         {},
 	"destroying":  {},
 	"together":    {},
 	"remedies":    {},

@@ -64,6 +64,7 @@ var checks = guestplan.Checks{
 	},
 	Node: []guestplan.Check{
 		guestcheck.Storages,
+		checkArchitecture,
 		checkUnlimited,
 		guestcheck.ReplicatedVolumes,
 		guestcheck.ReplicaNames,

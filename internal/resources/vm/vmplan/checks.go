@@ -41,6 +41,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.IfUnconnected(checkStart),
 			guestcheck.Protection,
 			checkDrives,
+			v.checkRoomForSeed,
 			checkCloudInitDrive,
 			checkDescription,
 			checkWait,
@@ -51,6 +52,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 		Cluster: []guestplan.Check{
 			guestcheck.NewGuest,
 			v.checkSource,
+			v.checkArchitecture,
 			guestcheck.DroppedBootDisk,
 			guestcheck.RecordVolumes,
 			checkAddressConfigured,
@@ -128,6 +130,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		Cluster: []guestplan.Check{
 			guestcheck.NewGuest,
 			checkNewTemplate,
+			v.checkArchitecture,
 			guestcheck.RecordVolumes,
 			guestcheck.Migration(v.describeMigration),
 			guestcheck.Pool,
