@@ -2,6 +2,7 @@ package guestapply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,8 +23,8 @@ func checkSuccessor(ctx context.Context, client *proxmox.Client, state settings.
 	return checkSuccessorBackup(ctx, client, state, private, diags)
 }
 
-// checkSuccessorNeeds checks the replacement's node and source. The create cannot use another allowed node than the
-// plan showed, and the plan shows it because configurations depend on it, for example in the keys of for_each.
+// checkSuccessorNeeds checks the replacement's node, storages and template. The create cannot use another allowed node than
+// the plan showed, and the plan shows it because configurations depend on it, for example in the keys of for_each.
 func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private guests.PrivateState, diags *diag.Diagnostics) error {
 	needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, private, diags)
 	if !isReplaced {
@@ -33,24 +34,75 @@ func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private gu
 	if err != nil {
 		return fmt.Errorf("the guest is kept, because the nodes for its replacement cannot be read: %w", err)
 	}
-	isUp := func(node string) bool {
-		if slices.Contains(inventory.OfflineNodes, node) {
-			return false
-		}
-		_, err := client.View.Storages(ctx, node) // The cluster lists a hung node as online.
-		return !apierrors.IsUnavailable(err)
+	s := successorNeeds{needs, client, inventory}
+	if obstacle := s.onNodes(ctx); obstacle != "" {
+		return errors.New("the guest is kept, because its replacement is planned on " + obstacle)
 	}
-	if len(needs.Nodes) > 0 && !slices.ContainsFunc(needs.Nodes, isUp) {
-		return fmt.Errorf("the guest is kept, because its replacement is planned on %s, which cannot be reached. "+
-			"Plan again: unless node is set, the new plan uses another of allowed_nodes once the cluster lists the node as offline", strings.Join(needs.Nodes, " or "))
-	}
-	switch source, isListed := inventory.Guest(needs.Source); {
-	case needs.Source == 0:
-	case !isListed:
-		return fmt.Errorf("the guest is kept, because guest %d, from which its replacement is to be cloned, no longer exists. Choose another template, and plan again", needs.Source)
-	case !isUp(source.Node):
-		return fmt.Errorf("the guest is kept, because guest %d, from which its replacement is to be cloned, is on %s, which cannot be reached. "+
-			"Plan again when that node is back, or choose another template", needs.Source, source.Node)
+	if obstacle := s.ofSource(ctx); obstacle != "" {
+		return fmt.Errorf("the guest is kept, because guest %d, from which its replacement is to be cloned, %s", needs.Source, obstacle)
 	}
 	return nil
+}
+
+// successorNeeds compares what a replacement needs with the cluster. Its methods return an obstacle with its remedy, or "".
+type successorNeeds struct {
+	guests.Needs
+	client    *proxmox.Client
+	inventory proxmox.Inventory
+}
+
+// onNodes returns the obstacles on the planned nodes, if each of them has one.
+func (s successorNeeds) onNodes(ctx context.Context) string {
+	var obstacles []string
+	for _, node := range s.Nodes {
+		obstacle := s.onNode(ctx, node)
+		if obstacle == "" {
+			return ""
+		}
+		obstacles = append(obstacles, node+", "+obstacle)
+	}
+	return strings.Join(obstacles, ". It may also be created on ")
+}
+
+func (s successorNeeds) onNode(ctx context.Context, node string) string {
+	if !s.isUp(ctx, node) {
+		return "which cannot be reached. Plan again: unless node is set, the new plan uses another of allowed_nodes once the cluster lists the node as offline"
+	}
+	storages, err := s.client.View.Storages(ctx, node)
+	if err != nil {
+		return "" // That is no proof of an obstacle.
+	}
+	for _, need := range s.Storages {
+		if !storages.Usable(need.Name).Allows(need.Content) {
+			return fmt.Sprintf("where the storage %q is no longer available for the content type %s. Restore that storage or choose another, and plan again", need.Name, need.Content)
+		}
+	}
+	if s.OSTemplate == "" {
+		return ""
+	}
+	if _, exists, err := s.client.View.File(ctx, node, s.OSTemplate); err == nil && !exists {
+		return "which no longer has the template " + s.OSTemplate + ". Download it again or choose another, and plan again"
+	}
+	return ""
+}
+
+func (s successorNeeds) ofSource(ctx context.Context) string {
+	switch source, isListed := s.inventory.Guest(s.Source); {
+	case s.Source == 0:
+	case !isListed:
+		return "no longer exists, or the token has lost VM.Audit on it. Choose another template or grant the privilege, and plan again"
+	case !s.isUp(ctx, source.Node):
+		return "is on " + source.Node + ", which cannot be reached. Plan again when that node is back, or choose another template"
+	case s.SourceNode != "" && source.Node != s.SourceNode:
+		return "has moved from " + s.SourceNode + " to " + source.Node + ", and the replacement's node follows from it. Plan again"
+	}
+	return ""
+}
+
+func (s successorNeeds) isUp(ctx context.Context, node string) bool {
+	if slices.Contains(s.inventory.OfflineNodes, node) {
+		return false
+	}
+	_, err := s.client.View.Storages(ctx, node) // The cluster lists a hung node as online.
+	return !apierrors.IsUnavailable(err)
 }

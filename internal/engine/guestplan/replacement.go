@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -54,22 +53,6 @@ func trackReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 		}
 	}
 	checkTainted(ctx, r, d, vmid)
-}
-
-// recordNeeds passes the nodes and the source of a new guest to the destroy of the guest that it may replace.
-func (d *Draft) recordNeeds(ctx context.Context, to tfbase.PrivateWriter) {
-	if !d.Creates() || d.Client == nil {
-		return
-	}
-	needs := guests.Needs{Nodes: d.Decided.Nodes}
-	if node := d.Plan.Node(); node != "" {
-		needs.Nodes = []string{node}
-	}
-	// A template that the run creates or moves is checked in its own apply.
-	if d.Source != nil && !guests.IsRestored(d.Config) && !d.Data.Run().Guest(d.Source.VMID).Template.AwaitsChange {
-		needs.Source = d.Source.VMID
-	}
-	guests.PlannedNeeds.Set(ctx, to, needs, d.Diags)
 }
 
 // forgetPredecessor drops what the second plan of a replacement has read about the old guest from

@@ -35,7 +35,16 @@ type Needs struct {
 	Nodes []string
 	// Source is the VMID of the guest that it is cloned from, or 0.
 	Source int
+	// SourceNode is the node of that guest if the planned node follows from it, or "".
+	SourceNode string
+	// Storages are those that it needs on its node, without those that the run creates or changes.
+	Storages []StorageNeed
+	// OSTemplate is the volume ID of a container's template, or "" if it has none or the run downloads it.
+	OSTemplate string
 }
+
+// StorageNeed is a storage, with the content type that a new guest needs of it.
+type StorageNeed struct{ Name, Content string }
 
 // Managed returns what a destroy and its plan need from a guest's state.
 func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) run.ManagedGuest {

@@ -81,6 +81,68 @@ func TestGuestIsKeptIfTheTemplateOfItsReplacementIsLost(t *testing.T) {
 	}
 }
 
+func TestGuestIsKeptIfItsReplacementLacksAStorageOrFile(t *testing.T) {
+	t.Parallel()
+	onOps := func(kind string) o { return with(onStorage(kind, "ops"), o{"reboot": "auto"}) }
+	deleteOps := func(c cluster) { c.do("DELETE", "/storage/ops", nil) }
+	for name, each := range map[string]struct {
+		kind      string
+		successor o
+		lose      func(cluster)
+		says      string
+	}{
+		"storage of a VM":        {vm, onOps(vm), deleteOps, `storage "ops"`},
+		"storage of a container": {container, onOps(container), deleteOps, `storage "ops"`},
+		"disabled storage":       {vm, onOps(vm), func(c cluster) { c.do("PUT", "/storage/ops", params{"disable": "1"}) }, `storage "ops"`},
+		"storage of a seed":      {vm, with(onStorage(vm, "shared-nfs"), o{"seed": o{"storage": "ops", "user": "ops"}}), deleteOps, "content type iso"},
+		"OS template": {
+			container, onStorage(container, "shared-nfs"),
+			func(c cluster) { c.do("DELETE", "/nodes/pve3/storage/local/content/"+osTemplate, nil) }, osTemplate,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+				c.do("POST", "/storage", params{"storage": "ops", "type": "dir", "path": "/srv/ops", "content": "images,rootdir,iso"})
+				guest, config := c.Manage(t, each.kind), onStorage(each.kind, "shared-nfs")
+				c.apply(guest, config)
+				c.Restart(t)
+				saved := guest.Save(t, protocol.Step{Config: each.successor, Replace: true})
+				if saved.Verb != protocol.Replace {
+					t.Fatalf("the plan is %s: %s", saved.Verb, saved.Planning)
+				}
+				each.lose(c)
+				time.Sleep(time.Minute)
+				c.wantKept(guest, saved, config, each.says, "plan again")
+				c.apply(guest, nil) // A destroy has no such needs.
+			})
+		})
+	}
+}
+
+// A clone without a node is planned on its template's node.
+func TestReplacementAfterItsTemplateHasMoved(t *testing.T) {
+	t.Parallel()
+	for _, node := range []any{nil, "pve1"} {
+		onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+			guest, config := c.Manage(t, vm), with(onStorage(vm, "shared-nfs"), o{"node": node})
+			c.apply(guest, config)
+			c.Restart(t)
+			uid, saved := guest.State["uid"], guest.Save(t, protocol.Step{Config: config, Replace: true})
+			c.do("POST", "/nodes/pve1/qemu/9000/migrate", params{"target": "pve2"})
+			if node == nil {
+				c.wantKept(guest, saved, config, "has moved from pve1 to pve2", "Plan again")
+				c.Restart(t)
+				saved = guest.Save(t, protocol.Step{Config: config, Replace: true})
+			}
+			c.Restart(t)
+			if failed := saved.Apply(t).Errors(); len(failed) != 0 || guest.State["uid"] == uid {
+				t.Fatalf("the replacement left the guest %v: %s", guest.State["uid"], failed)
+			}
+			c.wantNoChanges(guest, config)
+		})
+	}
+}
+
 func TestDestroyNeedsNoOtherNode(t *testing.T) {
 	t.Parallel()
 	withDefaultNode(t, func(t *testing.T, c cluster) {

@@ -1,0 +1,72 @@
+package guestplan
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// recordNeeds passes what a new guest needs to the destroy of the guest that it may replace. It omits what
+// the run creates or changes, which may come after that destroy.
+func (d *Draft) recordNeeds(ctx context.Context, to tfbase.PrivateWriter) {
+	if !d.Creates() || d.Client == nil {
+		return
+	}
+	needs := guests.Needs{Nodes: d.Decided.Nodes}
+	if node := d.Plan.Node(); node != "" {
+		needs.Nodes = []string{node}
+	}
+	if d.Source != nil && !guests.IsRestored(d.Config) && !d.Data.Run().Guest(d.Source.VMID).Template.AwaitsChange {
+		needs.Source = d.Source.VMID
+		if d.followsSource() {
+			needs.SourceNode = d.Source.Node
+		}
+	}
+	needs.OSTemplate = d.existingOSTemplate(needs.Nodes)
+	needs.Storages = d.existingStorages(d.predictor.(Planner), needs.OSTemplate)
+	guests.PlannedNeeds.Set(ctx, to, needs, d.Diags)
+}
+
+// followsSource reports whether the planned node of a clone depends on the node of its source: see [Draft.PlanClone].
+func (d *Draft) followsSource() bool {
+	hasDefault := d.Defaults.Node != "" && d.AllowsNode(d.Defaults.Node)
+	return d.Plan.Node() != "" && settings.IsNull(d.Config.Values["node"]) && !hasDefault && len(d.Config.AllowedNodes()) != 1
+}
+
+// existingOSTemplate returns the template of a new container, unless the run provides it.
+func (d *Draft) existingOSTemplate(nodes []string) string {
+	if d.Kind.Kind != guestconfig.KindContainer || guests.IsRestored(d.Config) {
+		return ""
+	}
+	volid := d.Config.Text("template")
+	isDownloaded := slices.ContainsFunc(nodes, func(node string) bool {
+		_, isPlanned := d.Client.View.PlannedFile(node, volid)
+		return isPlanned
+	})
+	if isDownloaded || d.Client.View.IsPlanned(proxmox.StoragesPath, codec.Disk{Volume: volid}.Storage()) {
+		return ""
+	}
+	return volid
+}
+
+// existingStorages returns the storages of a new guest's volumes, seed and OS template that the run leaves as they are.
+func (d *Draft) existingStorages(planner Planner, osTemplate string) []guests.StorageNeed {
+	all := []guests.StorageNeed{
+		{Name: settings.TextOf(d.Plan.Seed()["storage"]), Content: "iso"},
+		{Name: codec.Disk{Volume: osTemplate}.Storage(), Content: "vztmpl"},
+	}
+	_, ofVolumes := planner.Needs(d.Change)
+	for _, name := range slices.Sorted(maps.Keys(ofVolumes)) {
+		all = append(all, guests.StorageNeed{Name: name, Content: d.Kind.Content})
+	}
+	return slices.DeleteFunc(all, func(need guests.StorageNeed) bool {
+		return need.Name == "" || d.Client.View.IsPlanned(proxmox.StoragesPath, need.Name)
+	})
+}
