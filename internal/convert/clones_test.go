@@ -42,6 +42,10 @@ func TestDefaultsOfClones(t *testing.T) {
 		"no tag in the state":   {"proxmox_vm_qemu", `clone_id = 9000; network { bridge = "b" }`, `"network": [{"tag": -1}]`, []string{"vlan = 0"}, nil},
 		"drifted CPU":           {"proxmox_vm_qemu", `clone_id = 9000; cpu { cores = 2 }`, `"cpu": [{"sockets": 2}]`, []string{"!sockets"}, []string{"hidden, sockets)"}},
 		"object beside the CPU": {"proxmox_vm_qemu", `for_each = { a = 1 }; clone_id = 9000`, "", []string{"sockets = 1"}, []string{"!no counterpart"}},
+		"unread protection":     {"proxmox_virtual_environment_container", clone, `"protection": false`, []string{"!protection"}, []string{"reset them: protection"}},
+		"computed tag":          {"proxmox_lxc", `clone = 9000; network { name = "eth0" }`, "", []string{"!vlan"}, []string{"trunks, vlan)"}},
+		"ROM of a new VM":       {vm, `hostpci {; device = "hostpci0"; mapping = "gpu"; }`, "", []string{"rombar = false"}, nil},
+		"ROM of a clone":        {vm, clone + `hostpci {; device = "hostpci0"; mapping = "gpu"; }`, "", []string{"rombar = false"}, []string{"!rombar"}},
 		"serial ports":          {vm, clone + `serial_device {}`, "", []string{`drop_inherited = ["serial"]`}, nil},
 		"container":             {"proxmox_lxc_guest", `clone { id = 9000 }`, "", []string{`drop_inherited = ["network"]`}, []string{"reset them: cpu, dns, features"}},
 	} {

@@ -231,8 +231,8 @@ var bpgDevices = each(
 	block("smbios", "smbios", optional(empty, smbiosOptions), each(manual("uuid", keptUUID))).resets(smbiosOptions),
 	slots("serial_device", "serial", `"serial${$position}"`, each(to("device", "device").or(`"socket"`))),
 	slots("usb", "usb", `"usb${$position}"`, optional(empty, "host mapping"), same("usb3")).resets("usb3"),
-	slots("hostpci", "pci", `$device`, optional(empty, "id:host mapping mdev rom_file"), same("pcie rombar xvga:primary_gpu")).
-		resets("mdev rom_file pcie rombar primary_gpu"),
+	slots("hostpci", "pci", `$device`, optional(empty, "id:host mapping mdev rom_file"), same("pcie xvga:primary_gpu"),
+		each(to("rombar", "rombar").or(expr.False))).resets("mdev rom_file pcie rombar primary_gpu"),
 	slots("numa", "numa_nodes", `$device`, each(
 		to("cpus", "cpus").as(words), to("hostnodes", "host_nodes").unset(empty).as(words), to("memory", "memory_mib"), to("policy", "policy").or(`"preferred"`),
 	)).resets("host_nodes"),
@@ -269,8 +269,9 @@ var bpgNewVM = Type{
 
 var bpgContainer = Type{
 	From: "container", To: "proxmox_container", Role: Guest, Inherits: map[string]expr.Expr{"tags": "[]"},
+	// bpg does not refresh a clone's protection unless it is configured, so an existing clone may be protected.
 	Resets: "protection network.*.ipv4 network.*.ipv6",
-	Rows: bpgContainerEdits.rows(same("node_name:node description tags"), off("protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
+	Rows: bpgContainerEdits.rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
 		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
 		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), asTemplate, bpgStartup,
 		Row{IfOmitted: noReboot},

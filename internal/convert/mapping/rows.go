@@ -42,8 +42,8 @@ func (r Row) or(value expr.Expr) Row { r.Default = value; return r }
 
 func (r Row) only(scope Scope) Row { r.Scope = scope; return r }
 
-// ofClone gives a row a default that only a clone needs. It must mean what Proxmox VE does without it, or be what
-// the old provider wrote to every guest: otherwise the switch would change the guests that exist.
+// ofClone gives a row a default that only a clone needs. The old provider must refresh the argument, and plan the
+// default for a guest that has another value: otherwise the switch would change the guests that exist.
 func (r Row) ofClone(value expr.Expr) Row { return r.or(value).only(Cloned) }
 
 func (r Row) resets(paths string) Row { r.Resets = paths; return r }

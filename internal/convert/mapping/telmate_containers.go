@@ -38,7 +38,8 @@ var telmateLXC = Type{
 				dropped("key", "the slot identifies the mount point"),
 			)).resets(mountOptions),
 			slots("network", "network", "", same("name bridge"), off("firewall"), optional(zero, "mtu rate:rate_mbps"), each(
-				to("tag", "vlan").unset(zero, minusOne).ofClone(zero), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
+				// Telmate computes an omitted tag, so an existing container may have any.
+				to("tag", "vlan").unset(zero, minusOne), to("hwaddr", "mac_address").unset(empty), to("trunks", "trunks").unset(empty).as(words),
 				addressRow("ip", "gw", "ipv4", "dhcp", "manual"), addressRow("ip6", "gw6", "ipv6", "dhcp", "auto", "manual"),
 				dropped("type", "it is always veth"),
 			)).by(numbered("net", "id"), "id").resets(interfaceOptions+" trunks ipv4 ipv6"),

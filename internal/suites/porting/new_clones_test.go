@@ -72,7 +72,7 @@ var oldClones = map[string]oldClone{
 	"bpg's container": {
 		bpg + "container", `node_name = "pve1"; started = false; clone { vm_id = 9061 }; cpu { cores = 2 }; memory { swap = 128 }; network_interface { name = "eth0" }`,
 		`rootfs=local-lvm:1 net0=name=eth0,bridge=vmbr0,firewall=0 cores=2 memory=512 swap=128 protection=0 onboot=1 tty=4 tags=base`,
-		settingsOf(`net0.mtu=network.mtu net0.rate=network.rate_mbps cpulimit=cpu.limit`),
+		settingsOf(`net0.mtu=network.mtu net0.rate=network.rate_mbps cpulimit=cpu.limit protection=protection`),
 	},
 	// In Telmate/proxmox 3.0.2, resourceVmQemuCreate passes all arguments to ConfigQemu.mapToApiUpdate of proxmox-api-go. That
 	// calls qemuDisk.mapToApiValues, QemuNetworkInterface.mapToApi, QemuCPU.mapToApiUpdate, QemuMemory.mapToAPI and CloudInit.mapToAPI.
@@ -93,7 +93,7 @@ var oldClones = map[string]oldClone{
 		"proxmox_lxc", `target_node = "pve1"; hostname = "web"; clone = 9061; full = true; rootfs {; storage = "local-lvm"; size = "1G"; }; ` +
 			`network {; name = "eth0"; bridge = "vmbr0"; }`,
 		`rootfs=local-lvm:1 net0=name=eth0,bridge=vmbr0 net1=name=eth1,bridge=vmbr0 cores=3 cpulimit=0 cpuunits=1024 memory=512 swap=0 protection=0 onboot=0 tty=2`,
-		settingsOf(`net0.mtu=network.mtu net0.rate=network.rate_mbps cpulimit=cpu.limit tty=console tags=tags`),
+		settingsOf(`net0.mtu=network.mtu net0.rate=network.rate_mbps net0.tag=network.vlan cpulimit=cpu.limit tty=console tags=tags`),
 	},
 }
 
