@@ -87,7 +87,7 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planInherited()
 	d.record(ctx, resp)
 	d.recordBackup(ctx, resp.Private)
-	d.recordNeeds(ctx, resp.Private)
+	d.recordNeeds(ctx, planner, resp.Private)
 	d.allowPrior(ctx, req, resp)
 	d.explainDeparture(ctx)
 }

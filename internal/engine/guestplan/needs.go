@@ -15,7 +15,7 @@ import (
 
 // recordNeeds passes what a new guest needs to the destroy of the guest that it may replace. It omits what
 // the run creates or changes, which may come after that destroy.
-func (d *Draft) recordNeeds(ctx context.Context, to tfbase.PrivateWriter) {
+func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.PrivateWriter) {
 	if !d.Creates() || d.Client == nil {
 		return
 	}
@@ -30,7 +30,7 @@ func (d *Draft) recordNeeds(ctx context.Context, to tfbase.PrivateWriter) {
 		}
 	}
 	needs.OSTemplate = d.existingOSTemplate(needs.Nodes)
-	needs.Storages = d.existingStorages(d.predictor.(Planner), needs.OSTemplate)
+	needs.Storages = d.existingStorages(planner, needs.OSTemplate)
 	guests.PlannedNeeds.Set(ctx, to, needs, d.Diags)
 }
 
