@@ -2,8 +2,6 @@ package provider
 
 import (
 	"net/http"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -57,19 +55,6 @@ resource "proxmox_backup_job" "web" {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "vmid": 20000, "storage": "local"}, nil))
 		return vm.Save(t, protocol.Step{Config: config.With(t, "template", 9001)}).Planning
 	}, "may lose its firewall and its ACL entries and its place in backup jobs")
-}
-
-func TestNewVersionOfAnISOImageInADrive(t *testing.T) {
-	t.Parallel()
-	withAndWithout(t, "", "resource \"proxmox_image\" \"iso\" {\n  lifecycle { create_before_destroy = true }\n}", func(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
-		source := filepath.Join(t.TempDir(), "a.iso")
-		protocol.Must(t, os.WriteFile(source, make([]byte, 1<<16), 0o600))
-		iso := protocol.Object{"storage": "local", "content": "iso", "source_file": source, "file_name": "a.iso"}
-		config := protocol.Object{"name": "web", "template": 9000, "power": "stopped"}.With(t, `cdrom["ide0"].volume_id`, "local:iso/a.iso")
-		image, vm := createdIn(t, lab, "proxmox_image", iso), createdIn(t, lab, "proxmox_vm", config)
-		said := image.Save(t, protocol.Step{Config: iso.With(t, "file_name", "b.iso")}).Planning
-		return append(said, vm.Save(t, protocol.Step{Config: config.With(t, `cdrom["ide0"].volume_id`, "local:iso/b.iso")}).Planning...)
-	}, "Without create_before_destroy", "Set lifecycle { create_before_destroy = true } on the image")
 }
 
 func TestFirewallWhoseOwnerIsForgotten(t *testing.T) {

@@ -125,7 +125,7 @@ func TestInvalidActionsAreRejectedAtPlan(t *testing.T) {
 			t.Errorf("%s: %s", name, d)
 		}
 	}
-	if d := lab.PlanAction(t, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "later"}); len(d.Errors()) != 0 || len(d.Warnings()) != 1 {
-		t.Errorf("snapshot that does not exist yet: want one warning and no error, got: %s", d)
+	if d := lab.PlanAction(t, "proxmox_rollback", protocol.Object{"vmid": vm, "snapshot": "later"}); len(d) != 0 {
+		t.Errorf("snapshot that does not exist yet: want no diagnostics, got: %s", d)
 	}
 }

@@ -37,8 +37,6 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	})
 	var configured types.Object
 	config.GetAttribute(ctx, path.Root("keep"), &configured)
-	var prune types.Bool
-	config.GetAttribute(ctx, path.Root("prune"), &prune)
 	prunes := !r.SkipsPruning && bool(defaults.Prunes)
 	if keep.Limit() > 0 && len(backups) >= keep.Limit() && !r.Protected {
 		const summary = "The guest has as many backups as the retention allows"
@@ -46,8 +44,6 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 			"Set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/%[3]s.", guest, len(backups), r.Storage, keep)
 		if !prunes {
 			diags.AddAttributeError(path.Root("prune"), summary, detail)
-		} else if prune.IsUnknown() && !mayLiftRetention(ctx, client, r.Storage) {
-			diags.AddAttributeWarning(path.Root("prune"), summary, "prune is not known until the apply, which fails if it is false. "+detail)
 		}
 	}
 	switch {
@@ -66,10 +62,4 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 				"To delete none, set prune = false, without keep.", keep, guest, losses.Bullets(pruned)))
 		}
 	}
-}
-
-// mayLiftRetention reports whether the token may override the retention of a storage.
-func mayLiftRetention(ctx context.Context, client *proxmox.Client, storage string) bool {
-	granted, err := client.View.Permissions(ctx)
-	return err == nil && granted.Holds("/storage/"+storage, "Datastore.Allocate")
 }

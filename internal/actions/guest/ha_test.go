@@ -66,7 +66,7 @@ func TestAffinityTakesOnlyManagedGuestsAlong(t *testing.T) {
 		post(t, lab, "/cluster/ha/rules", params{"rule": "pair", "type": "resource-affinity", "affinity": "positive", "resources": "vm:20003,ct:20001"})
 		lab.NextRun(t)
 		saved := web.Save(t, moved)
-		saved.Planning.Warnings().WantContains(t, "and restarts running containers: container 20001")
+		saved.Planning.Warnings().WantContains(t, "HA migrates other guests too", "container 20001")
 
 		post(t, lab, "/cluster/ha/rules", params{"rule": "third", "type": "resource-affinity", "affinity": "positive", "resources": "ct:20001,vm:20002"})
 		lab.NextRun(t)

@@ -1,7 +1,6 @@
 package guest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -52,16 +51,11 @@ var rollback = &operation{
 		if name == "" {
 			return
 		}
-		// A missing snapshot is only a warning: the same run may create it before the action is
-		// invoked.
 		all, err := client.Guests(guest.GuestKind()).Snapshots(ctx, guest.Node, guest.VMID)
-		names := proxmox.SnapshotNames(all)
 		switch at := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name }); {
 		case err != nil:
 			explain.AddError(diags, "list the snapshots of "+guest.String(), err)
-		case at < 0:
-			diags.AddAttributeWarning(path.Root("snapshot"), "The snapshot does not exist yet",
-				fmt.Sprintf("%s has no snapshot %q yet. ", guest, name)+"Existing snapshots: "+cmp.Or(strings.Join(names, ", "), "none")+". The rollback fails unless this run creates the snapshot first.")
+		case at < 0: // The same run may create it before the action is invoked.
 		case !meantSnapshot(ctx, config)(all[at]):
 			diags.AddAttributeError(path.Root("snapshot_created"), fmt.Sprintf("Cannot roll back %s: another snapshot has the name %q", guest, name),
 				fmt.Sprintf("snapshot_created is %q, but it was taken at %s. To roll back to it, set snapshot_created to that time.",

@@ -86,5 +86,5 @@ func reportPlanned(diags *diag.Diagnostics, at path.Path, vmid int, summary, det
 		diags.AddAttributeError(at, summary, detail)
 		return
 	}
-	diags.AddAttributeWarning(at, summary, detail+" Otherwise the apply fails, unless the VMID, which is not known yet, turns out to be that of another guest.")
+	diags.AddAttributeWarning(at, summary, detail)
 }

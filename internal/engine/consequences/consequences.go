@@ -83,3 +83,8 @@ func Capitalized(guest string) string {
 	}
 	return strings.ToUpper(guest[:1]) + guest[1:]
 }
+
+// WarnOfHAMigration announces that HA migrates a running container for a cause outside its own plan.
+func WarnOfHAMigration(diags *diag.Diagnostics, guest, detail string) {
+	Statement{Of: MigrationWithDowntime, Holds: predict.Yes, Detail: detail}.Warn(diags, guestconfig.KindContainer, guest)
+}

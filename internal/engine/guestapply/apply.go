@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -123,7 +124,7 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 	}
 	a.result, a.identity = &resp.State, resp.Identity
 	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Kind.ConfiguredVolumes(a.Managed))
-	a.action = fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute))
+	a.action = strings.TrimSuffix(fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute)), ` ""`)
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
 

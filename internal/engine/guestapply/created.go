@@ -3,9 +3,6 @@ package guestapply
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -71,23 +68,12 @@ func (c *createdGuest) predecessorAdvice() []string {
 	return nil
 }
 
-// recordNamesakes records the guests with the new one's name, and warns of them, except the one that the plan has warned of.
-// With create_before_destroy, any of them may be the guest that the new one replaces.
+// recordNamesakes records the number of guests with the new one's name. With create_before_destroy, any of them may be
+// the guest that the new one replaces, so only the plan warns of them.
 func (c *createdGuest) recordNamesakes(found []string) {
 	if len(found) > 0 {
 		c.hasNamesake, c.namesakes = !c.State.Exists(), len(found)
 	}
-	others := slices.DeleteFunc(slices.Clone(found), func(other string) bool {
-		return c.Decided.Namesake != "" && strings.HasPrefix(other, c.Decided.Namesake)
-	})
-	if len(others) == 0 {
-		return
-	}
-	c.Diags.AddWarning(fmt.Sprintf("Another %s has the same name", c.Kind),
-		fmt.Sprintf("Another %s has the same name as %s %d. ", c.Kind, c.Kind, c.Guest.VMID)+
-			fmt.Sprintf("The other guest was also created by this provider: %s.\n\n"+
-				"This is expected if the new guest replaces it with create_before_destroy, or if another configuration or workspace manages it. "+
-				"If no Terraform state contains the other guest, an earlier run was killed before saving it: import it, or destroy it in Proxmox VE.", strings.Join(others, "; ")))
 }
 
 // DescriptionFrom returns the description of a guest that is cloned or restored from source: the

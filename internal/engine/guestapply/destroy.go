@@ -109,7 +109,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	case errors.As(err, &refused):
 		refused.Report(who, "", d.Diags)
 	case err != nil:
-		explain.AddError(d.Diags, "destroy "+who, err)
+		explain.AddError(d.Diags, "destroy "+who, err, d.linkedCloneAdvice(ctx, err)...)
 	case destroyed.WasGone:
 		explain.WarnOfOrphans(d.Diags, who, lifecycle.Orphans(ctx, d.Client, guest.Guest, d.kind.StoragesIn(d.State, d.defaults)))
 	case destroyed.Unmanaged != nil:

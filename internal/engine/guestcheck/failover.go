@@ -67,9 +67,18 @@ func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 			continue
 		}
 		f.AddAttributeWarning(at, "A replication job has lost its target",
-			fmt.Sprintf("%s is not replicated, because its job %s replicates to %s, which %s. If that node does not return, replace the key %s in replication "+
-				"with another node. To do without the job for now, set its enabled to false.", who, job.ID, job.Target, job.Absence, job.Key))
+			fmt.Sprintf("%s is not replicated, because its job %s replicates to %s, which %s. %s"+
+				"If %[3]s does not return, replace the key %[6]s in replication with another node. To do without the job for now, set its enabled to false.",
+				who, job.ID, job.Target, job.Absence, explainReversal(job.Key, job.Target), job.Key))
 	}
+}
+
+// explainReversal returns a sentence on why a job's key in replication is not its target, or "" if it is.
+func explainReversal(key, target string) string {
+	if key == target {
+		return ""
+	}
+	return fmt.Sprintf("The job is configured as %s, and Proxmox VE reversed it when the guest moved there. ", key)
 }
 
 // jobSubject and a job's ID are the subject of the warnings about that job.

@@ -151,7 +151,6 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 			who = "It is " + guest.Describe() + "."
 		}
 		if guest.Type == string(c.Kind.Kind) && marked {
-			warnTaken(c, f, vmid, name, who)
 			return
 		}
 	}
@@ -163,17 +162,6 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 		"Another guest has this VMID, and the provider does not take that guest over. "+who+" Choose another vmid."+afterFailure+
 			fmt.Sprintf("\n\nTo manage that guest instead, for example because it was restored from a backup, import it with the id adopt:%d. "+
 				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
-}
-
-// warnTaken warns if the guest that has the VMID has a different name, and so is unlikely to be the
-// one being replaced.
-func warnTaken(c *guestplan.Change, f *guestplan.Findings, vmid int, takenBy, who string) {
-	name := c.Plan.Values[c.Kind.NameAttribute]
-	if !settings.IsKnown(name) || settings.TextOf(name) == takenBy {
-		return
-	}
-	f.AddAttributeWarning(settings.At("vmid"), "The configured vmid is still in use",
-		fmt.Sprintf("Another guest has VMID %d. %s Terraform created that guest. Unless this apply destroys it first, creating the new guest fails: choose another vmid.", vmid, who))
 }
 
 // RootOnlySettings rejects settings that PVE accepts only from root@pam logged in with a password.

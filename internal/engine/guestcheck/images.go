@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ReplacedImages warns about images that the guest refers to, and whose replacement in this run fails or
@@ -32,22 +31,17 @@ func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// warnOfDrives warns of the ISO images that the apply cannot delete, because they are still in the VM's drives.
+// warnOfDrives warns of the ISO images that the run replaces under the same name. The old one has to be deleted first, which
+// fails while it is in a drive.
 func warnOfDrives(c *guestplan.Change, f *guestplan.Findings) {
-	configured, drives := maps.Collect(c.Elements("cdrom")), c.State.CDROMs()
+	drives := c.State.CDROMs()
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
-		wanted, prior := configured[slot]["volume_id"], settings.Fields(drives[slot])["volume_id"]
-		_, keepsName := replacedImage(c, prior, prior)
-		summary := "Without create_before_destroy, an ISO image cannot be replaced while it is in a drive"
-		remedy := "Set lifecycle { create_before_destroy = true } on the image, if it is not set yet."
-		if keepsName {
-			summary = "The apply will fail: an ISO image cannot be replaced while it is in a drive"
-			remedy = "Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it."
-		} else if settings.IsSame(wanted, prior) || !run.ReplacedISOImages.Has(c.Client.Facts, settings.TextOf(prior)) {
-			continue
+		prior := settings.Fields(drives[slot])["volume_id"]
+		if _, isReplaced := replacedImage(c, prior, prior); isReplaced {
+			f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "The apply will fail: an ISO image cannot be replaced while it is in a drive",
+				fmt.Sprintf("Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it. "+
+					"Otherwise Terraform deletes %s first, while %s has it in %s.", settings.TextOf(prior), c.Kind.Describe(c.State), slot))
 		}
-		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), summary,
-			fmt.Sprintf("%s Otherwise Terraform deletes %s first, while %s has it in %s.", remedy, settings.TextOf(prior), c.Kind.Describe(c.State), slot))
 	}
 }
 

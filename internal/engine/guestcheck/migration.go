@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -62,17 +63,25 @@ func ifLeavesHA(c *guestplan.Change) string {
 }
 
 // warnOfMovedAlong names the guests that HA migrates together with this one. Their own plans do not show that.
-func warnOfMovedAlong(c *guestplan.Change, f *guestplan.Findings, move lifecycle.HAMove) {
+func warnOfMovedAlong(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, move lifecycle.HAMove) {
 	if len(move.Along) == 0 {
 		return
 	}
-	detail := fmt.Sprintf("Their node or allowed_nodes must allow %s, or the next apply migrates them all back. A positive HA affinity rule ties them to %s.",
-		c.Plan.Node(), c.Kind.Describe(c.State))
-	if slices.ContainsFunc(move.Along, func(guest proxmox.Guest) bool { return guest.Kind == guestconfig.KindContainer }) {
-		f.AddWarning("HA migrates other guests too, and restarts running containers: "+move.AlongNames(), detail)
-		return
+	detail := fmt.Sprintf("The node or allowed_nodes of each guest that a positive HA affinity rule ties to %s must allow %s, or the next apply migrates them all back.",
+		c.Kind.Describe(c.State), c.Plan.Node())
+	var others []string
+	for _, guest := range move.Along {
+		listed, _, _ := c.Client.View.Guest(ctx, guest.VMID) // The check of the move has just read the list.
+		if guest.Kind == guestconfig.KindContainer && listed.Status != guests.PowerStopped {
+			name, _ := guestplan.Identify(ctx, c.Client, listed)
+			consequences.WarnOfHAMigration(&f.Diagnostics, proxmox.NameGuest(guest.Kind, guest.VMID, name, ""), "HA migrates it too, which restarts it. "+detail)
+		} else {
+			others = append(others, guest.String())
+		}
 	}
-	f.AddWarning("HA migrates other VMs too", "They are "+move.AlongNames()+". "+detail)
+	if len(others) > 0 {
+		f.AddWarning("HA migrates other guests too", "They are "+strings.Join(others, ", ")+". "+detail)
+	}
 }
 
 // checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one
@@ -133,7 +142,7 @@ func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal strin
 	if !c.Kind.IsTemplate(c.State) {
 		return "", nil
 	}
-	clones, err := guestplan.LinkedClonesOf(ctx, c.Kind, c.Client, c.State.VMID(), func(storage string) bool {
+	clones, err := guests.LinkedClonesOf(ctx, c.Kind, c.Client, c.State.VMID(), func(storage string) bool {
 		isShared, err := c.Client.View.SharesStorage(ctx, c.State.Node(), storage)
 		return err == nil && !isShared // The migration's task checks a storage that cannot be read here.
 	})

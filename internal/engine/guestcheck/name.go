@@ -1,72 +1,72 @@
 package guestcheck
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
+	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/claim"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// Namesake warns that a new guest gets the name of one that this provider has created, as happens after
-// the loss of a state. It reads only the guests that the cluster lists with that name.
+// Namesake warns that a new guest gets the name of one that this provider has created, as happens after a killed
+// run, the loss of a state, or a new for_each key. It reads only the guests that are listed with that name or without any.
+//
+// The plan that an apply repeats is silent: with create_before_destroy it is not told which guest the new one replaces.
 func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	name := c.Config.Text(c.Kind.NameAttribute)
-	isAdditional := c.Creates() && c.Predecessor == 0 && c.Tainted == 0
-	if name == "" || !isAdditional {
+	if name == "" || !c.Creates() && len(c.Replaces) == 0 || handover.IsRepeated(ctx) {
 		return
 	}
-	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // The apply looks for the name again.
-	var silent []string
+	isAdditional := c.Creates() && c.Predecessor == 0 && c.Tainted == 0
+	var finished *guestconfig.Config
+	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // The apply looks for an unfinished guest again.
 	for other := range listed.MayBeNamed(name) {
-		isNamesake := other.Type == string(c.Kind.Kind) && other.VMID != c.Config.VMID() && c.Data.VMIDRange.Contains(other.VMID)
-		if !isNamesake || c.Data.Run().Guest(other.VMID).IsReplaced || c.Data.Run().Guest(other.VMID).IsDestroyed {
-			continue
-		}
-		if !other.IsKnownAs(name) {
-			if slices.Contains(listed.OfflineNodes, other.Node) && mayHaveCreated(c, other) {
-				silent = append(silent, other.Node)
-			}
+		isCandidate := other.Type == string(c.Kind.Kind) && c.Data.VMIDRange.Contains(other.VMID) && !c.Client.IDs.IsOurs(other.VMID)
+		if !isCandidate || slices.Contains(listed.OfflineNodes, other.Node) {
 			continue
 		}
 		config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, other.Node, other.VMID)
-		if apierrors.IsUnavailable(err) {
-			silent = append(silent, other.Node)
-		}
 		if err != nil || config.Name() != name {
 			continue // The cluster's list may be outdated.
 		}
-		// The apply creates no duplicate of an unfinished guest.
-		if marker, marked := config.Marker(); marked && (!marker.Creating || marker.WasFinished()) {
-			f.Namesake = proxmox.NameGuest(c.Kind.Kind, other.VMID, name, other.Node)
-			f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), fmt.Sprintf("Another %s has the same name", c.Kind),
-				fmt.Sprintf("This plan creates another %s with the name of %s, which this provider created too. That is expected if the new guest replaces it with create_before_destroy, "+
-					"or if another resource or workspace manages it. If its state was lost, do not apply: import it into this resource with the id %d.",
-					c.Kind, f.Namesake, other.VMID))
-			return
+		switch marker, isMarked := config.Marker(); {
+		case !isMarked:
+		case marker.Creating && !marker.WasFinished():
+			if blocksCreation(ctx, config) {
+				warnOfUnfinished(c, f, config, isAdditional)
+				return
+			}
+		case finished == nil && other.VMID != c.Config.VMID() && !c.Data.Run().Guest(other.VMID).IsReplaced:
+			finished = config
 		}
 	}
-	if slices.Sort(silent); len(silent) > 0 {
-		f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), fmt.Sprintf("Another %s may have the same name", c.Kind),
-			fmt.Sprintf("There is no response from %s, so the plan cannot tell whether this provider has already created a %s named %q there. "+
-				"That matters only if a state was lost: in that case, do not apply, and plan again once all nodes respond.",
-				strings.Join(slices.Compact(silent), " and "), c.Kind, name))
+	if finished != nil && isAdditional {
+		guestplan.WarnOfNamesake(c.Kind, proxmox.Guest{VMID: finished.VMID, Node: finished.Node}, name, &f.Diagnostics)
 	}
 }
 
-// mayHaveCreated reports whether the same configuration could have led to a guest with another VMID on that guest's node.
-func mayHaveCreated(c *guestplan.Change, other proxmox.Resource) bool {
-	if c.Config.VMID() != 0 {
-		return false
+// blocksCreation reports whether an unfinished guest is in no state so far. The apply resumes a template's customization, or
+// builds beside it.
+func blocksCreation(ctx context.Context, other *guestconfig.Config) bool {
+	_, isCustomization := lifecycle.CustomizationOf(other)
+	return !isCustomization && !lifecycle.HoldsLeftovers(other) && !handover.PlanOf(ctx).InState(claim.Named("guest", strconv.Itoa(other.VMID)))
+}
+
+// warnOfUnfinished is no error, because the CLI may still plan the import or the destroy of that guest at another address.
+// The summary names the guest, so that the CLI prints the import block of each.
+func warnOfUnfinished(c *guestplan.Change, f *guestplan.Findings, other *guestconfig.Config, canImport bool) {
+	remedy := fmt.Sprintf("To start over, destroy %s %d on %s in Proxmox VE before you apply.", other.Kind, other.VMID, other.Node)
+	if canImport { // The CLI ignores an import to an address that is in the state.
+		remedy = fmt.Sprintf("To finish it, add this block with the address of this resource, and apply:\n\n"+
+			"  import {\n    to = <address>\n    id = \"%d\"\n  }\n\n%s", other.VMID, remedy)
 	}
-	if allowed := c.Config.AllowedNodes(); len(allowed) > 0 && c.Config.Node() == "" {
-		return slices.Contains(allowed, other.Node)
-	}
-	node := cmp.Or(c.Config.Node(), c.Defaults.Node)
-	return node == "" || node == other.Node
+	f.AddAttributeWarning(settings.At(c.Kind.NameAttribute), "An earlier run left "+proxmox.NameGuest(other.Kind, other.VMID, other.Name(), "")+" unfinished",
+		"The apply fails rather than create a duplicate of it. "+remedy)
 }

@@ -102,7 +102,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", refusal, withoutMigration(c)))
 	default:
 		f.Migration = guestplan.Migration{How: how + describeStorageMap(c), IsTied: move.IsTied()}
-		warnOfMovedAlong(c, f, move)
+		warnOfMovedAlong(ctx, c, f, move)
 		warnOfCarriedVolumes(c, f)
 		return
 	}

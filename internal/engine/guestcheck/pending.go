@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -25,21 +27,26 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	const kept = "%s keeps %s (%s) as an unused disk, whatever its on_removal was. To finish the removal instead, "
 	detail := kept + "reboot the guest before you apply."
 	const revert = "To get that volume back instead of a new one, revert the pending change in Proxmox VE."
+	mayDelete := false
 	switch {
 	case c.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
 		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " + revert
 	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0: // A deletion that failed stays pending.
 		detail = kept + "start the guest once before you apply."
 	case c.State.Status() == guests.PowerStopped: // Another write comes first.
-		detail = `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
+		mayDelete, detail = true, `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
 	case !c.KeepsRunning() || c.RunsReinstall:
-		detail = `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". ` + revert
+		mayDelete, detail = true, `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
 	}
 	outgoing := c.Outgoing()
 	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
 		isRefilled := c.Device(slot) == "" && !settings.IsNull(c.Kind.DeviceIn(c.Plan, slot))
-		if isRefilled && !c.Decided.Deletes.Has(outgoing[slot]) {
-			f.AddWarning("A new device takes a slot whose removal is still pending: "+slot+" of "+c.Kind.Describe(c.State), fmt.Sprintf(detail, c.Kind.Describe(c.State), slot, outgoing[slot]))
+		switch who := c.Kind.Describe(c.State); {
+		case !isRefilled || c.Decided.Deletes.Has(outgoing[slot]):
+		case mayDelete:
+			consequences.Statement{Of: consequences.Deletion, Holds: predict.Maybe, Detail: fmt.Sprintf(detail, who, slot, outgoing[slot])}.Warn(&f.Diagnostics, c.Kind.Kind, who)
+		default:
+			f.AddWarning("A new device takes a slot whose removal is still pending: "+slot+" of "+who, fmt.Sprintf(detail, who, slot, outgoing[slot]))
 		}
 	}
 }

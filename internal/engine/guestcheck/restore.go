@@ -89,23 +89,16 @@ func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
 	}
 }
 
-// warnOfRecovery warns of the restored successor of a replaced guest, also if only create_before_destroy
-// lets the restore work. The checks of the new guest report any error.
+// warnOfRecovery warns of the restored successor of a replaced guest. The checks of the new guest report any error.
 func warnOfRecovery(ctx context.Context, c *guestplan.Change, replaced proxmox.Resource, diags *diag.Diagnostics) {
 	if !guests.IsRestored(c.Config) {
 		return
 	}
 	if c.HasUnknown(guestschema.RestoreFromName) || c.HasUnknown("node") || guests.Spreads(c.Config) && c.HasUnknownAllowedNodes() {
 		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore cannot be checked before the guest is destroyed",
-			fmt.Sprintf("restore_from, node or allowed_nodes is unknown until apply. If %s %d was restored from another guest's backup, the apply destroys it, even if the restore then fails. "+
-				"Otherwise the apply fails, and keeps it. %s.", c.Kind, replaced.VMID, guests.UncheckedRestoreRemedy))
+			fmt.Sprintf("restore_from, node or allowed_nodes is unknown until apply, so if %s %d was restored from another guest's backup, "+
+				"the apply destroys it even if the restore then fails. %s.", c.Kind, replaced.VMID, guests.UncheckedRestoreRemedy))
 		return
-	}
-	volid := c.Config.Text(guestschema.RestoreFromName)
-	place := guests.BackupPlace{VolID: volid, VMID: c.Config.VMID()}
-	if granted, err := c.Client.View.Permissions(ctx); err == nil && place.NeedsGuest(granted, replaced.VMID) {
-		diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore works only with create_before_destroy",
-			fmt.Sprintf("If the resource has create_before_destroy, there is nothing to do. Otherwise the apply fails, and keeps %s %d. ", c.Kind, replaced.VMID)+guests.ExplainNeededGuest(replaced.VMID))
 	}
 	if next := c.Successor(ctx, replaced.Node); next.Source != nil {
 		warnOfDropped(next, diags)

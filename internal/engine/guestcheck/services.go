@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -143,11 +144,17 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 		f.Append(clustercheck.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
 		return
 	}
-	if nodes := group.Preferred(); c.Node != "" && len(nodes) > 0 && !slices.Contains(nodes, c.Node) {
-		f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied",
-			fmt.Sprintf("The HA manager moves the %s to %s, which restarts a running container. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back. "+
-				"The HA group %s prefers them over %s.", c.Kind, strings.Join(nodes, " or "), name, c.Node))
+	nodes := group.Preferred()
+	if c.Node == "" || len(nodes) == 0 || slices.Contains(nodes, c.Node) {
+		return
 	}
+	detail := fmt.Sprintf("The HA manager moves the %s to %s. Add the preferred nodes to allowed_nodes, or the next apply migrates the guest back. "+
+		"The HA group %s prefers them over %s.", c.Kind, strings.Join(nodes, " or "), name, c.Node)
+	if c.Kind.Kind == guestconfig.KindContainer && c.UpdatesInPlace() && c.KeepsRunning() {
+		consequences.WarnOfHAMigration(&f.Diagnostics, c.Kind.Describe(c.State), detail)
+		return
+	}
+	f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied", detail)
 }
 
 // isDisabledForOfflineNode reports whether a new job is disabled, and its target offline. Proxmox VE creates such a job.

@@ -48,8 +48,6 @@ type Findings struct {
 	MayHaveReadSeed bool
 	// Backup is where the backup of a new guest was found.
 	Backup guests.BackupPlace
-	// Namesake is the guest with the same name that a warning names, or "".
-	Namesake string
 	// DeletedTags are the tags that a warning names, in lower case.
 	DeletedTags []string
 
@@ -147,7 +145,7 @@ func (k checker) check(ctx context.Context) {
 		k.Diags.AddWarning("Some checks of a guest's plan could not be made",
 			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", k.who(), losses.Bullets(f.unchecked)))
 	}
-	k.Decided.Namesake, k.Decided.DeletedTags, k.backup = f.Namesake, f.DeletedTags, f.Backup
+	k.Decided.DeletedTags, k.backup = f.DeletedTags, f.Backup
 }
 
 // who names the guest for messages, whether or not it exists.

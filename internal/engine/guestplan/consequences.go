@@ -45,7 +45,8 @@ type announcement struct {
 
 // statements returns one for each consequence, except the one about user data, which follows from a seed's contents.
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
-	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How}}
+	ofReinstall, otherDeletions := a.deletions(ctx)
+	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + ofReinstall}}
 	var others []consequences.Statement
 	if guests.WasSeenUp(a.State) {
 		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())
@@ -54,7 +55,7 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
 		outages[i].Detail += a.describeTurn()
 	}
-	return slices.Concat(outages, others, []consequences.Statement{a.deletions(ctx)})
+	return slices.Concat(outages, others, []consequences.Statement{otherDeletions})
 }
 
 func (a announcement) restart() consequences.Statement {
@@ -107,7 +108,10 @@ func (a announcement) describeCauseOfReboot() string {
 	after := a.After()
 	names := a.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
 	if guests.RebootsForCloudInit(a.Plan) {
-		names = slices.Compact(slices.Sorted(slices.Values(append(names, a.CloudInitInputs()...))))
+		inputs := slices.DeleteFunc(a.CloudInitInputs(), func(name string) bool { // An edit may only spell out what the VM has.
+			return name == "cloud_init" && !slices.Contains(a.found.CloudInitChanges, name)
+		})
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, inputs...))))
 	}
 	switch pending := a.State.RebootRequired(); {
 	case len(names) > 0:

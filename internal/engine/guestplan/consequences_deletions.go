@@ -7,17 +7,19 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// deletions lists the volumes that the update deletes. The gate lets the apply delete no others.
-func (a announcement) deletions(ctx context.Context) consequences.Statement {
-	s := consequences.Statement{Of: consequences.Deletion}
-	var lines []string
-	for _, deletion := range slices.Concat(a.Decided.Deletes, a.finishedDeletions()) {
+// deletions lists the volumes that the update deletes. The gate lets the apply delete no others. Those that a
+// reinstall replaces are a paragraph of its own warning.
+func (a announcement) deletions(ctx context.Context) (ofReinstall string, others consequences.Statement) {
+	others.Of = consequences.Deletion
+	var replaced, lines []string
+	for i, deletion := range slices.Concat(a.Decided.Deletes, a.finishedDeletions()) {
 		line := guestconfig.DescribeVolume(deletion.Volume, a.sizeOf(ctx, deletion))
 		if deletion.Slot != "" {
 			line = deletion.Slot + ": " + line
@@ -25,11 +27,23 @@ func (a announcement) deletions(ctx context.Context) consequences.Statement {
 		if deletion.When == "" && slices.Contains(a.After().Doomed, deletion.Slot) && a.After().Deleted[deletion.Volume] == predict.No {
 			deletion.When = "when the VM next stops or starts"
 		}
-		lines = append(lines, strings.TrimSuffix(line+", "+deletion.When, ", "))
-		s.Holds = max(s.Holds, predict.Yes.Unless(strings.HasPrefix(deletion.When, "if ")))
+		line, holds := strings.TrimSuffix(line+", "+deletion.When, ", "), predict.Yes.Unless(strings.HasPrefix(deletion.When, "if "))
+		if wasPending := i >= len(a.Decided.Deletes); holds <= a.Reinstall.Happens && !wasPending && !a.isRemoved(deletion.Slot) {
+			replaced = append(replaced, line)
+			continue
+		}
+		lines, others.Holds = append(lines, line), max(others.Holds, holds)
 	}
-	s.Detail = losses.Bullets(lines)
-	return s
+	if len(replaced) > 0 {
+		ofReinstall = "\n\nIt deletes these volumes with their data:\n" + losses.Bullets(replaced)
+	}
+	others.Detail = losses.Bullets(lines)
+	return ofReinstall, others
+}
+
+// isRemoved reports whether the entry of a slot has left the configuration.
+func (a announcement) isRemoved(slot string) bool {
+	return slot != "" && !settings.IsNull(a.Kind.DeviceIn(a.State, slot)) && settings.IsNull(a.Kind.DeviceIn(a.Plan, slot))
 }
 
 // finishedDeletions returns the pending deletions that PVE carries out because the update stops or starts a VM.

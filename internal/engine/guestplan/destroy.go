@@ -39,6 +39,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 		r.Data.Run().RecordDestroyed(run.GuestID(guest.VMID))
 		if !l.Replaced {
 			successor.PlanRemoval(ctx, r, state, req, resp)
+			warnOfNewKey(r, guest, diags)
 		}
 		loss, wasRead := checkLoss(ctx, r, l, diags)
 		if !diags.HasError() {
@@ -117,14 +118,12 @@ func checkInRange(data *tfbase.ProviderData, kind *guests.Kind, vmid int, action
 	return err == nil
 }
 
-// rejectLoss reports the refusals.
+// rejectLoss reports the refusals. Those of a guest that may only be leaving the state are left to the apply.
 func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostics) {
+	if l.MayBeForgotten {
+		return
+	}
 	for _, refused := range refusals {
-		if l.MayBeForgotten {
-			diags.AddWarning("A guest cannot be replaced if it is tainted", fmt.Sprintf("%s cannot be destroyed: %s. If a removed block takes it out of the state, "+
-				"there is nothing to do. If the plan shows it as tainted, the apply fails and keeps it.", l.Who(), refused.Cause))
-			continue
-		}
 		refused.Report(l.Who(), l.Advice(), diags)
 	}
 }
@@ -139,7 +138,7 @@ func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Conf
 		refusals = append(refusals, guests.Refusal{Cause: "it has disks that are not configured", Remedy: fmt.Sprintf("The %s is kept because %s.", k, err)})
 	}
 	if config.Get("protection") == "1" {
-		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Set protection = false and apply that first, or turn off Protection under Options in Proxmox VE. " + guests.OnlyInPVE})
+		refusals = append(refusals, guests.Refusal{Cause: "it is protected", Remedy: "Turn off Protection under Options in Proxmox VE, or set protection = false and apply that first."})
 	}
 	return refusals
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -232,11 +233,22 @@ func (d *Draft) planTable(keepLocal bool) {
 	}
 }
 
-func (d *Draft) rejectLostMarker() {
+// reportLostMarker reports a guest that has lost its marker, unless the plan restores it. The refresh cannot, because
+// it does not see the configuration.
+func (d *Draft) reportLostMarker() {
+	if d.ownership != proxmox.Damaged.String() || d.writesMarker() {
+		return
+	}
 	vmid := d.State.VMID()
-	marker := records.Marker{UID: d.State.UID(), VMID: vmid}
+	remedy := "Put this line back into the notes in Proxmox VE"
+	if !d.Kind.OnlyTemplates {
+		remedy = "Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE"
+	}
+	remedy += ":\n\n" + records.Marker{UID: d.State.UID(), VMID: vmid}.String()
+	if !d.isBlockedByLostMarker() {
+		d.Diags.AddWarning("A guest has lost its marker", "The provider cannot change "+d.who()+", because its ownership marker is missing from its notes. "+remedy)
+		return
+	}
 	d.Diags.AddError(fmt.Sprintf("Cannot update %s %d: it has lost its marker", d.Kind.Title(), vmid),
-		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. "+
-			"Set restore_marker = true to rewrite it, or put this line back into the notes in Proxmox VE, and apply again:\n\n%s",
-			d.Kind, d.Kind.FallbackIdentity, marker))
+		fmt.Sprintf("It is still the %s that this resource created, judging by its %s, but the marker line is missing from its notes. %s", d.Kind, d.Kind.FallbackIdentity, remedy))
 }

@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Planner is a kind's own part of a plan. [Plan] calls its methods in this order.
@@ -70,16 +69,14 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	d.planPredicted()
 	d.recordOutcome()
 	if d.Client != nil && d.UpdatesInPlace() {
-		d.Diags.Append(d.Data.Run().RecordKept(run.GuestID(d.State.VMID()))...)
+		d.Data.Run().RecordKept(d.State.VMID())
 	}
 	if d.Client != nil {
 		successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)
 	}
 
 	checkReplacement(ctx, r, d, req, resp)
-	if d.isBlockedByLostMarker() {
-		d.rejectLostMarker()
-	}
+	d.reportLostMarker()
 	checker{d, planner}.checkWhereItIs(ctx)
 	d.announceLoss(ctx, resp.Private)
 

@@ -44,8 +44,7 @@ func (d *Draft) WarnUndecidedUpdate(at path.Path) {
 // warnUndecided cannot tell whether -replace or replace_triggered_by replaces the guest anyway.
 func (d *Draft) warnUndecided(at path.Path, result string) {
 	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
-		fmt.Sprintf("%s of %s is unknown, which alone replaces no guest. If this plan replaces the guest anyway, there is nothing to do. "+
-			"Otherwise, if the value turns out to differ, %s. "+
+		fmt.Sprintf("%s of %s is unknown, which alone replaces no guest: if the value turns out to differ, %s. "+
 			"To plan the replacement now, use -replace or replace_triggered_by. To keep the guest, add the attribute to lifecycle { ignore_changes }.", at, d.Kind.Describe(d.State), result))
 }
 

@@ -77,8 +77,6 @@ type Decision struct {
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM
 	// already has.
 	KeepsPassword bool
-	// Namesake is the guest with the same name that the plan has warned of, so that the apply does not.
-	Namesake string `json:",omitempty"`
 	// DeletedTags are the tags that were not configured, and of whose deletion the plan has warned.
 	DeletedTags []string `json:",omitempty"`
 	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.

@@ -43,7 +43,7 @@ type Refresh struct {
 }
 
 // BeginRead is [Resource.BeginInspection], and also returns no Refresh if the state is to be kept: the
-// guest is still being created or, with a warning, is unreachable or has lost its marker.
+// guest is still being created, has lost its marker or, with a warning, is unreachable.
 func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	ctx, f, cancel := r.BeginInspection(ctx, req, resp)
 	if f == nil || !f.canContinue(ctx) {
@@ -106,10 +106,6 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 		}
 		state.Values["marked"] = types.BoolValue(false)
 		state.Save(ctx, &f.resp.State.Raw, diags)
-		if !RestoresMarker(state) {
-			diags.AddWarning("A guest has lost its marker", "The provider cannot change "+who+" until the marker is back. "+
-				"For a VM or container, restore_marker = true writes it again.\n\n"+problem.Error())
-		}
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:

@@ -27,10 +27,6 @@ func (r Refusal) Report(who, more string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot destroy "+who+": "+r.Cause, r.Remedy+more)
 }
 
-// OnlyInPVE follows a choice between a change of the configuration and a step in Proxmox VE. The CLI does not tell the
-// provider that a guest is deposed.
-const OnlyInPVE = "For a deposed object, only the step in Proxmox VE works."
-
 // Unmarked returns the refusal for a guest without a marker, which the gate never lets be destroyed.
 func (k *Kind) Unmarked(guest run.ManagedGuest) Refusal {
 	if guest.Adopting {

@@ -139,7 +139,7 @@ func (e *UnknownDisksError) Error() string {
 		inUse = fmt.Sprintf(". A volume whose slot ends in %s can be removed or reassigned only once the %s has stopped or rebooted", UntilReboot, e.Kind)
 	}
 	return strings.Join(reasons, "; and ") + inUse + fmt.Sprintf(". Nothing was stopped or destroyed. "+
-		`To delete them with the %[1]s, set on_destroy = { unknown_disks = "destroy" } and apply that first, or remove them in Proxmox VE. `+OnlyInPVE+" "+
+		`To delete them, remove them in Proxmox VE, or set on_destroy = { unknown_disks = "destroy" } and apply that first. `+
 		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 

@@ -35,6 +35,11 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 	if err != nil {
 		return nil, objects.Effect{}
 	}
+	effect := objects.Effect{
+		Summary:     "ACL entries are deleted with the object that they refer to",
+		Consequence: "Proxmox VE deletes these ACL entries with the " + what,
+		Afterwards:  "Proxmox VE has deleted these ACL entries with the " + what,
+	}
 	var entries []objects.User
 	for _, line := range all {
 		if names(line) {
@@ -42,13 +47,12 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
 			id := run.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
 			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
+			if line["role"] == "NoAccess" { // Its loss may give access, which has to be known before the apply.
+				effect.Afterwards = ""
+			}
 		}
 	}
-	return entries, objects.Effect{
-		Summary:     "ACL entries are deleted with the object that they refer to",
-		Consequence: "Proxmox VE deletes these ACL entries with the " + what,
-		Remedy:      "Grant again what is still needed, also if the object is created again.",
-	}
+	return entries, effect
 }
 
 // entriesFor reads the ACL entries once for all deletions of an apply, each of which invalidates the cached list.

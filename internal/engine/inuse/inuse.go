@@ -104,7 +104,7 @@ func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, 
 // Warn warns of the guests of [GuestUse.Find] that the plan does not destroy.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
 	guests, effect := u.Find(ctx, c, summary, object, remedy)
-	c.WarnOfUsers(ctx, guests, effect)
+	c.WarnOfUsers(guests, effect)
 }
 
 // UnlessChanged ends the summary about guests that can leave a deleted object in the same apply.

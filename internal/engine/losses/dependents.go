@@ -3,6 +3,7 @@ package losses
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -47,22 +48,18 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 		}
 	}
 	if len(lines) > 0 {
-		summary, remedy := "A destroyed guest loses ", destroyRemedy
+		summary, consequence := "A destroyed guest loses ", "Proxmox VE deletes these with %s. Ignore those that this plan also changes or destroys."
 		if l.Replaced {
-			summary, remedy = mayLose, restoreRemedy
+			summary, consequence = mayLose, "Proxmox VE deletes these with %s, and the new guest gets only those that the plan shows as updated or replaced. "+
+				"Set the others up again afterwards."
 		}
 		summary += strings.Join(nouns, " and ")
-		diags.AddWarning(summary, who+":\n"+Bullets(lines)+"\n\n"+remedy+condition)
+		diags.AddWarning(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }
 
-const (
-	mayLose       = "A replaced guest may lose "
-	destroyRemedy = "There is nothing to do for the items whose resources this plan destroys or changes too."
-	restoreRemedy = "The apply restores only the items whose resources the plan shows as updated or replaced. Apply again without -target if that leaves one out. " +
-		"Import the others as resources that refer to the guest's vmid, or set them up again afterwards."
-)
+const mayLose = "A replaced guest may lose "
 
 // lost describes the dependents whose destroy has not been planned so far. One that follows a replacement is
 // planned after the guest, or not at all under -target.

@@ -108,7 +108,7 @@ func (l Loss) diskRemedy() string {
 }
 
 // guessedTainted is added to the diagnostics about a guest that is only presumed to be tainted.
-const guessedTainted = "\n\nThis applies only if this guest is tainted, so that the new guest with its name replaces it."
+const guessedTainted = "\n\nThis applies only if the plan shows the guest as tainted."
 
 // Bullets formats lines as a list.
 func Bullets(lines []string) string { return "  - " + strings.Join(lines, "\n  - ") }

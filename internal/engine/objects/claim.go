@@ -23,7 +23,7 @@ func (k *Kind) thing(id string) claim.Thing {
 	thing := claim.Named(k.Noun, id)
 	thing.Overwritable = k.AlwaysExists()
 	if k.Recreatable && id != "" {
-		thing.Recreatable, thing.ImportID = true, id
+		thing.Recreatable = true
 		for i := range k.Settings.Settings {
 			if text, isText := k.Settings.Settings[i].Form.(settings.Text); isText && text.Sensitive {
 				thing.Secrets = append(thing.Secrets, k.Settings.Settings[i].Name)

@@ -107,6 +107,8 @@ type Kind struct {
 	Check func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
+	// UpdateRemedies has the way out of an update that PVE rejects, by a part of PVE's error.
+	UpdateRemedies map[string]string
 
 	// Applying, in this order.
 
@@ -205,7 +207,7 @@ type Change struct {
 	Rechecks bool
 
 	kind *Kind
-	// data is set in a plan.
+	// data is set in a plan, and in a deletion.
 	data *tfbase.ProviderData
 	// waived is set if [Deletion.AllowedInDestroy] applies.
 	waived bool
@@ -213,6 +215,8 @@ type Change struct {
 	isForced bool
 	// users is nil unless [Deletion.Users] is read.
 	users *shownUsers
+	// afterwards has the warnings that are due once the object is deleted.
+	afterwards diag.Diagnostics
 	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object
 	// reapplies is set if the object is only restored because its guest is replaced.

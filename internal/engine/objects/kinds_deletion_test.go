@@ -29,16 +29,12 @@ func TestReplacingWhatIsInUseNamesItsUsers(t *testing.T) {
 		lab := objecttest.LabOf(t, each.version)
 		object := lab.Manage(t, each.kind)
 		objecttest.Settle(t, lab, object, objecttest.With(each.config, o{"name": "old"}))
-		if _, diagnostics := object.Plan(t, objecttest.With(each.config, o{"name": "new"})); len(diagnostics) != 0 {
-			t.Errorf("unused %s: got %s, want no diagnostics", each.kind, diagnostics)
-		}
 		objecttest.After(each.use...)(t, lab)
 		lab.NextRun(t)
-		_, diagnostics := object.Plan(t, objecttest.With(each.config, o{"name": "new"}))
-		diagnostics.Warnings().Single(t, "that is in use", each.user, "create_before_destroy = true")
-		said := object.Apply(t, nil)
-		said.Warnings().Single(t, "that is in use", each.user, "two applies")
-		said.Errors().Single(t, "it is in use", each.user, "create_before_destroy = true")
+		if _, diagnostics := object.Plan(t, objecttest.With(each.config, o{"name": "new"})); len(diagnostics) != 0 {
+			t.Errorf("%s: got %s, want no diagnostics, because create_before_destroy may be set", each.kind, diagnostics)
+		}
+		object.Apply(t, nil).Single(t, "it is in use", each.user, "two applies", "create_before_destroy = true")
 	}
 }
 

@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -17,6 +18,8 @@ type shownUsers struct {
 	Names []string `json:"names,omitempty"`
 	// Recreated is set if the object is replaced under the same name.
 	Recreated bool `json:"recreated,omitempty"`
+	// IsReportDue is set if the plan has left it to the apply to name the users that have [Effect.Afterwards].
+	IsReportDue bool `json:"report_due,omitempty"`
 	// Warnings are those of a replacement's plan that its apply repeats.
 	Warnings []warning `json:"warnings,omitempty"`
 }
@@ -78,6 +81,9 @@ func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateR
 		}
 		users, effect := use.Find(ctx, d.Change)
 		blocked.take(use, users, effect)
+		if left := d.Staying(users); shown.IsReportDue && effect.Afterwards != "" && len(left) > 0 {
+			d.afterwards.AddWarning(effect.Summary, effect.Afterwards+": "+strings.Join(left, ", ")+".")
+		}
 		for _, user := range users {
 			if _, isShown := slices.BinarySearch(shown.Names, user.Name); !isShown {
 				late = append(late, user.Name)

@@ -59,7 +59,7 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 				lab.NextRun(t)
 				again := object.Run(t, step)
 				if !step.Replace { // The CLI hides the warnings of -replace.
-					again.Planning.Warnings().WantContains(t, each.want)
+					again.Diagnostics().Warnings().WantContains(t, each.want)
 				}
 				if failed := again.Diagnostics().Errors(); len(failed) > 0 {
 					t.Errorf("after a plan that finds the user: %s", failed)

@@ -179,15 +179,15 @@ func (r *Resource) reserve(change *Change, replaced string) bool {
 }
 
 // checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
-// it may be this same resource: the CLI plans a tainted resource as a plain create. That gets a
-// warning, and the apply fails if the object still exists.
+// it may be this same resource: the CLI plans a tainted resource as a plain create. The apply then fails
+// if the object still exists.
 func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
 	if r.Kind.AlwaysExists() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
 	thing := r.Kind.thing(r.Kind.id(change.Plan))
-	if there && !handover.PlanOf(ctx).Recreates(thing, path.Root(r.Kind.IDNames()[0]), change.Diags) {
+	if there && !handover.PlanOf(ctx).Recreates(thing) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}

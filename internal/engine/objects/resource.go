@@ -193,7 +193,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		err = nil
 	}
 	if err != nil {
-		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err)
+		explain.AddError(&resp.Diagnostics, "update "+r.Kind.describe(plan), err, r.Kind.updateRemedy(err)...)
 		r.Kind.withSentSecrets(e).Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		return
 	}
@@ -238,10 +238,11 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			"It was changed or recreated outside Terraform. These attributes differ: "+strings.Join(changed, ", ")+". Nothing was deleted. Run Terraform again, so that the plan uses the object's current settings.")
 		return
 	}
-	check := deletionCheck{&Change{Client: client, State: state, Diags: &resp.Diagnostics, Deletes: true, Rechecks: true, kind: r.Kind, found: found}}
+	check := deletionCheck{&Change{Client: client, State: state, Diags: &resp.Diagnostics, Deletes: true, Rechecks: true, kind: r.Kind, data: r.Data, found: found}}
 	if !check.mayDelete(ctx, req.Private) {
 		return
 	}
+	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state)) // The objects that it refers to then do not report it.
 	err = a.remove(ctx, state)
 	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := a.awaitTasks(ctx)
@@ -249,7 +250,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			unfinished = a.after(ctx, state)
 		}
 		if unfinished == nil && r.Kind.confirmGone(ctx, client, state, err) == nil {
-			return
+			err = nil
 		}
 	}
 	switch {
@@ -260,6 +261,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		err = r.Kind.confirmGone(ctx, client, state, err)
 	}
 	a.addDeleteError(ctx, state, err, &resp.Diagnostics)
+	if err == nil {
+		resp.Diagnostics.Append(check.afterwards...)
+	}
 }
 
 // privateImported is set from the import to the first read.

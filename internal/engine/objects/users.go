@@ -66,16 +66,17 @@ type Effect struct {
 	Remedy string
 	// IfStranded is [Blocked.Advice] for the users that block the deletion.
 	IfStranded string
+	// Afterwards is optional, for users that are usually removed together with the object, and that their labels are enough to
+	// restore. The plan of a removal is then silent, and the apply lists those that were left, after this sentence.
+	Afterwards string
 }
 
 // Use is one way in which an object is used.
 type Use struct {
 	// Find returns the users, and what the deletion does to them. It warns of what it cannot read.
 	Find func(context.Context, *Change) ([]User, Effect)
-	// IsGuardedByPVE is set if PVE rejects the deletion while there are such users. The deletion then reads them only after that.
+	// IsGuardedByPVE is set if PVE rejects the deletion while there are such users. They are read only after that.
 	IsGuardedByPVE bool
-	// areParts is set by [Parts].
-	areParts bool
 }
 
 // GuardedByPVE returns the use by those who keep PVE from deleting an object.
@@ -98,32 +99,22 @@ func (u Use) WithAdvice(advice string) Use {
 	return u
 }
 
-// Parts is [GuardedByPVE] for users that cannot leave the object, and so are removed with it. The plan of a removal does
-// not name them, because for a count or for_each it comes before theirs.
-func Parts(find func(context.Context, *Change) ([]User, error)) Use {
-	use := GuardedByPVE(find)
-	use.areParts = true
-	return use
-}
-
 // checkUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
 func (d deletionCheck) checkUsers(ctx context.Context) {
-	blocked := d.blocked()
+	// The plan of `terraform destroy` has no refresh, and comes after those of the dependents.
+	precedesUsers := !d.Plan.Exists() && handover.PlanOf(ctx).Refreshed
 	for _, use := range d.kind.Deletion.Users {
-		if use.areParts && !d.Plan.Exists() {
+		if use.IsGuardedByPVE {
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
-		if !use.IsGuardedByPVE {
-			d.users.Names = append(d.users.Names, namesOf(users)...)
+		d.users.Names = append(d.users.Names, namesOf(users)...)
+		if precedesUsers && effect.Afterwards != "" {
+			d.users.IsReportDue = true
+			continue
 		}
-		d.WarnOfUsers(ctx, blocked.take(use, users, effect), effect)
+		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.IsStranded }), effect)
 	}
-	if !d.Plan.Exists() {
-		blocked.WarnOfRemoval(ctx, d.data, d.Diags)
-		return
-	}
-	blocked.WarnOfReplacement(d.data, d.Diags)
 }
 
 // namesOf returns the names of users, each once.
@@ -138,25 +129,15 @@ func namesOf(users []User) []string {
 	return names
 }
 
-// WarnOfUsers warns of the users that the plan does not destroy.
-func (c *Change) WarnOfUsers(ctx context.Context, users []User, effect Effect) {
-	// The CLI has already planned the destroys that it will apply before this one.
-	if staying := c.Staying(users); len(staying) > 0 {
-		c.Diags.AddWarning(effect.Summary, effect.Consequence+": "+JoinNames(staying)+". "+effect.Remedy+c.plannedLater(ctx))
+// WarnOfUsers warns of the users that the plans so far do not destroy. The CLI may plan the users of a deleted object only later.
+func (c *Change) WarnOfUsers(users []User, effect Effect) {
+	staying := c.Staying(users)
+	if len(staying) == 0 {
+		return
 	}
-}
-
-// plannedLater returns a sentence on the users that the CLI may plan after the object.
-func (c *Change) plannedLater(ctx context.Context) string {
-	switch {
-	case c.Plan.Exists() && c.users == nil:
-		return ""
-	case c.Plan.Exists():
-		return "\n\nThe list also has those that this plan updates or replaces because they refer to this resource, since Terraform plans them later."
-	case handover.PlanOf(ctx).Refreshed: // The plan of `terraform destroy` has no refresh.
-		return "\n\nThe list may have those that this plan changes or removes, because Terraform may plan them later. " + unordered
+	detail := strings.TrimSpace(effect.Consequence + ": " + JoinNames(staying) + ". " + effect.Remedy)
+	if c.Deletes {
+		detail += "\n\nIgnore those that this plan also changes or destroys."
 	}
-	return "\n\n" + unordered
+	c.Diags.AddWarning(effect.Summary, detail)
 }
-
-const unordered = "Those that this plan destroys go first only if they refer to this resource, or name it in depends_on."

@@ -61,7 +61,11 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 				object, user := create(each.object), create(each.user)
 				lab.NextRun(t)
 				saved := object.Save(t, protocol.Step{NoRefresh: true})
-				saved.Planning.Single(t, "WARNING", each.want)
+				if isRefused := each.want == "20000"; !isRefused {
+					saved.Planning.Single(t, "WARNING", each.want)
+				} else if len(saved.Planning) > 0 {
+					t.Errorf("the apply keeps the object for this user, but the plan says: %s", saved.Planning)
+				}
 
 				lab.NextRun(t)
 				if said := slices.Concat(user.Save(t, protocol.Step{}).Planning, object.Save(t, protocol.Step{}).Planning); len(said) > 0 {
@@ -69,7 +73,7 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 				}
 
 				lab.NextRun(t)
-				if said := saved.Apply(t); said.Contains("changed since the plan") {
+				if said := saved.Apply(t); said.Contains("changed since the plan") || each.want == "20000" && !said.Contains("it is in use") {
 					t.Errorf("the apply gets to the object before its user: %s", said)
 				}
 			})

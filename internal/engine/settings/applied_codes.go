@@ -21,7 +21,9 @@ var appliedPatterns string
 
 const (
 	// label tells the reader of a diff what the value is. Earlier releases take its words for paths that no setting has.
-	label       = "bookkeeping, safe to ignore: "
+	label = "encoded list of configured settings, safe to ignore: "
+	// formerLabel is in released states.
+	formerLabel = "bookkeeping, safe to ignore: "
 	codesMark   = "2:"
 	slotMark    = "[]"
 	codeLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -94,7 +96,7 @@ func abbreviate(words []string) string {
 
 // expand returns the words that a text stores.
 func expand(text string) (words []string) {
-	for word := range strings.FieldsSeq(strings.TrimPrefix(text, label)) {
+	for word := range strings.FieldsSeq(strings.TrimPrefix(strings.TrimPrefix(text, label), formerLabel)) {
 		groups, isAbbreviated := strings.CutPrefix(word, codesMark)
 		if !isAbbreviated {
 			words = append(words, word)

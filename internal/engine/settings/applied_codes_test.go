@@ -31,7 +31,7 @@ func TestAppliedIsAbbreviated(t *testing.T) {
 		if got != label+stored && (stored != "" || got != "") {
 			t.Errorf("%s is stored as %q, want %q", words, got, stored)
 		}
-		for _, text := range []string{got, stored, words} { // Earlier releases stored no label, or the words.
+		for _, text := range []string{got, "bookkeeping, safe to ignore: " + stored, stored, words} { // As earlier releases stored it.
 			if got := strings.Join(expand(text), " "); got != words {
 				t.Errorf("%q is read as %s, want %s", text, got, words)
 			}

@@ -193,6 +193,9 @@ func (d Document) KeepPrior(at path.Path, state Document) {
 	}
 }
 
+// SetAt sets the value at a path whose parent exists.
+func (d Document) SetAt(at path.Path, value attr.Value) { put(d.Values, at.Steps(), value) }
+
 func put(into map[string]attr.Value, steps path.PathSteps, value attr.Value) {
 	name := nameOf(steps[0])
 	if len(steps) > 1 {

@@ -30,5 +30,6 @@ func checkTPMSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfi
 	}
 	return fmt.Errorf("%w. Shut the VM down in Proxmox VE (`qm shutdown %d`), and run the command again. "+
 		"Or keep the snapshot in the configuration for one more apply, with power = \"stopped\" for the VM. "+
+		"If a snapshot of another name replaces it, set create_before_destroy instead. "+
 		"Proxmox VE does not delete the newest snapshot of a running VM whose TPM state (%s) is on a storage with snapshot-as-volume-chain", ErrNewestTPMSnapshot, config.VMID, tpm.Volume)
 }

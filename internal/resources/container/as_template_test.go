@@ -65,8 +65,8 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 	} {
 		lab.NextRun(t)
 		plan, diagnostics := template.Plan(t, config)
-		if plan == nil || len(plan.Replace) == 0 || !diagnostics.Contains("has linked clones") {
-			t.Errorf("%v: want a replacement and a warning about linked clones, got: %s", config, diagnostics)
+		if plan == nil || len(plan.Replace) == 0 || diagnostics.Contains("linked clones") {
+			t.Errorf("%v: want a replacement that is silent about its managed clone, got: %s", config, diagnostics)
 		}
 	}
 	if plan, _ := clone.Plan(t, linked(object{"linked_clone": false})); plan == nil || len(plan.Replace) != 1 {

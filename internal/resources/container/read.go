@@ -70,9 +70,9 @@ func warnOfHeld(state settings.Document, holders []ctreinstall.Holder, diags *di
 			held = append(held, slot+" ("+holder.Volumes[slot]+")")
 		}
 		if len(held) > 0 {
-			diags.AddWarning("Destroying "+ctmodel.Kind.Describe(state)+" also deletes volumes in a temporary container",
-				fmt.Sprintf("An earlier apply has moved volumes of %s to %s, and an update moves them back. A destroy or replacement deletes %s.",
-					ctmodel.Kind.Describe(state), holder.Guest, strings.Join(held, ", ")))
+			diags.AddWarning("A temporary container holds volumes of "+ctmodel.Kind.Describe(state),
+				fmt.Sprintf("An earlier apply has moved %s to %s, and an update moves them back. A destroy or replacement deletes them with their data.",
+					strings.Join(held, ", "), holder.Guest))
 		}
 	}
 }

@@ -5,11 +5,16 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	tflist "github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestlookup"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/resources/container/ctplan"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -41,4 +46,21 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if req.Plan.Raw.IsNull() && !req.State.Raw.IsNull() && r.Ready() && !resp.Diagnostics.HasError() {
 		r.planDelete(ctx, req, resp)
 	}
+}
+
+// OmitDefaults also removes the IDs of the container's own volumes from a generated configuration, because a
+// configured ID keeps its volume from moving to another storage.
+func (r *Resource) OmitDefaults(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics) {
+	r.Resource.OmitDefaults(ctx, config, diags)
+	d := settings.Load(ctx, *config, diags)
+	if diags.HasError() || !d.Exists() {
+		return
+	}
+	for slot, mount := range d.MountPoints() {
+		volid := settings.TextOf(settings.Field(mount, "volume"))
+		if volid != "" && codec.VolumeOwner(volid) == d.VMID() {
+			d.SetAt(ctmodel.VolumeAt(slot).AtName("volume"), types.StringNull())
+		}
+	}
+	d.Save(ctx, &config.Raw, diags)
 }

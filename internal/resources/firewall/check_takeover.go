@@ -28,8 +28,8 @@ func (c *check) secondOwner(ctx context.Context) {
 	}
 	if len(found) > 0 {
 		c.diags.AddWarning("A new resource takes over an existing firewall",
-			"If another workspace manages it too, set options in one workspace only, and give each ownership = \"tagged\" and a tag of its own. "+
-				fmt.Sprintf("The firewall of %s %s. Destroying this resource %s, also for that workspace.", c.scope, strings.Join(found, " and "), strings.Join(undone, " and ")))
+			fmt.Sprintf("The firewall of %s %s, and destroying this resource %s. ", c.scope, strings.Join(found, " and "), strings.Join(undone, " and "))+
+				`To share it with another workspace, set options in one workspace only, and give each ownership = "tagged" and a tag of its own.`)
 	}
 }
 

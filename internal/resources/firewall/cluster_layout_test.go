@@ -63,7 +63,6 @@ func TestClusterLayout(t *testing.T) {
 	}{
 		{sets, office("192.0.2.0/24"), []string{"may lock the provider out", "port 8006"}},
 		{group, adminGroup("admin", "8006"), []string{"may lock the provider out", "port 22"}},
-		{group, adminGroup("admins", "22,8006"), []string{"security group admin is used by cluster", "create_before_destroy"}},
 		{sets, ofCluster(object{"aliases": object{"lan": "127.0.0.0/8"}, "ip_sets": object{"bureau": []any{"dc/lan"}}}), []string{"IP set office is used by security_group/admin"}},
 	} {
 		lab.NextRun(t)

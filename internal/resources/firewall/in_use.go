@@ -6,27 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/path"
-
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// inUse warns if a security group, or an IP set or alias of the cluster, is renamed while other
-// firewalls refer to it. The apply leaves the old one in place.
+// inUse warns if an IP set or alias of the cluster is renamed while other firewalls refer to it. The apply leaves the
+// old one in place.
 func (c *check) inUse(ctx context.Context) {
-	old, ok := c.state.scope(ctx, c.diags)
-	switch {
-	case !ok:
-	case old.Kind == proxmox.FirewallGroup && !c.planned.Scope.Equal(c.state.Scope):
-		name := proxmox.GroupName(old.Group)
-		if users := c.usersOf(ctx, old, name)[name]; len(users) > 0 {
-			c.diags.AddAttributeWarning(path.Root("scope"), "Replacing a security group that is in use may leave the old one unmanaged",
-				fmt.Sprintf("To move the rules to the new group first, make sure that this resource has:\n  lifecycle { create_before_destroy = true }\n\n"+
-					"The security group %s is used by %s. Terraform would destroy this resource before it updates their rules, and a group in use is not deleted.",
-					old.Group, strings.Join(users, ", ")))
-		}
-	case old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown():
+	if old, ok := c.state.scope(ctx, c.diags); ok && old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown() {
 		c.namesInUse(ctx)
 	}
 }

@@ -35,7 +35,7 @@ func TestDeletionNamesTheGuestsThatMove(t *testing.T) {
 
 		f.lab.Restart(t)
 		saved := apart.Save(t, protocol.Step{})
-		if saved.Planning.Single(t, `"web" is deleted`, "20001", "to pve1; it restarts"); saved.Planning.Contains("20002") {
+		if saved.Planning.Single(t, `"web" is deleted`, "Container 20001", "is migrated with downtime by this apply", "to pve1"); saved.Planning.Contains("20002") {
 			t.Errorf("a member that stays is named: %s", saved.Planning)
 		}
 		f.apply(t, nil, saved)
@@ -102,7 +102,7 @@ func TestDestroyOfAFleetWithItsRules(t *testing.T) {
 		for _, each := range slices.Concat(rules, f.members) {
 			plans = append(plans, each.Save(t, protocol.Step{NoRefresh: true}))
 		}
-		plans[0].Planning.Warnings().Single(t, "20001", "20002", "it restarts")
+		plans[0].Planning.Warnings().WantContains(t, "Container 20001", "Container 20002", "is migrated with downtime by this apply")
 		f.apply(t, nil, plans[0])
 		f.await(t, "pve1 pve1 pve1")
 		f.apply(t, nil, plans[1:]...)

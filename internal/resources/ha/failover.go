@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -40,7 +41,11 @@ func (c *cluster) warnOfFailover(ctx context.Context, diags *diag.Diagnostics) {
 		}
 	}
 	var vmids []int
-	for _, each := range append(slices.Clone(c.before), rule) {
+	before := slices.Clone(c.before)
+	if handover.IsRepeated(ctx) { // A guest that leaves the rule may be one that this apply replaces and then destroys.
+		before = nil
+	}
+	for _, each := range append(before, rule) {
 		if each.Name == rule.Name && each.Priorities != nil {
 			vmids = slices.Concat(vmids, each.Guests, groups[rule.Name])
 		}

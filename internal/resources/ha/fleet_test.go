@@ -168,7 +168,7 @@ func TestRulePlanNamesTheGuestsThatMove(t *testing.T) {
 				saved := f.lab.Manage(t, "proxmox_ha_rule").Save(t, rule(test.rule))
 				from, to := strings.Fields(test.from), strings.Fields(test.to)
 				for i := range from {
-					_, line, named := strings.Cut(saved.Planning.String(), fmt.Sprint(" ", 20000+i))
+					_, line, named := strings.Cut(strings.ReplaceAll(saved.Planning.String(), "by this apply\n", ""), fmt.Sprint(" ", 20000+i))
 					line, _, _ = strings.Cut(line, "\n")
 					if _, nodes, _ := strings.Cut(line, " to "); named != (from[i] != to[i]) || named && !strings.Contains(nodes, to[i]) {
 						t.Errorf("member %d goes from %s to %s, and the plan has: %s", i, from[i], to[i], saved.Planning)

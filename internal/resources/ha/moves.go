@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -167,9 +168,6 @@ func (c *cluster) describe(moves map[int][]string) string {
 		name, how := fmt.Sprint("guest ", vmid), ""
 		if guest, visible := c.listed[vmid]; visible {
 			name, how = guest.Describe(), "; it keeps running"
-			if guestconfig.Kind(guest.Type) == guestconfig.KindContainer {
-				how = "; it restarts"
-			}
 		}
 		lines = append(lines, fmt.Sprintf("  %s to %s%s", name, strings.Join(moves[vmid], " or "), how))
 	}
@@ -285,15 +283,17 @@ func (c *cluster) warnOfMoves(diags *diag.Diagnostics, verb string, planned map[
 		last.after = changed(last.before, name, planned[name])
 		addMoves(moves, last.moves())
 	}
-	if len(moves) == 0 {
-		return
+	for _, vmid := range slices.Sorted(maps.Keys(moves)) {
+		if guest := c.listed[vmid]; guestconfig.Kind(guest.Type) == guestconfig.KindContainer {
+			consequences.WarnOfHAMigration(diags, guest.DescribeWithoutNode(), fmt.Sprintf("Seconds after %q is %s, HA migrates it to %s, which restarts it. The apply does not wait for that. "+
+				"Its node or allowed_nodes must allow that.", name, verb, strings.Join(moves[vmid], " or ")))
+			delete(moves, vmid)
+		}
 	}
-	summary := "HA migrates guests when this plan is applied"
-	if slices.ContainsFunc(slices.Collect(maps.Keys(moves)), func(vmid int) bool { return guestconfig.Kind(c.listed[vmid].Type) == guestconfig.KindContainer }) {
-		summary += ", and containers restart for that"
+	if len(moves) > 0 {
+		diags.AddWarning("HA migrates guests when this plan is applied", fmt.Sprintf("Seconds after %q is %s, HA migrates these guests at the same time, "+
+			"and the apply does not wait for it:\n%s\n\nTheir node or allowed_nodes must allow that.", name, verb, c.describe(moves)))
 	}
-	diags.AddWarning(summary, fmt.Sprintf("Seconds after %q is %s, HA migrates these guests at the same time, and the apply does not wait for it:\n%s\n\n"+
-		"Their node or allowed_nodes must allow that.", name, verb, c.describe(moves)))
 }
 
 // guardRequest checks a request against where the guests are now, and waits until PVE can accept it.

@@ -12,6 +12,6 @@ func thingOf(node, volid string) claim.Thing {
 		return claim.Thing{}
 	}
 	thing := claim.Named("image", volid+" on "+node)
-	thing.Recreatable, thing.ImportID, thing.Secrets = true, node+"/"+volid, []string{"url", "oci_reference"}
+	thing.Recreatable, thing.Secrets = true, []string{"url", "oci_reference"}
 	return thing
 }

@@ -27,7 +27,6 @@ import (
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
-		r.warnOfUsers(ctx, new(tfbase.Get[model](ctx, req.State, &resp.Diagnostics)), false, &resp.Diagnostics)
 		return
 	}
 	d := draft{diags: &resp.Diagnostics, creates: req.State.Raw.IsNull()}
@@ -57,9 +56,6 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
 		d.recordFile(ctx, r.Data.Client.Planned())
-	}
-	if len(d.replaces) > 0 {
-		r.warnOfUsers(ctx, &d.state, true, d.diags)
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)
 	resp.RequiresReplace = append(resp.RequiresReplace, d.replaces...)
@@ -298,7 +294,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	switch {
 	case !there || d.replacedVolume == file.VolID():
-	case handover.PlanOf(ctx).Recreates(thingOf(file.Node, file.VolID()), path.Root("file_name"), d.diags):
+	case handover.PlanOf(ctx).Recreates(thingOf(file.Node, file.VolID())):
 		d.replacedVolume = file.VolID()
 	default:
 		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})

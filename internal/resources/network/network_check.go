@@ -165,18 +165,6 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 				port+" is an ovs_bond or an ovs_port, which joins a bridge through its own bridge attribute. Remove it from ports.")
 		}
 	}
-	for group, key := range map[string]string{"ipv4": "gateway", "ipv6": "gateway6"} {
-		if !settings.IsKnown(settings.Fields(c.Plan.Values[group])["gateway"]) {
-			continue
-		}
-		for _, other := range network.Interfaces {
-			if name := other["iface"]; other[key] != "" && name != c.Plan.Text("name") && name != c.State.Text("name") {
-				c.Diags.AddAttributeWarning(path.Root(group).AtName("gateway"), "The apply may fail: the node has a default gateway already",
-					name+" has a default gateway, and Proxmox VE rejects a second. Omit this gateway, or first remove the gateway from that interface "+
-						"(to move the gateway in one run, make this resource depend on that interface with depends_on).")
-			}
-		}
-	}
 }
 
 var interfaceDeletion = objects.Deletion{

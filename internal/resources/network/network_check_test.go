@@ -128,8 +128,7 @@ func TestSecondDefaultGateway(t *testing.T) {
 	}
 	newInterface(t, lab, routed("vmbr7", "10.7.0"))
 	diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Apply(t, routed("vmbr8", "10.8.0"))
-	diagnostics.Warnings().Single(t, "default gateway already", "vmbr7")
-	if diagnostics.Errors().Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Contains("import") {
+	if diagnostics.Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Contains("import") {
 		t.Errorf("the error suggests an import, but there is nothing to import: %s", diagnostics)
 	}
 }
@@ -160,7 +159,7 @@ func TestInterfaceInUse(t *testing.T) {
 	lab := labWithCards(t)
 	bond, bridge := named("bond0", o{"bond": o{"slaves": []any{"eth1"}}}), named("vmbr7", o{"bridge": o{"ports": []any{"bond0"}}})
 	below, object := newInterface(t, lab, bond), newInterface(t, lab, bridge)
-	objecttest.PlanOf(t, lab, below, objecttest.With(bond, o{"name": "bond1"})).Single(t, "used by interface vmbr7", "create_before_destroy")
+	below.Apply(t, nil).Single(t, "used by interface vmbr7", "create_before_destroy")
 
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net1": "virtio,bridge=vmbr7"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"net0": "virtio,bridge=vmbr7"}))

@@ -29,7 +29,8 @@ var (
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
 		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest, Staged: true,
 		Decode: decodeZone, Encode: encodeZone, Validate: peersOrFabric("vxlan"), Planned: objects.PlannedKeys("nodes"), Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
-		Types: []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
+		UpdateRemedies: zoneRemedies,
+		Types:          []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
 		Settings: settings.Group{
 			Settings: []settings.Setting{
 				sdnName("zone", shortName, "The zone's name: two to eight letters and digits."),
@@ -97,7 +98,7 @@ var (
 		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}",
 		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest, Staged: true,
-		Planned: objects.PlannedKeys("vlanaware"), Check: checkVNet, Deletion: vnetDeletion,
+		Planned: objects.PlannedKeys("vlanaware"), Check: checkVNet, Deletion: vnetDeletion, UpdateRemedies: vnetRemedies,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),
 			rows.Checked(rows.Required("zone", "zone", "The name of the VNet's zone. A VNet cannot move to another zone while it has subnets."), sdnReference),

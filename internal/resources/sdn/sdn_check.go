@@ -98,49 +98,30 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
 		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
-	if !c.State.Exists() || c.Deletes {
+	dropped := inuse.RemovedNodes(c)
+	if dropped == nil {
 		return
 	}
 	vnets, err := vnetsOf(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses SDN zone "+name, err)
-	if dropped := inuse.RemovedNodes(c); dropped != nil && len(vnets) > 0 {
+	if len(vnets) > 0 {
 		use := inuse.AttachedTo(vnets...)
 		use.OnNode = dropped
 		use.Warn(ctx, c, "Guests lose their network on a node that is removed from their SDN zone", "SDN zone "+name, "Migrate them first.")
 	}
-	if !changesIPAM(ctx, c) {
-		return
-	}
-	var subnets []objects.User
-	for _, vnet := range vnets {
-		found, err := subnetsOf(ctx, c.Client, vnet)
-		explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+vnet, err)
-		subnets = append(subnets, found...)
-	}
-	warnOfSubnets(ctx, c, subnets, "change the IPAM of zone "+name, replaceSubnets("proxmox_sdn_zone.<name>.ipam"))
 }
 
-// changesIPAM reports whether an update changes the zone's IPAM.
-func changesIPAM(ctx context.Context, c *objects.Change) bool {
-	zone, _ := c.Current(ctx)
-	if wanted := c.Config.Text("ipam"); wanted != "" {
-		return wanted != zone["ipam"]
+// PVE rejects these updates while there are subnets. Only the apply can tell, because the CLI plans a subnet's replacement later.
+var (
+	zoneRemedies = map[string]string{"can't change ipam": replaceSubnets("proxmox_sdn_zone.<name>.ipam")}
+	vnetRemedies = map[string]string{
+		"can't change zone":           replaceSubnets("proxmox_sdn_vnet.<name>.zone"),
+		"not compatible with subnets": "Destroy the VNet's subnets first, or remove vlan_aware.",
 	}
-	return hasDHCP(c.Plan) && !hasDHCP(c.State) && zone["ipam"] == noIPAM
-}
-
-// warnOfSubnets warns of an update that PVE rejects while subnets exist. It is no error, because the
-// CLI plans a subnet's replacement only later.
-func warnOfSubnets(ctx context.Context, c *objects.Change, subnets []objects.User, update, remedy string) {
-	c.WarnOfUsers(ctx, subnets, objects.Effect{
-		Summary:     "This SDN change works only if the subnets are destroyed or replaced in the same run",
-		Consequence: "Proxmox VE refuses to " + update + " while it has these",
-		Remedy:      remedy,
-	})
-}
+)
 
 func replaceSubnets(trigger string) string {
-	return "Destroy them first, or give each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [" + trigger + "] }"
+	return "Destroy the subnets first, or give each proxmox_sdn_subnet:\n  lifecycle { replace_triggered_by = [" + trigger + "] }"
 }
 
 func vnetsOf(ctx context.Context, client *proxmox.Client, zone string) ([]string, error) {
@@ -184,7 +165,7 @@ var controllerDeletion = objects.Deletion{
 }
 
 var vnetDeletion = objects.Deletion{
-	Users: []objects.Use{{Find: guestsOnVNet}, objects.Parts(subnetsOfVNet)},
+	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet)},
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",
@@ -219,22 +200,8 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	name := c.Plan.Text("name")
 	checkVNetInZone(ctx, c)
 	warnOfNewTag(ctx, c)
-	moves := !settings.IsSame(c.Plan.Values["zone"], c.State.Values["zone"])
-	turnsAware := settings.IsTrue(c.Plan.Values["vlan_aware"]) && !settings.IsTrue(c.State.Values["vlan_aware"])
-	if !c.State.Exists() || c.Deletes || !moves && !turnsAware {
-		return
-	}
-	subnets, err := subnetsOf(ctx, c.Client, name)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses VNet "+name, err)
-	if moves {
-		warnOfSubnets(ctx, c, subnets, "move VNet "+name+" to another zone", replaceSubnets("proxmox_sdn_vnet.<name>.zone"))
-	}
-	if turnsAware {
-		warnOfSubnets(ctx, c, subnets, "make VNet "+name+" VLAN-aware", "Destroy them first, or remove vlan_aware.")
-	}
 }
 
 // warnOfNewTag names the running guests that a VNet's new tag puts into another VLAN or VXLAN.

@@ -40,8 +40,8 @@ func TestZoneIPAM(t *testing.T) {
 	old.Refresh(t).Single(t, "DHCP without an IPAM", `ipam = "pve"`)
 	objecttest.Post(t, lab, vnets, byhand.Params{"vnet": "web", "zone": "old"})
 	objecttest.Post(t, lab, vnets+"/web/subnets", byhand.Params{"subnet": "10.7.0.0/24", "type": "subnet"})
-	objecttest.PlanOf(t, lab, old, objecttest.With(dhcp, o{"name": "old", "ipam": "pve"})).Single(t, "change the IPAM of zone old", "subnet 10.7.0.0/24", "replace_triggered_by",
-		"only if the subnets are destroyed or replaced in the same run")
+	lab.NextRun(t)
+	old.Apply(t, objecttest.With(dhcp, o{"name": "old", "ipam": "pve"})).Single(t, "ERROR", "replace_triggered_by = [proxmox_sdn_zone.<name>.ipam]")
 }
 
 func TestUpdateOfOnlyTheDNSZone(t *testing.T) {
@@ -119,13 +119,14 @@ func TestSDNInUse(t *testing.T) {
 	subnet := objecttest.Created(t, lab, objecttest.SubnetCourse.Kind, addresses)
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=web"}))
 
-	objecttest.PlanOf(t, lab, controller, objecttest.With(objecttest.ControllerCourse.Config, o{"name": "spine"})).Single(t, "used by SDN zone lab1", "create_before_destroy cannot help")
-	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Warnings().WantContains(t, "used by VNet web", "create_before_destroy = true", "unless vrf_vxlan changes")
+	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Single(t, "unless vrf_vxlan changes")
 	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "removed from their SDN zone", "101 (db)")
-	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Warnings().WantContains(t, "used by subnet 10.7.0.0/24", "101 (db)")
-	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"zone": "lab2"})).Single(t, "move VNet web to another zone", "replaced in the same run", "subnet 10.7.0.0/24", "replace_triggered_by")
+	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Single(t, "101 (db)")
+	objecttest.Post(t, lab, zones, byhand.Params{"zone": "lab2", "type": "vlan", "bridge": "vmbr0"})
+	lab.NextRun(t)
+	vnet.Apply(t, objecttest.With(web, o{"zone": "lab2"})).Errors().Single(t, "replace_triggered_by = [proxmox_sdn_vnet.<name>.zone]")
 	objecttest.PlanOf(t, lab, subnet, objecttest.With(addresses, o{"cidr": "10.8.0.0/24"})).Single(t, "101 (db)", "10.7.0.0/24")
-	controller.Apply(t, nil).Errors().Single(t, "it is in use", "SDN zone lab1")
+	controller.Apply(t, nil).Errors().Single(t, "it is in use", "SDN zone lab1", "create_before_destroy cannot help")
 	zone.Apply(t, nil).Errors().Single(t, "it is in use", "VNet web", "create_before_destroy")
 	vnet.Apply(t, nil).Errors().Single(t, "it is in use", "subnet 10.7.0.0/24")
 }

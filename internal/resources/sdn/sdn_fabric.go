@@ -47,7 +47,7 @@ var sdnFabric = objects.Kind{
 	List: fabricsPath, Item: fabricPath, Updates: objects.WithDigest, Lookup: objects.ItemOnChange, Staged: true, // The list has no digest.
 	Decode: func(fabric proxmox.Object) { fabric["type"] = fabric["protocol"] }, Encode: encodeFabric,
 	HideInQuery: func(fabric proxmox.Object) bool { return !slices.Contains(fabricTypes, fabric["protocol"]) },
-	Validate:    validateFabric, Check: checkFabric, Deletion: fabricDeletion,
+	Validate:    validateFabric, Deletion: fabricDeletion, UpdateRemedies: fabricRemedies,
 	Types: fabricTypes,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
@@ -160,28 +160,14 @@ func isWithin(address, prefix string) bool {
 	return network.Contains(host)
 }
 
-// checkFabric warns of a new prefix that the fabric's nodes block. It is no error, because the CLI plans
-// their replacement only later.
-func checkFabric(ctx context.Context, c *objects.Change) {
-	if !c.State.Exists() || c.Deletes {
-		return
-	}
-	for _, each := range families {
-		prefix := c.Plan.Text(each.prefix)
-		if prefix == "" || networkOf(prefix) == networkOf(c.State.Text(each.prefix)) {
-			continue
-		}
-		c.WarnOfUsers(ctx, nodesOf(ctx, c, func(node proxmox.Object) bool { return !isWithin(node[each.addressKey], prefix) }), objects.Effect{
-			Summary:     "This SDN change works only if the fabric's nodes are destroyed or replaced in the same run",
-			Consequence: "Proxmox VE refuses to give fabric " + c.State.Text("name") + " the prefix " + prefix + " while these nodes have no address in it",
-			Remedy: "Destroy them first, or give each proxmox_sdn_fabric_node its new " + each.address + " and:\n  " +
-				"lifecycle { replace_triggered_by = [proxmox_sdn_fabric.<name>." + each.prefix + "] }",
-		})
-	}
-}
+// fabricRemedies are for a new prefix that the fabric's nodes block. Only the apply can tell, because the CLI plans their replacement later.
+var fabricRemedies = map[string]string{"is outside the IP prefix": replaceFabricNodes, "does not have an IP configured for this fabric prefix": replaceFabricNodes}
 
-// nodesOf returns the nodes of the fabric in the state that match, as far as the token can see them.
-func nodesOf(ctx context.Context, c *objects.Change, match func(proxmox.Object) bool) []objects.User {
+const replaceFabricNodes = "Destroy the fabric's nodes first, or give each proxmox_sdn_fabric_node an address in the new prefix, and list the fabric's " +
+	"ipv4_prefix or ipv6_prefix in its lifecycle { replace_triggered_by }."
+
+// nodesOf returns the nodes of the fabric in the state, as far as the token can see them.
+func nodesOf(ctx context.Context, c *objects.Change) []objects.User {
 	name := c.State.Text("name")
 	nodes, err := readFabricNodes(ctx, c.Client, map[string]string{"fabric_id": name}, !c.Rechecks)
 	if !apierrors.IsPermission(err) {
@@ -189,9 +175,7 @@ func nodesOf(ctx context.Context, c *objects.Change, match func(proxmox.Object) 
 	}
 	var ids []string
 	for _, node := range nodes {
-		if match(node) {
-			ids = append(ids, name+"/"+node["node_id"])
-		}
+		ids = append(ids, name+"/"+node["node_id"])
 	}
 	return objects.Users("sdn_fabric_node", "fabric node", ids)
 }
@@ -211,7 +195,7 @@ func usersOfFabric(ctx context.Context, c *objects.Change) ([]objects.User, erro
 }
 
 func nodesOfFabric(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	nodes := nodesOf(ctx, c, func(proxmox.Object) bool { return true })
+	nodes := nodesOf(ctx, c)
 	remedy := "They lose their addresses and routes in the fabric when the SDN is applied."
 	if c.IsRecreated() {
 		remedy = "To add them again in the same run, give each proxmox_sdn_fabric_node:\n  lifecycle { replace_triggered_by = [proxmox_sdn_fabric.<name>] }"

@@ -64,8 +64,7 @@ func TestFabricInUse(t *testing.T) {
 	fabric := objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
 	zone := objecttest.Created(t, lab, objecttest.ZoneCourse.Kind, o{"name": "over", "vxlan": o{"fabric": "mesh"}})
 	controller := objecttest.Created(t, lab, objecttest.ControllerCourse.Kind, o{"name": "evpn", "evpn": o{"asn": 1, "fabric": "mesh"}})
-	objecttest.PlanOf(t, lab, fabric, objecttest.With(objecttest.FabricCourse.Config, o{"name": "other"})).Single(t, "used by SDN zone over, SDN controller evpn", "peers instead of fabric")
-	fabric.Apply(t, nil).Errors().Single(t, "it is in use", "peers instead of fabric")
+	fabric.Apply(t, nil).Errors().Single(t, "it is in use", "used by SDN zone over, SDN controller evpn", "peers instead of fabric")
 
 	objecttest.Settle(t, lab, zone, o{"name": "over", "vxlan": o{"peers": []any{"192.0.2.1"}}})
 	objecttest.Settle(t, lab, controller, o{"name": "evpn", "evpn": o{"asn": 1, "peers": []any{"192.0.2.1"}}})
@@ -135,7 +134,7 @@ resource "proxmox_sdn_apply" "all" {
 	}
 	for _, step := range []struct{ protocol, network, says string }{
 		{"openfabric = {}", "10.1.0", "3 added"},
-		{"openfabric = {}", "10.2.0", "nodes are destroyed or replaced in the same run"},
+		{"openfabric = {}", "10.2.0", "1 destroyed"},
 		{`ospf = { area = "0" }`, "10.2.0", "also removes its nodes"},
 	} {
 		write(step.protocol, step.network)

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -28,10 +27,7 @@ func (r *Resource) checkReplacement(ctx context.Context, req resource.ModifyPlan
 	err := r.checkDeletion(ctx, state, diags)
 	if !errors.Is(err, volumes.ErrNewestTPMSnapshot) || !plan.VMID.Equal(state.VMID) {
 		addDeletionError(diags, state.Name.ValueString(), err)
-		return
 	}
-	diags.AddWarning("The apply will fail to delete a snapshot, unless it takes the new one first",
-		fmt.Sprintf("Set create_before_destroy for the snapshot %s, if it is not set yet. Otherwise %v.", state.Name, err))
 }
 
 // checkDeletion applies [checkDeletable] to the snapshot of a state.

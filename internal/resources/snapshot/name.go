@@ -25,7 +25,7 @@ func thingOf(vmid, name string) claim.Thing {
 		return claim.Thing{}
 	}
 	thing := claim.Named("snapshot", vmid+"/"+name)
-	thing.Recreatable, thing.ImportID = true, vmid+"/"+name
+	thing.Recreatable = true
 	return thing
 }
 
@@ -41,7 +41,7 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 	switch {
 	case !hasSnapshot(ctx, client, config, name):
 		explain.AddAttributeError(diags, at, action, volumes.CheckSnapshotName(ctx, client, config, name))
-	case !handover.PlanOf(ctx).Recreates(thingOf(plan.VMID.String(), name), at, diags):
+	case !handover.PlanOf(ctx).Recreates(thingOf(plan.VMID.String(), name)):
 		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name))
 	default:
 		addDeletionError(diags, name, checkDeletable(ctx, client, config, name, diags))

@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestTakenNameIsReportedInPlan checks new and renamed snapshots of both kinds of guests.
-func TestTakenNameIsReportedInPlan(t *testing.T) {
+// TestTakenNameIsReported checks new and renamed snapshots of both kinds of guests.
+func TestTakenNameIsReported(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "9.2")
 	for vmid, snapshots := range map[int]string{20000: path, 20001: "/nodes/pve1/lxc/20001/snapshot"} {
@@ -20,8 +20,7 @@ func TestTakenNameIsReportedInPlan(t *testing.T) {
 		taken := protocol.Step{Config: named(protocol.Object{"vmid": vmid})}
 		renamed.Run(t, taken).Planning.Errors().WantContains(t, `already has a snapshot named "before"`, "terraform import")
 		added := lab.Manage(t, kind).Run(t, taken)
-		added.Planning.Warnings().Single(t, "already exists", "terraform import")
-		added.Applying.Errors().Single(t, `already has a snapshot named "before"`)
+		added.Diagnostics().Single(t, `already has a snapshot named "before"`, "terraform import")
 	}
 }
 

@@ -243,7 +243,7 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 }
 
 // checkPoolDeletion rejects a plan that would delete a pool with data. The destroy of a pool that a storage
-// uses gets at most a warning, because the same run may destroy its guests first. The apply checks again.
+// uses is left to the apply, because the same run may destroy its guests first.
 func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	name := c.State.Text("name")
 	pools, err := listCeph(ctx, c.Client, true)
@@ -255,29 +255,10 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	var used *poolDataError
 	if errors.As(err, &used) && !c.Plan.Exists() {
 		if storages, _ := storagesOfPool(ctx, c); len(storages) > 0 {
-			if !losesAllVolumes(ctx, c, storages) {
-				c.Diags.AddWarning("The apply may fail to destroy a Ceph pool that contains data",
-					fmt.Sprintf("First delete all of it, with the volumes on storage %s, unless this plan destroys their guests before the pool. %s.", objects.JoinNames(storages), used.contents()))
-			}
 			return
 		}
 	}
 	explain.AddError(c.Diags, "delete Ceph pool "+name, err)
-}
-
-// losesAllVolumes reports whether the storages have volumes, all of which the plan destroys.
-func losesAllVolumes(ctx context.Context, c *objects.Change, storages []string) bool {
-	var owners []objects.User
-	for _, storage := range storages {
-		volumes, err := guestVolumesOn(ctx, c.Client, storage)
-		if err != nil {
-			return false
-		}
-		for _, volume := range volumes {
-			owners = append(owners, ownerOf(volume))
-		}
-	}
-	return len(owners) > 0 && len(c.Staying(owners)) == 0
 }
 
 // warnOfRules names the CRUSH rule that PVE deletes with an erasure-coded pool, unless Ceph created it for

@@ -63,7 +63,7 @@ func TestCephPoolWithVolumesIsNotDestroyed(t *testing.T) {
 		pool.Save(t, step).Planning.Errors().Single(t, "a pool with data is never destroyed")
 	}
 	destroy := pool.Save(t, protocol.Step{})
-	destroy.Planning.Without("Storages are inactive").Single(t, "WARNING", "contains data", "storage fast")
+	destroy.Planning.Single(t, "Storages are inactive")
 
 	// Without the storage, PVE itself would destroy the pool.
 	objecttest.Call{Method: http.MethodDelete, Path: "/storage/fast"}.Send(t, lab)

@@ -224,7 +224,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 		guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
 		return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
 	})
-	c.WarnOfUsers(ctx, guests, objects.Effect{
+	c.WarnOfUsers(guests, objects.Effect{
 		Summary: "Guests lose access to their volumes on a changed storage", Consequence: haveVolumesOn + c.State.Text("name"),
 		Remedy: "Move the volumes to another storage before you disable this one, or change its location, nodes or content types.",
 	})

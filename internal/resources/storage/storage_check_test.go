@@ -172,8 +172,7 @@ func TestLVMOnISCSI(t *testing.T) {
 		t.Errorf("configuring the storage's current base forces replacement: %v", plan.Replace)
 	}
 	objecttest.Settle(t, lab, object, older)
-	objecttest.PlanOf(t, lab, target, objecttest.With(san, o{"name": "san2"})).Single(t, "used by storage disks", "replace_triggered_by")
-	target.Apply(t, nil).Errors().Single(t, "it is in use", "storage disks")
+	target.Apply(t, nil).Errors().Single(t, "it is in use", "storage disks", "replace_triggered_by")
 }
 
 func TestStorageWithoutItsPool(t *testing.T) {
@@ -190,13 +189,13 @@ func TestStorageWithoutItsPool(t *testing.T) {
 	lab.Manage(t, "proxmox_storage").Apply(t, thin).Errors().Single(t, "the logical volume does not exist", "none/data", "lvcreate")
 }
 
-func TestStorageDeletionAsksForADependency(t *testing.T) {
+func TestStorageDeletionNamesAnUnmanagedGuest(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	object := lab.Manage(t, "proxmox_storage")
 	objecttest.Settle(t, lab, object, o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
-	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "depends_on", "cannot start or be destroyed")
+	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "cannot start or be destroyed")
 }
 
 // Two storages on one pool list the same volumes.

@@ -130,7 +130,7 @@ resource "proxmox_vm" "kept" {
 		old := target.One(t, "base").VMID
 		write(step.size, step.createFirst)
 		plan := acctest.MustRun(t, workspace, append([]string{"plan", "-out=next.plan"}, step.args...)...)
-		wantInOutput(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "is reinstalled by this apply", "has linked clones", `"linked" on `+target.Node)
+		wantInOutput(t, plan, "proxmox_vm.linked must be replaced", "proxmox_vm.kept will be updated in-place", "is reinstalled by this apply")
 		acctest.MustRun(t, workspace, "apply", "next.plan")
 		// On a real node, earlier tests may have used the range up to its end.
 		if vmid := target.One(t, "base").VMID; vmid == old || vmid != old+1 && old != target.Last {

@@ -165,14 +165,17 @@ func TestTemplateWithoutDisks(t *testing.T) {
 	}
 }
 
-// TestVMIDTakenByAnotherGuest checks that the plan only warns if another managed guest has the
+// TestVMIDTakenByAnotherGuest checks that only the apply fails if another managed guest has the
 // VMID, which may be free by the time it is needed.
 func TestVMIDTakenByAnotherGuest(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
-	_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
-	diagnostics.Warnings().WantContains(t, "vmid is still in use", "VMID 20000", "Terraform created that guest")
+	plan, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, config(block{"name": "other"}))
+	if len(diagnostics) > 0 {
+		t.Fatal(diagnostics)
+	}
+	plan.Apply(t).Single(t, "the VMID is already in use", "Choose another vmid")
 }
 
 // TestImportedBootOrder checks that the state of an imported VM immediately reflects the boot

@@ -38,7 +38,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"A setting that you remove from the configuration returns to that value.\n\n" +
 			"A marker line in the VM's notes proves ownership: a VM without it is never changed or deleted. " +
 			"If Terraform is killed during creation, the next apply reports the incomplete VM, which you can import or destroy. " +
-			"If Terraform is killed after the VM is complete but before the state is saved, the next apply creates another VM and warns about the first.",
+			"If Terraform is killed after the VM is complete but before the state is saved, the next plan warns of it, and its apply creates another VM.",
 		Version:    guests.SchemaVersion,
 		Attributes: attributes,
 	}

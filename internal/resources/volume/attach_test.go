@@ -63,7 +63,9 @@ func TestDeletionIsRefusedWhicheverIsPlannedFirst(t *testing.T) {
 
 	refresh(t, lab, vm, volume)
 	plan, diagnostics := volume.Plan(t, nil)
-	diagnostics.Warnings().WantContains(t, "is still in use")
+	if diagnostics.Contains("in use") {
+		t.Errorf("the run may still destroy the VM, but: %s", diagnostics)
+	}
 	wantRefused(t, vm, vmWith(volid, object{"disks": nil}), "it is in use")
 	plan.Apply(t).Errors().WantContains(t, "it is in use")
 

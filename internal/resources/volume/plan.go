@@ -248,7 +248,6 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	run.Managed.Add(r.Data.Facts, state.VolumeID.ValueString())
 	replaces := len(resp.RequiresReplace) > 0
 	if !replaces {
-		diags.Append(r.Data.Run().RecordKept(run.ResourceID{Type: "volume", ID: state.VolumeID.ValueString()})...)
 		r.keepImmovableHolder(ctx, &plan, state, diags)
 	}
 	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
@@ -425,14 +424,8 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	clustercheck.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes().Delete(v.ID())
 	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Run().Guest(user.Guest.VMID).IsRemoved })
-	inUse := &volumes.VolumeInUseError{Volume: v.ID(), Users: users}
-	switch {
-	case len(users) == 0:
-	case kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }):
-		return inUse
-	case slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return !r.Data.Run().Guest(user.Guest.VMID).IsDestroyed }):
-		diags.AddWarning("The apply may fail to delete a volume that is still in use",
-			"Detach it in an earlier apply, unless this plan destroys its guest: "+inUse.Error())
+	if len(users) > 0 && kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }) {
+		return &volumes.VolumeInUseError{Volume: v.ID(), Users: users}
 	}
 	return nil
 }

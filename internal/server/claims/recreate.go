@@ -95,28 +95,18 @@ func (n *recreationNotes) takeInto(e *entry, thing claim.Thing) {
 	}
 }
 
-// fateOf implements [handover.Plan.FateOf]. The CLI may load the state that has the thing only after this plan,
+// mayDestroy implements [handover.Plan.MayDestroy]. The CLI may load the state that has the thing only after this plan,
 // so the plan fails only for a thing that is known to be another one, or if it would destroy its own first.
-func (s *server) fateOf(thing claim.Thing, replacesAnother bool) claim.Fate {
+func (s *server) mayDestroy(thing claim.Thing, replacesAnother bool) bool {
 	e := s.entryOf(thing)
-	isKept, isInState := len(e.visit(thing, func(p *part) bool { return p.has(keeps) })) > 0, e.isInState()
+	isInState := e.isInState()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.isInTheWay = true
 	if !s.unchecked.Load() {
 		s.notes.Load().takeInto(e, thing)
 	}
-	switch {
-	case isInState && isKept:
-		return claim.Managed
-	case isInState:
-		return claim.Destroyed // It is tainted, or no longer configured.
-	case e.gone, replacesAnother:
-		return claim.Unmanaged
-	case e.noted != nil:
-		return claim.Destroyed
-	}
-	return claim.Unseen
+	return isInState || !e.gone && !replacesAnother
 }
 
 // planRecreation passes the destroy on once the run has planned both the destroy and the create of a thing.

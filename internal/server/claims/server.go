@@ -158,7 +158,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	e.set(&e.stored)
 	plan := handover.PlanOf(ctx)
 	plan.InState = func(thing claim.Thing) bool { return s.entryOf(thing).isInState() }
-	plan.FateOf = func(thing claim.Thing) claim.Fate { return s.fateOf(thing, plan.IsSecond) }
+	plan.MayDestroy = func(thing claim.Thing) bool { return s.mayDestroy(thing, plan.IsSecond) }
 	resp, err := s.Server.PlanResourceChange(ctx, req)
 	if err != nil {
 		return resp, err

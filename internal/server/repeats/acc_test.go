@@ -41,6 +41,7 @@ resource "proxmox_vm" "web" {
 	run(1, "apply", "-auto-approve")
 	write("lifecycle { create_before_destroy = true }")
 	run(0, "plan", "-replace=proxmox_vm.web", "-out=saved")
-	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "saved"), "expected if the new guest replaces it")
+	run(0, "apply", "saved")
+	run(0, "apply", "-auto-approve", "-replace=proxmox_vm.web")
 	run(0, "destroy", "-auto-approve")
 }

@@ -1,4 +1,5 @@
-// Package repeats drops a warning that an earlier process of the same command has shown.
+// Package repeats drops a warning that an earlier process of the same command has shown, and tells a plan that it
+// is the repeated one.
 //
 //   - Symptom: one `terraform apply` validates, plans and plans again, each in a process of its own, and prints
 //     the warnings of all three. A single guest then gets "and 2 more similar warnings elsewhere". No request
@@ -28,7 +29,9 @@ type server struct {
 	log *log
 	// inDestroy is set if the CLI discards the warnings of the process that refreshes.
 	inDestroy bool
-	refreshed atomic.Bool
+	// appliesSaved is set if the command applies a saved plan, which another command has shown.
+	appliesSaved bool
+	refreshed    atomic.Bool
 
 	mu sync.Mutex
 	// block is the provider's configuration.
@@ -43,7 +46,10 @@ func Wrap(ctx context.Context, inner rawvalue.Server) rawvalue.Server {
 	if command.ID == "" {
 		return inner
 	}
-	return &server{Server: inner, log: openLog(notes.StoreOf(ctx), command.ID), inDestroy: command.Destroys}
+	return &server{
+		Server: inner, log: openLog(notes.StoreOf(ctx), command.ID),
+		inDestroy: command.Destroys, appliesSaved: command.PlanFile != "" && !command.OnlyPlans,
+	}
 }
 
 // withoutShown drops the warnings whose event an earlier process has logged. It returns the events of the others.
@@ -124,20 +130,20 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 // PlanResourceChange drops repeated warnings if an earlier process has planned the same resource, which another
 // provider block has not. Any resource may have shown them, because some go to whichever is planned first.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
-	resp, err := s.Server.PlanResourceChange(ctx, req)
-	if err != nil {
-		return resp, err
-	}
 	var planned []event
 	for _, value := range []rawvalue.Value{rawvalue.Of(req.Config), rawvalue.Of(req.PriorState)} {
 		if !value.IsNull() {
 			planned = append(planned, event{"planned " + req.TypeName, value})
 		}
 	}
+	wasPlanned := func() bool { return !s.refreshed.Load() && slices.ContainsFunc(planned, s.log.has) }
+	resp, err := s.Server.PlanResourceChange(handover.WithRepeated(ctx, func() bool { return s.appliesSaved || wasPlanned() }), req)
+	if err != nil {
+		return resp, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isRepeated := len(resp.Diagnostics) > 0 && !s.refreshed.Load() && slices.ContainsFunc(planned, s.log.has)
-	shown := s.withoutShown(&resp.Diagnostics, isRepeated, "plan", s.block)
+	shown := s.withoutShown(&resp.Diagnostics, len(resp.Diagnostics) > 0 && wasPlanned(), "plan", s.block)
 	switch destroys := rawvalue.Of(req.ProposedNewState).IsNull(); {
 	case s.inDestroy && (!destroys || s.refreshed.Load()):
 	case replan.IsSecond(req):

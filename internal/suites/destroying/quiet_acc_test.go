@@ -48,7 +48,7 @@ resource "proxmox_acl" "family" {
 	// The CLI plans removed blocks in any order, so a warning has to say that it may not apply.
 	acctest.Must(t, workspace.Write(target.Provider()))
 	for _, warning := range warningsOf("apply", "-auto-approve") {
-		if !strings.Contains(warning, "Terraform may plan them later") && !strings.Contains(warning, "nothing to do for the items whose resources this plan destroys") {
+		if !strings.Contains(warning, "Ignore those that this plan also changes or destroys") {
 			t.Errorf("the removal warns without a condition: %s", warning)
 		}
 	}
@@ -111,7 +111,7 @@ resource "proxmox_acl" "audit" {
 	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
-	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "The list also has those that this plan updates or replaces")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "Ignore those that this plan also changes or destroys")
 	acctest.EmptyPlan(t, workspace)
 
 	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/storage", "roles": "PVEAuditor", "groups": "ops2"}, nil))

@@ -2,34 +2,11 @@ package failover
 
 import (
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
-
-func TestNamesakeOnASilentNode(t *testing.T) {
-	t.Parallel()
-	const warning = "may have the same name"
-	for _, kind := range []string{vm, container} {
-		onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
-			config := with(onStorage(kind, "shared-nfs"), o{"vmid": nil})
-			plan := func(more o) protocol.Diagnostics { return c.plan(c.Manage(t, kind), with(config, more)).Planning }
-			c.apply(c.Manage(t, kind), config)
-			time.Sleep(time.Minute)
-			protocol.Must(t, c.Faults().NodeOffline("pve3"))
-			plan(o{"node": "pve1"}).Warnings().WantContains(t, warning, "no response from pve3")
-
-			time.Sleep(settling)
-			anywhere := o{"node": nil, "allowed_nodes": []any{"pve1", "pve3"}}
-			plan(anywhere).Warnings().WantContains(t, warning, "no response from pve3")
-			for _, elsewhere := range []o{{"node": "pve1"}, {"node": nil, "allowed_nodes": []any{"pve1", "pve2"}}, with(anywhere, o{"vmid": 20050})} {
-				wantNone(t, plan(elsewhere), warning)
-			}
-		})
-	}
-}
 
 func TestTemporaryCloneOnASilentNode(t *testing.T) {
 	t.Parallel()

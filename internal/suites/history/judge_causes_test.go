@@ -113,10 +113,10 @@ func (c complaint) anyGuest(is func(*guest) bool) bool {
 
 func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
 
-// reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall, if its plan has
-// warned of them. As templates/resources/vm.details.md says, they need create_before_destroy, which no provider can see.
+// reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall.
+// As templates/resources/vm.details.md says, they need create_before_destroy, which no provider can see.
 func (w *world) reinstalledClonesOf(template said) (addresses []string) {
-	if isDestroyed := template.Verb == protocol.Replace || template.Verb == protocol.Delete; !isDestroyed || !template.Planning.Contains("create_before_destroy") {
+	if template.Verb != protocol.Replace && template.Verb != protocol.Delete {
 		return nil
 	}
 	base := fmt.Sprintf("base-%d-disk-", number(template.Before, "vmid"))
@@ -126,7 +126,7 @@ func (w *world) reinstalledClonesOf(template said) (addresses []string) {
 			continue
 		}
 		isLinked := slices.ContainsFunc(g.disks(), func(slot string) bool { return strings.Contains(g.config[slot], base) })
-		if isLinked && template.Planning.Contains(fmt.Sprintf("VM %d ", g.vmid)) {
+		if isLinked {
 			addresses = append(addresses, address)
 		}
 	}

@@ -112,6 +112,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
 	hasUnlisted := len(awaiting) > 0 || after.instance != before.instance
 
+	deleted := r.deletionOf(s, before)
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
 		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold},
@@ -123,8 +124,8 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
 			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
 		},
-		reinstallation.name: exactly(isReinstalled),
-		deletion.name:       r.deletionOf(s, before),
+		reinstallation.name: {isReinstalled && deleted.happened, isReinstalled},
+		deletion.name:       deleted,
 		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall},
 	}
 }
@@ -139,12 +140,17 @@ func (r *run) firstStop(vmid int) time.Time {
 	return time.Time{}
 }
 
-// deletionOf tells whether each volume is gone that the warning lists without a condition, and whether any is.
+// deletionOf tells whether each volume is gone that a warning lists without a condition, and whether any is
+// that the warning of a reinstall does not list.
 func (r *run) deletionOf(s said, before *guest) effect {
-	var lines []string
+	var lines, ofReinstall []string
 	for _, warning := range s.Planning.Warnings() {
 		if deletion.will.MatchString(warning.Summary) {
-			lines = strings.Split(warning.Detail, "\n")
+			lines = append(lines, strings.Split(warning.Detail, "\n")...)
+		}
+		if _, list, isListed := strings.Cut(warning.Detail, "It deletes these volumes with their data:"); isListed {
+			ofReinstall = strings.Split(list, "\n")
+			lines = append(lines, ofReinstall...)
 		}
 	}
 	e := effect{happened: true}
@@ -159,7 +165,7 @@ func (r *run) deletionOf(s said, before *guest) effect {
 		isCopied := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
 		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v
 		e.happened = e.happened && (!isClaimed || isGone || hasTwin)
-		e.isNews = e.isNews || !r.now.has(v.Contents.Disk)
+		e.isNews = e.isNews || !r.now.has(v.Contents.Disk) && !slices.ContainsFunc(ofReinstall, func(line string) bool { return names(line, v) })
 	}
 	return e
 }

@@ -95,7 +95,7 @@ var remedies = []struct {
 			r.edit("reinstall.keep", append(list(r.config[r.address], "reinstall.keep"), r.match[1]))
 		}
 	}},
-	{regexp.MustCompile(`Set protection = false`), func(r refusal) { r.edit("protection", false) }},
+	{regexp.MustCompile(`[Ss]et protection = false`), func(r refusal) { r.edit("protection", false) }},
 	{regexp.MustCompile(`Set (reboot = "auto".* or )?power = "stopped"`), func(r refusal) {
 		r.edit("power", "stopped")
 		r.edit("enforce_power", true)
@@ -134,10 +134,7 @@ var remedies = []struct {
 		r.guest, r.unmanaged[namesake] = r.now.guests[namesake], nil
 		r.inPVE("PUT", "/config", params{"delete": borrowedSlot})
 	}},
-	{regexp.MustCompile(`unless it replaces or destroys all of them`), func(r refusal) {
-		if !r.Applying.Contains("in use by linked clone") {
-			return
-		}
+	{regexp.MustCompile(`Destroy or replace all of its linked clones`), func(r refusal) {
 		for _, clone := range r.reinstalledClonesOf(r.said) {
 			r.address = clone
 			r.edit("reinstall", nil) // The new template then replaces the clone.

@@ -250,7 +250,7 @@ var mutants = []mutant{
 
 	// What the plan announces.
 	{name: "deletions-are-not-announced", edits: []edit{
-		{"engine/guestplan/consequences_deletions.go", "s.Detail = losses.Bullets(lines)", "if len(lines) > 0 && PLANTED { s.Holds = predict.No }; OLD"},
+		{"engine/guestplan/consequences_deletions.go", "others.Detail = losses.Bullets(lines)", "if len(lines) > 0 && PLANTED { others.Holds = predict.No }; OLD"},
 	}},
 	{name: "disconnection-is-not-announced", edits: []edit{
 		{"engine/guestplan/consequences.go", "if after.GoesDown == predict.Yes", "OLD || s.Holds != predict.No && PLANTED"},

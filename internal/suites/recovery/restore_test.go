@@ -233,9 +233,6 @@ func TestRecoveryToAnotherVMIDRestoresFirst(t *testing.T) {
 				s := step{Config: config.With(t, "vmid", each.vmid).With(t, "restore_from", backUp(t, lab))}
 				r.Tainted = each.tainted
 				saved := r.Run(t, s)
-				if !each.tainted || each.vmid == nil { // Otherwise nothing in the plan refers to the old guest.
-					saved.Planning.Warnings().WantContains(t, "only with create_before_destroy")
-				}
 				saved.Applying.Errors().WantContains(t, "the guest is kept", "Or set create_before_destroy")
 				s.CreateFirst = true
 				wantQuiet(t, r.Run(t, s).Diagnostics().Errors())

@@ -80,7 +80,7 @@ func TestHeldVolumes(t *testing.T) {
 	})
 	story(t, vm, held, apply, func(u *user) {
 		next := u.another(vm, set("name", "next"))
-		do(set("disks.scsi1.volume", heldID), planSays("or two applies"))(next)
+		do(set("disks.scsi1.volume", heldID), isTold("in use"))(next)
 		do(omit("disks"), ends)(u)
 		ends(next)
 	})
@@ -158,7 +158,7 @@ func TestMissingAndLeftVolumes(t *testing.T) {
 				do(beside(volume, adoptedVolume), applied("template", 9000, "disks.scsi2.volume", heldID), applied("template", 9001), has("devices.scsi2", heldID)),
 			),
 		},
-		{"or set them up again afterwards", do(apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
+		{"Set the others up again afterwards", do(apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
 	})
 }
 

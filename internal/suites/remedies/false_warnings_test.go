@@ -18,19 +18,6 @@ func applySays(words string, times int, afterPlan ...action) action {
 	}
 }
 
-func TestAReplacedNamesakeIsWarnedOfOnceWithTheCondition(t *testing.T) {
-	t.Parallel()
-	const condition = "expected if the new guest replaces it with create_before_destroy"
-	createsFirst := func(u *user) { u.next.CreateFirst = true }
-	elsewhere := func(u *user) { u.lab.Elsewhere(u.t) }
-	for _, s := range []subject{vm, container, template} {
-		t.Run(s.resource, func(t *testing.T) {
-			warnsOnce := do(createsFirst, applySays(condition, 1, elsewhere))
-			story(t, s, apply, replace, warnsOnce, later, replace, warnsOnce, later, taint, warnsOnce)
-		})
-	}
-}
-
 func TestOnlyAPasswordThatIsWrittenIsPending(t *testing.T) {
 	t.Parallel()
 	const pending = "Changes are pending"

@@ -39,11 +39,11 @@ func TestGuests(t *testing.T) {
 		follow(t, g.subject, []remedy{
 			{"choose a VMID within it, or omit vmid", set("vmid", 500), either(set("vmid", 20005), omit("vmid"))},
 			{"does not take that guest over", do(applied("vmid", 20000), unmarked, loseState), either(set("vmid", 20001), imports("adopt:20000"))},
-			{"creating the new guest fails: choose another vmid", do(beside(g.subject, g.named("other")), set("vmid", 20000)), either(set("vmid", 20001))},
-			{"import it into this resource with the id", do(apply, later, loseState), either(imports("20000"))},
+			{"Choose another vmid, or omit it", do(beside(g.subject, g.named("other")), set("vmid", 20000)), either(set("vmid", 20001))},
+			{"import it with the id", do(apply, later, loseState), either(imports("20000"))},
 			{"Add that node to allowed_nodes", set("node", "pve1", "allowed_nodes", list{"pve2"}), either(set("allowed_nodes", list{"pve1", "pve2"}))},
 			{`Set placement = "spread" and allowed_nodes`, set("anti_affinity", "web"), either(set("placement", "spread", "allowed_nodes", list{"pve1", "pve2"}))},
-			{"Set protection = false and apply that first", do(applied("protection", true), replace), either(do(applied("protection", false), replace))},
+			{"set protection = false and apply that first", do(applied("protection", true), replace), either(do(applied("protection", false), replace))},
 			{
 				"hold back what replaces the guest",
 				do(applied("protection", true, "vmid", 20000), set("protection", false, "vmid", 20001)),
@@ -61,7 +61,7 @@ func TestGuests(t *testing.T) {
 				do(applied("protection", true, "reinstall.trigger", "1"), set("reinstall.trigger", "2")),
 				either(set("protection", false), omit("protection")),
 			},
-			{"restore_marker = true writes it again", do(apply, unmarked), either(set("restore_marker", true))},
+			{"A guest has lost its marker", do(apply, unmarked), either(set("restore_marker", true))},
 			{"Set restore_marker = true to rewrite it", do(apply, unmarked, set("on_boot", true)), either(set("restore_marker", true))},
 			{"Set restore_marker = true on a VM or container", do(apply, unmarked, replace), either(do(applied("restore_marker", true), replace))},
 			{"Apply the move or import first", do(apply, unmarked, imports("adopt:20000"), replace), either(do(apply, replace))},
@@ -71,7 +71,7 @@ func TestGuests(t *testing.T) {
 				either(do(applied("on_destroy.purge", true), destroy)),
 			},
 			{
-				"To delete them with the",
+				"To delete them, remove them",
 				do(stopped, withData, apply, omit(g.disk), apply, replace),
 				either(do(applied("on_destroy.unknown_disks", "destroy"), destroy)),
 			},

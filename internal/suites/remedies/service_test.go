@@ -106,7 +106,7 @@ func TestPlacement(t *testing.T) {
 			either(set("template", 9000)),
 		},
 		{
-			"first apply what template depends on",
+			"apply what template depends on",
 			do(beside(template), applied("template", 9100), inPVE(http.MethodDelete, template.path, nil), later, unknown("template"), replace),
 			either(do(beside(template), replace, isNotTold("find no template"), replace)),
 		},
@@ -156,7 +156,7 @@ func TestTemplatesWithClones(t *testing.T) {
 	}, ends, has("node", "pve2"), turnsTo(vm), linked, set("template", 9101, "node", "pve2"), ends)
 	story(t, template, apply, func(u *user) {
 		clone := u.another(vm, linked, set("reinstall", object{}))
-		do(set("disks.scsi0.size_gib", 2), planSays("create_before_destroy = true } on the template"))(u)
+		do(set("disks.scsi0.size_gib", 2), isTold("create_before_destroy = true } on the template"))(u)
 		createFirst(u)
 		do(set("template", 9101), ends)(clone)
 	}, destroyDeposed, isSettled)

@@ -37,21 +37,7 @@ func TestADuplicateNameIsWarnedOfInThePlan(t *testing.T) {
 	const warning = "has the same name"
 	for _, s := range []subject{vm, container, template} {
 		story(t, s, apply, later, replace, isNotTold(warning), taint, isNotTold(warning), loseState, planSays(warning, `"web" on pve1`))
-	}
-}
-
-func TestAnApplyWarnsOnceOfADuplicateName(t *testing.T) {
-	t.Parallel()
-	warnsOnce := func(u *user) {
-		saved := u.plan()
-		u.must(u.finish(saved))
-		if said := saved.Applying.String(); strings.Count(said, `"web" on pve1`) != 1 {
-			u.t.Errorf("want the other guest named once: %s", said)
-		}
-	}
-	for _, s := range []subject{vm, container, template} {
-		story(t, s, apply, later, loseState, warnsOnce)
-		story(t, s, apply, loseState, warnsOnce) // The cluster's list does not have the name yet.
+		story(t, s, apply, loseState, planSays(warning, `"web" on pve1`)) // The cluster's list does not have the name yet.
 	}
 }
 

@@ -235,8 +235,6 @@ func TestStorageStaysOnlyForGuestsThatItWouldStrand(t *testing.T) {
 			guest, stays := lab.Manage(t, "proxmox_"+each.kind), each.at("pve1 sata old")
 			settle(t, lab, guest, stays)
 			lab.NextRun(t)
-			slices.Concat(storage.Save(t, protocol.Step{}).Planning, guest.Save(t, stays).Planning).Single(t, "a storage that is in use", "guest 20000")
-			lab.NextRun(t)
 			if said := slices.Concat(storage.Save(t, protocol.Step{}).Planning, guest.Save(t, protocol.Step{}).Planning); len(said) > 0 {
 				t.Errorf("the plan destroys both, but: %s", said)
 			}
@@ -244,7 +242,6 @@ func TestStorageStaysOnlyForGuestsThatItWouldStrand(t *testing.T) {
 				lab.NextRun(t)
 				guest.Save(t, stays)
 				refused := storage.Save(t, step)
-				refused.Planning.Single(t, "a storage that is in use", "guest 20000", "two applies")
 				refused.Apply(t).Errors().Single(t, "Cannot delete storage old", "guest 20000", "two applies", "enabled = false")
 			}
 			storage.Tainted = true

@@ -31,30 +31,15 @@ type Thing struct {
 	// Overwritable is set if a create succeeds although the thing exists.
 	Overwritable bool
 	// Recreatable is set if it is ordinary to destroy the thing and create it again at another address, as a new
-	// for_each key does. It then has an ImportID, and Secrets names the attributes that no note may contain. The
+	// for_each key does. Secrets then names the attributes that no note may contain. The
 	// destroy must work without them.
 	Recreatable bool
-	ImportID    string
 	Secrets     []string
 	// SurvivesDestroy is set if the destroy of this state changes nothing.
 	SurvivesDestroy bool
 	// IfLeft is the warning, if any, for a destroy that leaves the thing to another resource.
 	IfLeft Warning
 }
-
-// Fate is what a run does with an existing thing that one of its resources is to create.
-type Fate int
-
-const (
-	// Unmanaged things stay, so the create fails.
-	Unmanaged Fate = iota
-	// Managed things are in a state.
-	Managed
-	// Unseen things may be in a state that the CLI has yet to load.
-	Unseen
-	// Destroyed things make room for the create.
-	Destroyed
-)
 
 // Warning is the text of a warning.
 type Warning struct{ Summary, Detail string }

@@ -28,3 +28,17 @@ func CommandOf(ctx context.Context) Command {
 	c, _ := ctx.Value(commandKey{}).(Command)
 	return c
 }
+
+type repeatedKey struct{}
+
+// WithRepeated returns the context of a plan, with the function that [IsRepeated] calls.
+func WithRepeated(ctx context.Context, isRepeated func() bool) context.Context {
+	return context.WithValue(ctx, repeatedKey{}, isRepeated)
+}
+
+// IsRepeated reports whether a plan is known to be the one that an apply repeats. The CLI prints its warnings after
+// the work, when it is too late for advice. False proves nothing, so only a warning may depend on it.
+func IsRepeated(ctx context.Context) bool {
+	isRepeated, isSet := ctx.Value(repeatedKey{}).(func() bool)
+	return isSet && isRepeated()
+}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/tfbase/claim"
 )
@@ -73,8 +72,8 @@ type Plan struct {
 	// IsSecond is set for the second plan of a replacement, whose warnings the CLI drops, and may be set for the
 	// plan of a resource that the refresh has found gone.
 	IsSecond bool
-	// FateOf tells the run that a create has found its recreatable thing in Proxmox VE, and returns what becomes of that.
-	FateOf func(claim.Thing) claim.Fate
+	// MayDestroy tells the run that a create has found its recreatable thing in Proxmox VE, and reports whether the run may destroy that.
+	MayDestroy func(claim.Thing) bool
 	// OmitsNullEntries is set if the CLI may crash on a plan that has a null entry in a map of objects.
 	OmitsNullEntries bool
 	// RefreshesForgotten is set if the CLI may refresh a resource that a removed block takes out of the state.
@@ -87,27 +86,13 @@ type Plan struct {
 	NewTemplate bool
 }
 
-// Recreates reports whether a thing that exists may be planned as new, and warns unless that is known to work.
-// The thing may be this resource's own, because the CLI plans a tainted resource as a plain create.
-func (p *Plan) Recreates(thing claim.Thing, at path.Path, diags *diag.Diagnostics) bool {
-	fate := claim.Unmanaged
+// Recreates reports whether a thing that exists may be planned as new, because the run may destroy it first. The thing
+// may be this resource's own, because the CLI plans a tainted resource as a plain create. If it stays, the create fails.
+func (p *Plan) Recreates(thing claim.Thing) bool {
 	if thing.Recreatable {
-		fate = p.FateOf(thing)
-	} else if p.InState(thing) {
-		fate = claim.Managed
+		return p.MayDestroy(thing)
 	}
-	switch fate {
-	case claim.Managed:
-		diags.AddAttributeWarning(at, "An existing object is planned to be created again",
-			"The "+thing.Name+" is already in the Terraform state, possibly under another address. If this resource is tainted, the object is "+
-				"destroyed and recreated; `terraform untaint` prevents that. If you renamed or moved the resource, add a moved block.")
-	case claim.Unseen:
-		diags.AddAttributeWarning(at, "An object that is to be created already exists",
-			"The "+thing.Name+" already exists, so the apply fails unless this plan also destroys it at another address. "+
-				"If it does not, choose another name. Or import it, for example because the run that created it was killed:\n  terraform import <address> '"+thing.ImportID+"'")
-	case claim.Unmanaged, claim.Destroyed:
-	}
-	return fate != claim.Unmanaged
+	return p.InState(thing)
 }
 
 // WithPlan returns the context for a plan.
@@ -122,6 +107,6 @@ func PlanOf(ctx context.Context) *Plan {
 	}
 	return &Plan{
 		IsNewTemplate: func(string) bool { return false }, InState: func(claim.Thing) bool { return false },
-		FateOf: func(claim.Thing) claim.Fate { return claim.Unmanaged },
+		MayDestroy: func(claim.Thing) bool { return false },
 	}
 }

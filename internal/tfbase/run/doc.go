@@ -1,4 +1,4 @@
-// Package run knows what a run does with each guest, and which other resources it keeps or destroys. A run is one
+// Package run knows what a run does with each guest, and which other resources it destroys. A run is one
 // plan or one apply of a provider block. Reading its records makes no API call.
 //
 // # A check that depends on another guest
@@ -35,7 +35,7 @@
 //   - The apply is another run, which plans again only what changes. With -target, neither run plans everything.
 //
 // So a field that is set is certain, unless its name begins with May, but an empty one proves nothing. A warning about an
-// empty field states its condition, or is left to the other plan with [Run.LeaveToUser].
+// empty field has to be true either way, or guard against a loss. If the apply would only fail, leave that to its error.
 // A refusal calls [Run.Await] first. A test plans the other guest first, and the checked one in the same run of
 // internal/acctest/protocol.
 //

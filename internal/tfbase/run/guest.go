@@ -32,6 +32,8 @@ type Guest struct {
 	Template Template
 	// MayBeTainted is set from the guest's refresh until a plan gets its state, which that of a tainted guest never does.
 	MayBeTainted bool
+	// IsTreatedAsTainted is set once the plan of a new guest has taken it for its tainted predecessor.
+	IsTreatedAsTainted bool
 
 	// managed is kept until a plan checks the guest's destroy, because the CLI does not send the old guest when it plans
 	// the new one. forTemplates is set if it belongs to the template range.

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"terraform-provider-proxmox/internal/failover"
 )
 
@@ -58,7 +56,9 @@ func (r *Run) TakeManaged(vmid int) *ManagedGuest {
 
 // TakeTainted reports whether a guest may still be tainted, and keeps any other plan from taking it for its predecessor.
 func (r *Run) TakeTainted(vmid int) bool {
-	return r.change(vmid, func(g *Guest) { g.MayBeTainted = false }).MayBeTainted
+	return r.change(vmid, func(g *Guest) {
+		g.IsTreatedAsTainted, g.MayBeTainted = g.IsTreatedAsTainted || g.MayBeTainted, false
+	}).MayBeTainted
 }
 
 // RecordReplaced sets [Guest.IsReplaced].
@@ -117,28 +117,8 @@ func (r *Run) RecordDestroyed(id ResourceID) {
 	r.fate(id).IsDestroyed = true
 }
 
-// RecordKept sets [Fate.IsKept], and returns the warnings that have waited for that.
-func (r *Run) RecordKept(id ResourceID) (warnings diag.Diagnostics) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	fate := r.fate(id)
-	fate.IsKept, warnings, fate.waiting = true, fate.waiting, nil
-	return warnings
-}
-
-// LeaveToUser leaves a warning to the plan that keeps one of some resources. It reports false if that plan was already made.
-// The CLI plans a removed object before or beside its users, so only the second of the two plans can warn of one that stays.
-func (r *Run) LeaveToUser(warning diag.Diagnostic, ids ...ResourceID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if slices.ContainsFunc(ids, func(id ResourceID) bool { return r.fate(id).IsKept }) {
-		return false
-	}
-	for _, id := range ids {
-		r.fate(id).waiting = append(r.fate(id).waiting, warning)
-	}
-	return true
-}
+// RecordKept sets [Fate.IsKept].
+func (r *Run) RecordKept(vmid int) { r.change(vmid, func(g *Guest) { g.IsKept = true }) }
 
 // RecordCreated adds to [Guest.Created]. Guests that are alike are recorded once.
 func (r *Run) RecordCreated(vmid int, layout Layout) {

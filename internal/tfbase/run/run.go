@@ -76,11 +76,9 @@ func GuestID(vmid int) ResourceID { return ResourceID{"guest", strconv.Itoa(vmid
 
 // Fate is what the plans so far do with a resource.
 type Fate struct {
-	// IsKept is set if it stays, with or without an update. IsDestroyed is set if it is removed, and for a VM or container also if
-	// its changed configuration forces replacement.
+	// IsKept is set if a guest stays, with or without an update. IsDestroyed is set if a resource is removed, and for a VM or
+	// container also if its changed configuration forces replacement.
 	IsKept, IsDestroyed bool
-	// waiting has the warnings of [Run.LeaveToUser].
-	waiting diag.Diagnostics
 }
 
 // IsDestroyed returns [Fate.IsDestroyed] of any resource.
@@ -89,9 +87,6 @@ func (r *Run) IsDestroyed(id ResourceID) bool {
 	defer r.mu.Unlock()
 	return r.fate(id).IsDestroyed
 }
-
-// ReplacedISOImages has the volume IDs of the ISO images that the run replaces.
-var ReplacedISOImages runfacts.Set[string]
 
 // Managed has the objects and volumes that a resource has read or planned in this run. Unlike InState of a plan's
 // handover, it lacks what is merely in the state, as in `terraform destroy`.
@@ -137,7 +132,7 @@ func (d *Deferred) Add(warnings diag.Diagnostics) (deferred diag.Diagnostics) {
 }
 
 // shownElsewhere ends a deferred warning, which the CLI prints with another resource's address.
-const shownElsewhere = "\n\nThis warning belongs to a guest that -replace or replace_triggered_by replaces, whichever address is shown above."
+const shownElsewhere = "\n\nTerraform prints this warning with the address of another resource."
 
 // Take removes and returns the warnings.
 func (d *Deferred) Take() diag.Diagnostics {

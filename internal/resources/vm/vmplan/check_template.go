@@ -165,8 +165,8 @@ func warnTemplateMayBeGone(ctx context.Context, c *guestplan.Change, f *guestpla
 		return // The refresh reports a cluster that cannot be listed.
 	}
 	f.AddAttributeWarning(settings.At("template"), "A replacement may destroy the VM and then find no template",
-		fmt.Sprintf("template of %s is unknown until apply, and its last template was not found. If this plan replaces the VM, the template is checked only after the destroy. "+
-			"In that case, first apply what template depends on with -target, or set lifecycle { create_before_destroy = true }.", vmmodel.Kind.Describe(c.State)))
+		fmt.Sprintf("template of %s is unknown until apply, and its last template was not found, so a replacement checks the template only after the destroy. "+
+			"Before you replace the VM, apply what template depends on with -target, or set lifecycle { create_before_destroy = true }.", vmmodel.Kind.Describe(c.State)))
 }
 
 // checkBootDisk rejects the first slot of a bus if it is likely mistaken for the boot disk: it

@@ -42,6 +42,16 @@ func (d *vmDraft) warnOfUnmovedDrive() {
 	}
 }
 
+// warnOfKeptDriveSlot warns that the drive stays in a slot that the configuration no longer names, unless that is the default.
+func warnOfKeptDriveSlot(c *guestplan.Change, f *guestplan.Findings) {
+	at, slot := settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveInState(c.State).Slot
+	isRemoved := settings.IsKnown(c.State.At(at)) && !c.Config.Values[vmsettings.CloudInitGroup.Name].IsUnknown() && settings.IsNull(c.Config.At(at))
+	if isRemoved && slot != "" && slot != vmmodel.CloudInitSlots(false)[0] && c.After().CloudInitDrive() == slot {
+		f.AddAttributeWarning(at, "A removed attribute keeps its value in Proxmox VE",
+			fmt.Sprintf("The cloud-init drive of %s stays in %s. To move it, set %s to another slot.", c.Kind.Describe(c.State), slot, at))
+	}
+}
+
 func howToMoveDrive(c *guestplan.Change) string {
 	drive := vmmodel.DriveInState(c.State)
 	return fmt.Sprintf("The drive is now %s on storage %s. Set reboot = \"auto\" to stop the VM for the move and start it again, "+

@@ -152,12 +152,9 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
-	switch replaced := c.Creates() && first.Name == c.Plan.Name(); {
-	case len(inUse.Users) > 1, first.Guest.UID == "", first.Slot == "" && !replaced && !c.Data.Run().Guest(first.Guest.VMID).IsRemoved:
+	isReplaced := c.Creates() && first.Name == c.Plan.Name()
+	if len(inUse.Users) > 1 || first.Guest.UID == "" || first.Slot == "" && !isReplaced && !c.Data.Run().Guest(first.Guest.VMID).IsRemoved {
 		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+vmmodel.FreeingAdvice(inUse)+".")
-	case !replaced:
-		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume to be attached is still in use",
-			inUse.Error()+". The apply fails unless that VM is destroyed or detaches the volume first; use depends_on, or two applies.")
 	}
 }
 
