@@ -28,6 +28,11 @@ const (
 	edit    step = "edit"
 	plan    step = "plan"
 	destroy step = "destroy"
+
+	replace   step = "replace"
+	reinstall step = "reinstall"
+	rename    step = "rename"
+	remove    step = "remove"
 )
 
 var arguments = map[step][]string{
@@ -70,9 +75,9 @@ func TestTablesNameConfigurations(t *testing.T) {
 	t.Parallel()
 
 	all := samples.All(t, true)
-	for _, name := range slices.Concat(slices.Collect(maps.Keys(needed)), slices.Collect(maps.Keys(ownEdits))) {
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(needed)), slices.Collect(maps.Keys(ownEdits)), slices.Collect(maps.Keys(exempt))) {
 		if !slices.ContainsFunc(all, func(each samples.Configuration) bool { return each.Name == name && each.NotOnTheLab == "" }) {
-			t.Errorf("%s is not applied: remove it from needed and ownEdits", name)
+			t.Errorf("%s is not applied: remove it from needed, ownEdits and exempt", name)
 		}
 	}
 }
@@ -81,12 +86,7 @@ func TestTablesNameConfigurations(t *testing.T) {
 func live(t *testing.T, shown samples.Configuration) {
 	t.Helper()
 
-	fixture := samples.FixtureOf(t, shown.Name)
-	target := samples.NewLab(t, fixture.Version, fixture.Nodes...)
-	target.Endpoint = target.Direct // The proxy would double the TLS handshakes.
-	u := newUser(t, target)
-	configuration := fixture.Install(t, shown, u.workspace, target)
-
+	u, configuration := install(t, shown)
 	u.run(t, create)
 	// Without resources there is nothing to edit or destroy, and a plan would repeat the same reads.
 	if len(samples.Blocks(t, shown.Name, shown.Text, "resource")) != 0 {
@@ -109,6 +109,17 @@ func live(t *testing.T, shown samples.Configuration) {
 			t.Errorf("the warning {%s, %q} no longer appears: remove it from needed", each.step, each.summary)
 		}
 	}
+}
+
+// install returns the user of a lab that has a configuration's prerequisites, and the text that is in their workspace.
+func install(t *testing.T, shown samples.Configuration) (*user, string) {
+	t.Helper()
+
+	fixture := samples.FixtureOf(t, shown.Name)
+	target := samples.NewLab(t, fixture.Version, fixture.Nodes...)
+	target.Endpoint = target.Direct // The proxy would double the TLS handshakes.
+	u := newUser(t, target)
+	return u, fixture.Install(t, shown, u.workspace, target)
 }
 
 // user runs the CLI, and keeps the details of the warnings that it prints.
@@ -145,12 +156,29 @@ func newUser(t *testing.T, target *acctest.Target) *user {
 type message struct {
 	Text       string `json:"@message"`
 	Type       string
-	Diagnostic struct{ Severity, Summary, Detail string }
+	Diagnostic diagnostic
 	Change     struct{ Action string }
+	Hook       struct {
+		ID       string `json:"id_value"`
+		Resource struct{ Addr string }
+	}
+}
+
+type diagnostic struct{ Severity, Summary, Detail, Address string }
+
+// printed is what a command has printed: its warnings, and the number of resources that it plans to change.
+type printed struct {
+	warnings []diagnostic
+	changes  int
+	// applied has the addresses of the resources that it has applied, by their ids.
+	applied map[string][]string
 }
 
 // fromTheHarness is the CLI's warning about the way in which tests install the provider.
 const fromTheHarness = "Provider development overrides are in effect"
+
+// undecidedCheck is the CLI's warning for a check block whose data source waits for a changed resource.
+const undecidedCheck = "Check block assertion known after apply"
 
 // allocatedVMID matches the VMIDs that the provider chooses, which depend on the order of creation.
 var allocatedVMID = regexp.MustCompile(`\b20\d{3}\b`)
@@ -159,20 +187,34 @@ var allocatedVMID = regexp.MustCompile(`\b20\d{3}\b`)
 func (u *user) run(t *testing.T, s step) (changes int) {
 	t.Helper()
 
-	output, err := u.workspace.Run(t.Context(), arguments[s]...)
+	p := u.command(t, s, arguments[s]...)
+	for _, each := range p.warnings {
+		u.warnings[warning{s, allocatedVMID.ReplaceAllString(each.Summary, "VMID")}] = each.Detail
+	}
+	return p.changes
+}
+
+// command runs a command of a step, which must succeed.
+func (u *user) command(t *testing.T, s step, args ...string) (p printed) {
+	t.Helper()
+
+	output, err := u.workspace.Run(t.Context(), args...)
 	var report []string
+	p.applied = map[string][]string{}
 	for line := range strings.Lines(output) {
 		var m message
 		if json.Unmarshal([]byte(line), &m) != nil {
 			t.Fatalf("%s prints a line that is not JSON:\n%s", s, output)
 		}
 		switch {
-		case m.Diagnostic.Summary == fromTheHarness:
+		case m.Diagnostic.Summary == fromTheHarness, s != create && s != edit && m.Diagnostic.Summary == undecidedCheck:
 		case m.Diagnostic.Severity == "warning":
-			u.warnings[warning{s, allocatedVMID.ReplaceAllString(m.Diagnostic.Summary, "VMID")}] = m.Diagnostic.Detail
+			p.warnings = append(p.warnings, m.Diagnostic)
 		case m.Type == "planned_change" && m.Change.Action != "read":
-			changes++
+			p.changes++
 			report = append(report, m.Text)
+		case m.Type == "apply_complete":
+			p.applied[m.Hook.ID] = append(p.applied[m.Hook.ID], m.Hook.Resource.Addr)
 		case m.Type == "diagnostic" || m.Type == "change_summary" || m.Type == "resource_drift":
 			report = append(report, m.Text, m.Diagnostic.Detail)
 		}
@@ -183,5 +225,5 @@ func (u *user) run(t *testing.T, s step) (changes int) {
 	if err != nil {
 		t.Fatalf("%s fails:\n%s", s, strings.Join(report, "\n"))
 	}
-	return changes
+	return p
 }

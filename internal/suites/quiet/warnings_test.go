@@ -1,5 +1,7 @@
 package quiet
 
+import "regexp"
+
 // warning is a summary that a step prints. An allocated VMID in it is written as VMID.
 type warning struct {
 	step    step
@@ -30,9 +32,8 @@ var needed = map[string]map[warning]string{
 	},
 	"provider/provider.tf": {{edit, pending}: needsReboot},
 	"rolling-update/main.tf": {
-		{create, "Placement skips some of allowed_nodes"}:                     "The servers are not spread as configured until the user puts the image on a shared storage.",
-		{edit, `VM VMID "web-1" is reinstalled by this apply`}:                goesDown,
-		{edit, `The update deletes volumes with their data: VM VMID "web-1"`}: "The diff shows an update in place, but the data on the system disk is lost.",
+		{create, "Placement skips some of allowed_nodes"}:      "The servers are not spread as configured until the user puts the image on a shared storage.",
+		{edit, `VM VMID "web-1" is reinstalled by this apply`}: goesDown,
 	},
 	"windows/main.tf": {{edit, pending}: needsReboot},
 
@@ -56,4 +57,36 @@ var needed = map[string]map[warning]string{
 		{edit, `VM VMID "etcd-1" is restarted by this apply`}: goesDown,
 		{edit, `VM VMID "etcd-2" is restarted by this apply`}: goesDown,
 	},
+}
+
+// consequence is a warning that any guide may get in a later step, with the reason why the user needs it.
+type consequence struct {
+	summary *regexp.Regexp
+	reason  string
+}
+
+var (
+	isReinstalled   = consequence{regexp.MustCompile(`is reinstalled by this apply$`), goesDown}
+	mayMigrate      = consequence{regexp.MustCompile(`^HA may migrate guests`), "The rule gets the new VMID, so the plan cannot rule out that containers restart."}
+	losesData       = consequence{regexp.MustCompile(`has (data disks|snapshots), which are (destroyed|deleted) with it$`), "The diff does not show the data that is lost."}
+	losesProtection = consequence{
+		regexp.MustCompile(`^A (replaced guest may lose|destroyed guest loses) its `),
+		"The guest's plan comes before those of its firewall, rules and jobs, so it cannot tell whether any resource manages them.",
+	}
+	losesItsObjects = consequence{
+		regexp.MustCompile(`^(Guests (may )?lose their .* deleted|HA may move guests to nodes where they cannot start)`),
+		"The CLI plans removed blocks in any order, and a guest that stays would be disconnected or could not fail over.",
+	}
+)
+
+// neededLater has the warnings of the later steps. They announce downtime, or lost data or protection.
+var neededLater = map[step][]consequence{
+	replace:   {losesData, losesProtection, mayMigrate, isReinstalled}, // The clones of a replaced template are reinstalled.
+	reinstall: {isReinstalled},
+	rename: {
+		{regexp.MustCompile(`^Changes are pending until`), needsReboot},
+		{regexp.MustCompile(`is restarted by this apply$`), goesDown},
+		{regexp.MustCompile(`^The next boot runs the user data again`), newHostKeys},
+	},
+	remove: {losesData, losesProtection, losesItsObjects},
 }
