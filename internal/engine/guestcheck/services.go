@@ -118,9 +118,8 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	group := settings.TextOf(config["group"])
 	switch hasRules := version.Major >= haRulesSince; {
-	case hasRules && group != "":
-		f.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release),
-			"HA rules replace them: use proxmox_ha_rule to bind the guest to the same nodes, and remove ha.group.")
+	case hasRules && group != "" && !awaitsConversion(ctx, c):
+		f.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release), insteadOfGroup(ctx, c, group))
 	case !hasRules && settings.IsKnown(config["failback"]):
 		f.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
 			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")

@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmplan"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -241,7 +242,11 @@ func (r *Template) ImportState(ctx context.Context, req resource.ImportStateRequ
 // saveTemplate writes the planned and the computed values to the state.
 func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identity *tfsdk.ResourceIdentity, finished bool) {
 	state := a.Plan.Clone()
-	state.Put((&settings.Reader{Purpose: settings.Settling}).Object(vmmodel.TemplateTable, "", a.Plan.Object()))
+	r := &settings.Reader{Purpose: settings.Settling}
+	if uuid := a.Guest.SMBIOSUUID; uuid != "" { // It is the only setting of a template that PVE chooses.
+		r.Values = map[string]string{vmsettings.SMBIOSKey: "uuid=" + uuid}
+	}
+	state.Put(r.Object(vmmodel.TemplateTable, "", a.Plan.Object()))
 	state.Values["vmid"], state.Values["uid"] = types.Int64Value(int64(a.Guest.VMID)), types.StringValue(a.Guest.UID)
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guestapply.SetIfUnknown(state, "node", a.Guest.Node)

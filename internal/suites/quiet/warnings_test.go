@@ -38,6 +38,9 @@ var needed = map[string]map[warning]string{
 	"windows/main.tf": {{edit, pending}: needsReboot},
 
 	"resources/proxmox_certificate/resource.tf": {{create, lockout}: losesAccess, {edit, lockout}: losesAccess},
+	"resources/proxmox_cpu_model/resource.tf": {
+		{edit, "VMs get a changed CPU model only at their next start"}: "The diff shows no change of the VMs, which keep their CPU until the user reboots them.",
+	},
 	"resources/proxmox_fence_action/resource.tf": {
 		{destroy, "Destroying the fence does not undo it"}: "The diff shows that the fence goes, but the VM stays stopped until the user starts it.",
 	},
