@@ -177,6 +177,11 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if isBackedUpStopped(a) {
 		found.Lock = ""
 	}
+	if !found.IsUp && found.HA == proxmox.HAFreeze {
+		if ha, err := haOf(ctx, c, a.Status, guestconfig.KindVM); err == nil && ha.KeepsDown() {
+			found.HA, found.Disarm = "", "" // The fence needs nothing from HA.
+		}
+	}
 	if err := rejectState(found, gueststate.Fence); err != nil {
 		return Proof{}, Before{}, err
 	}
@@ -381,7 +386,7 @@ func (p *Proof) recordHA(kind guestconfig.Kind, vmid int, ha proxmox.HAResource)
 	switch {
 	case ha.WantsUp():
 		p.check(CheckHA, false, Transient, "the requested HA state of %s %d is started, so HA will start it", kind, vmid)
-	case !ha.IsDown():
+	case !ha.KeepsDown():
 		p.check(CheckHA, false, Transient, "HA has not finished stopping %s %d: its current state is %q and its requested state is %q", kind, vmid, ha.State, ha.Requested)
 	default:
 		p.check(CheckHA, true, Fenced, "")

@@ -231,7 +231,7 @@ func (n *nodeFence) round(ctx context.Context) (left []string, err error) {
 			left = append(left, g.activity.String())
 			n.forget(g.VMID)
 			continue
-		case managed && !service.IsDown():
+		case managed && !service.KeepsDown():
 			left = append(left, g.String()+" has not reached the HA state stopped")
 		default:
 			continue

@@ -19,7 +19,9 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 		if g.IsUp() {
 			found.Lock = g.Lock
 		}
-		if service := ha.Services[proxmox.HASID(g.kind, g.VMID)]; service.Settings() != nil && service.Requested != proxmox.HAIgnored {
+		service := ha.Services[proxmox.HASID(g.kind, g.VMID)]
+		needsHA := g.IsUp() || !service.KeepsDown()
+		if needsHA && service.Settings() != nil && service.Requested != proxmox.HAIgnored {
 			found.HA, found.Disarm = service.State, ha.DisarmMode
 		}
 		check, obstacle := obstacleIn(found, gueststate.Fence)

@@ -146,8 +146,6 @@ func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxm
 	switch {
 	case judged.Err() != nil:
 		return unfit("cannot take it, because " + judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, "."))
-	case judged.Verdict == gueststate.Undone:
-		p.report("%s, but it will undo the %s once it is armed", judged.Cause, p.Verb)
 	case judged.Verdict == gueststate.Wait && !p.AllowUnmanaged:
 		_, _, err := AwaitState(ctx, c, a.Guest, nil, steps)
 		return err

@@ -64,6 +64,7 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read
 // of a migration that has failed. A node migrates only a few HA guests at a time; the others wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, request codec.UPID) error {
 	source := guest
+	var ha haWatch
 	arrive := func() (haProgress, error) {
 		s, err := c.Gate.Observe(ctx, guest)
 		if err != nil || s.Config() == nil {
@@ -84,6 +85,8 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			return haDone, nil
 		case err != nil:
 			return haWaiting, err
+		case ha.check(ctx, c, guest) != nil: // The guest has arrived, and only a later request needs HA.
+			return haDone, nil
 		}
 		return haActing, nil
 	}
@@ -93,6 +96,9 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 		status, unread := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 		if status.HA.State != proxmox.HAMigrate && !apierrors.IsNotFound(unread) {
 			return cmp.Or(lastFailure(ctx, c, source, migrationTasks, request.Start), late)
+		}
+		if err := ha.check(ctx, c, guest); err != nil {
+			return err
 		}
 		err = pollHA(ctx, c, proxmox.HARetryInterval, arrive, late)
 	}
@@ -137,6 +143,7 @@ func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Gu
 // if HA reports an error or takes too long, and then quotes the task that has failed.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
 	var state string
+	var ha haWatch
 	agent, patience := haAgent{c: c, looked: c.Clock.Now()}, haPowerTimeout+o.ShutdownTimeout
 	gaveUp, late := errors.New("HA gave up"), errors.New("HA is late")
 	read := func() (haProgress, error) {
@@ -148,11 +155,16 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		switch {
 		case state == proxmox.HAError && o.clearsHAError:
 		case status.IsUp() == (want == PowerRunning) && haKeeps(state, want):
+			if o.reached != nil {
+				*o.reached = status
+			}
 			return haDone, nil
 		case state == proxmox.HAError:
 			return haWaiting, gaveUp
-		case isHAMoving(state):
+		case isHAMoving(state) && status.Lock != "":
 			return haActing, nil
+		case isHAMoving(state):
+			return haActing, ha.check(ctx, c, guest)
 		case (state == proxmox.HAStarted && want == PowerRunning || state == proxmox.HARequestStop) && agent.isWorking(ctx, guest, want):
 			return haActing, nil
 		}

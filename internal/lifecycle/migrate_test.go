@@ -26,6 +26,7 @@ func TestMigrate(t *testing.T) {
 	moving := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "lock", "migrate"))
 	idle := slices.Repeat([]pvetest.Step{pvetest.OursHere}, 46)
 	queued := pvetest.On(statusCall).Data(map[string]any{"status": "running", "ha": map[string]any{"managed": 1, "state": "migrate"}})
+	managerWorks := pvetest.On("GET /cluster/ha/status/current").Data([]any{map[string]any{"type": "master", "node": "pve1", "status": "pve1 (active, today)"}})
 	ended := pvetest.On("GET /nodes/pve2/qemu/10000/status/current").Data(map[string]any{"status": "running"})
 	for name, test := range map[string]struct {
 		guest proxmox.Guest
@@ -34,7 +35,7 @@ func TestMigrate(t *testing.T) {
 	}{
 		"by HA":             {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{moving}, 60), pvetest.OursHere, arrived, ended), ""},
 		"HA does not start": {ourGuest(), pvetest.Steps(asks, idle, statusStep("running")), "the HA manager did not migrate"},
-		"queued by HA":      {ourGuest(), pvetest.Steps(asks, idle, queued, pvetest.OursHere, idle, queued, arrived, ended), ""},
+		"queued by HA":      {ourGuest(), pvetest.Steps(asks, idle, queued, pvetest.OursHere, idle, queued, managerWorks, arrived, ended), ""},
 		"stopped":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("stopped"), pvetest.On(vm).With("target", "pve2").With("with-local-disks", "1").With("online", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"running":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).With("online", "1").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"already on target": {ourGuest(), arrived, ""},

@@ -37,6 +37,8 @@ type PowerOptions struct {
 	wait idleWait
 	// clearsHAError is set if HA is about to leave its error state, because the guest is disabled.
 	clearsHAError bool
+	// reached receives the status in which a wait for HA has ended. It may be nil.
+	reached *proxmox.GuestStatus
 }
 
 // ErrNoPause reports that containers cannot be paused or resumed. PVE has endpoints for this, but
@@ -83,17 +85,18 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 }
 
 // start starts a guest, or resumes it if it is paused. PVE rejects a start of a running guest,
-// paused or not.
+// paused or not, unless HA manages it. HA counts a paused VM as started.
 func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Owned, error) {
 	ctx = proxmox.Recovering(ctx) // What somebody has changed while the guest was down must not keep it down.
+	var status proxmox.GuestStatus
+	o.reached = &status
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)
-	if !apierrors.IsRunning(err) {
-		return used, err
+	if apierrors.IsRunning(err) {
+		if guest.GuestKind() == guestconfig.KindContainer {
+			return used, nil // Containers cannot be paused.
+		}
+		status, err = c.VMs.Status(ctx, used.Node(), used.VMID())
 	}
-	if guest.GuestKind() == guestconfig.KindContainer {
-		return used, nil // Containers cannot be paused.
-	}
-	status, err := c.VMs.Status(ctx, used.Node(), used.VMID())
 	if err != nil || !status.Paused() {
 		return used, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -45,7 +46,7 @@ func ReadState(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 // [*gueststate.RefusedError] or a [*StaleLockError] for a state that does not end by itself. own may be nil.
 func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, steps gueststate.Steps) (*proxmox.Owned, gueststate.Found, error) {
 	needsStatus := steps.DependOnHA(guest.GuestKind()) || steps.DependOnQEMU(guest.GuestKind())
-	var locks lockWatch
+	var watch stateWatch
 	var awaited gueststate.Judgment
 	for pause := pollInterval / 4; ; pause, own = min(2*pause, maxIdlePollInterval), nil {
 		var found gueststate.Found
@@ -63,8 +64,8 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		case apierrors.IsNotFound(err): // It has just moved.
 		case err != nil:
 			return nil, found, err
-		case judged.Verdict == gueststate.Wait:
-			if err := locks.check(ctx, c, guest, found.Lock); err != nil {
+		case judged.MayEnd():
+			if err := watch.check(ctx, c, guest, found, judged); err != nil {
 				return nil, found, err
 			}
 			awaited = judged
@@ -86,6 +87,35 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	}
 }
 
+// stateWatch finds out whether a state that is being waited for will not end.
+type stateWatch struct {
+	cause string
+	since time.Time
+	locks lockWatch
+	ha    haWatch
+}
+
+// check is called at each poll, and returns the error with which the wait ends.
+func (w *stateWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, found gueststate.Found, judged gueststate.Judgment) error {
+	if judged.Cause != w.cause {
+		*w = stateWatch{cause: judged.Cause, since: c.Clock.Now()}
+	}
+	switch waited := c.Clock.Now().Sub(w.since); {
+	case judged.Verdict != gueststate.Wait:
+		if waited >= judged.Grace {
+			return judged.Err()
+		}
+	case judged.Source == gueststate.Lock:
+		return w.locks.check(ctx, c, guest, found.Lock)
+	case judged.Source == gueststate.HA:
+		return w.ha.check(ctx, c, guest)
+	case waited >= gueststate.RowOf(gueststate.QEMU, found.QEMU).StaleAfter && isProvenIdle(ctx, c, guest, "migrate"):
+		judged.Verdict = gueststate.Refuse // A failed migration or snapshot has left it so.
+		return judged.Err()
+	}
+	return nil
+}
+
 // AwaitUnlocked is [AwaitState] for an operation that only a lock can prevent.
 func AwaitUnlocked(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, operation gueststate.Operation) (*proxmox.Owned, error) {
 	own, _, err := AwaitState(ctx, c, guest, nil, gueststate.Only(operation))
@@ -100,7 +130,7 @@ func (*mustWaitError) Error() string { return "the guest is in a state that has 
 // admit returns nil if an attempt of [performUnlocked] may go on with a guest as it was found.
 func admit(found gueststate.Found, steps gueststate.Steps) error {
 	judged := found.Judge(steps)
-	if judged.Verdict == gueststate.Wait {
+	if judged.MayEnd() {
 		return &mustWaitError{steps}
 	}
 	return judged.Err()

@@ -75,8 +75,8 @@ func (o Operations) Affects(vmid int, lock string) bool {
 	return o[vmid].what != "" || IsOperationLock(lock)
 }
 
-// activeTaskLimit is more tasks than a node runs at once. PVE's default limit is 50.
-const activeTaskLimit = 10000
+// activeTaskLimit is more tasks than a node runs at once, and defaultTaskLimit as many as PVE lists by default.
+const activeTaskLimit, defaultTaskLimit = 10000, 50
 
 // Operations reads the operations in progress on a node. It makes one call, and reads the log of
 // each running backup job. Without Sys.Audit on the node, only the token's own tasks are visible.

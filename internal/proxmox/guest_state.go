@@ -18,3 +18,14 @@ func (c *Client) StateOf(ctx context.Context, guest Guest, status GuestStatus) g
 	}
 	return found
 }
+
+// IsUp reports whether a listed guest runs, or is paused or halted. The cluster lists QEMU's status of a VM, which is
+// "prelaunch" while a stopped VM is backed up.
+func (r Resource) IsUp() bool {
+	hasProcess := r.Status != "" && r.Status != "unknown" && r.Status != StatusStopped
+	return hasProcess && GuestStatus{Status: StatusRunning, QMPStatus: r.Status, Lock: r.Lock}.IsUp()
+}
+
+// KeepsDown reports whether HA leaves a stopped guest stopped: it has done the stop, or has frozen the guest and
+// will not start it afterwards.
+func (r HAResource) KeepsDown() bool { return r.IsDown() || !r.WantsUp() && r.State == HAFreeze }

@@ -47,6 +47,10 @@ type HAStatus struct {
 	// Disarmed is set while an operator has turned off fencing and recovery. DisarmMode is then "freeze" or "ignore".
 	Disarmed   bool
 	DisarmMode string
+	// SilentManager is the manager's node if the manager has not worked for half a minute. SilentAgents lists the
+	// nodes whose agent has not.
+	SilentManager string
+	SilentAgents  []string
 }
 
 // Service returns the resource of a VM or container, or the zero value.
@@ -141,13 +145,21 @@ func (s *HAStatus) UnmarshalJSON(data []byte) error {
 	}
 	s.Services = map[string]HAResource{}
 	for _, e := range entries {
+		isSilent := strings.Contains(e.Status, "old timestamp")
 		switch e.Type {
+		case "master":
+			if isSilent {
+				s.SilentManager = e.Node
+			}
 		case "quorum":
 			s.Responder, s.Quorate = e.Node, bool(e.Quorate)
 		case "fencing":
 			s.Disarmed, s.DisarmMode = strings.HasPrefix(e.Armed, "disarm"), e.Mode
 		case "lrm":
 			s.Nodes++
+			if isSilent {
+				s.SilentAgents = append(s.SilentAgents, e.Node)
+			}
 			if strings.HasPrefix(e.Status, e.Node+" (maintenance") {
 				s.InMaintenance = append(s.InMaintenance, e.Node)
 			}

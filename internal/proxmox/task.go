@@ -133,7 +133,12 @@ func (s *TaskService) List(ctx context.Context, node string, f TaskFilter) ([]Ta
 // PVE lists a worker within a few milliseconds of starting it, so a caller that finds a stub but no
 // task must check twice.
 func (s *TaskService) Running(ctx context.Context, node, kind string) ([]codec.UPID, error) {
-	tasks, err := s.List(ctx, node, TaskFilter{TypeFilter: kind, Source: TasksActive})
+	filter := TaskFilter{TypeFilter: kind, Source: TasksActive}
+	tasks, err := s.List(ctx, node, filter)
+	if len(tasks) >= defaultTaskLimit { // The oldest task may be missing, such as a nightly backup.
+		filter.Limit = activeTaskLimit
+		tasks, err = s.List(ctx, node, filter)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the running tasks on %s: %w", node, err)
 	}

@@ -61,7 +61,8 @@ func guestAttributes() map[string]schema.Attribute {
 		"kind": computed.String("The kind of guest: `vm` or `container`."),
 		"node": computed.String("The node that the guest is on."),
 		"name": computed.String("The guest's name. Null if its node has been down for five minutes."),
-		"status": computed.String("The power state: `running`, `stopped`, or `unknown` if the guest's node has not reported yet. While a backup, migration or " +
+		"status": computed.String("The power state: `running`, `stopped`, or `unknown` if the guest's node has not reported yet. A VM that is paused or halted has " +
+			"the status of QEMU, such as `paused` or `io-error`. While a backup, migration or " +
 			"rollback locks the guest, this is the state that the guest will have afterward, or `unknown`."),
 		"pool":             computed.String("The guest's pool, or empty if it has none."),
 		"tags":             computed.StringList("The guest's tags."),

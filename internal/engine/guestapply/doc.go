@@ -15,7 +15,7 @@
 // # States
 //
 // Before its first change, an update asks package gueststate whether the guest's state still allows all of its
-// steps (states.go). Each shutdown asks again.
+// steps (states.go). A member asks again when it gets its turn, and so does each reboot.
 //
 // # Adding a step
 //

@@ -264,6 +264,9 @@ func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
+	if p.Decided.Resumes || p.State.Status() == guests.PowerPaused {
+		guests.PrivateStates.Drop(ctx, p.Private, p.Diags) // The next plan may have no refresh.
+	}
 	p.Latest, p.reached = before, string(want)
 	p.Started = want == lifecycle.PowerRunning && p.State.Status() != guests.PowerPaused
 	return nil

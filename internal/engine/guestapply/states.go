@@ -22,9 +22,7 @@ func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Co
 				return err
 			}
 		}
-		// A guest without its marker gets that first, and a reinstall goes on from its holder.
-		err := a.admit(ctx, a.Decided.Steps)
-		if err != nil && !proxmox.HasOwnership(err, proxmox.Damaged) && !proxmox.HasOwnership(err, proxmox.Gone) {
+		if err := a.admit(ctx, a.Decided.Steps); err != nil {
 			return err
 		}
 		if a.Decided.Resumes {
@@ -38,20 +36,24 @@ func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Co
 }
 
 // admit returns an error if the guest's state rules out one of the steps. It waits for HA and QEMU, but leaves a lock to
-// the first call that meets it. The permission that it obtains serves the next change, and it reads the status
-// only if that can matter.
+// the first call that meets it, unless that is a request to HA. The permission that it obtains serves the next change,
+// and it reads the status only if that can matter.
 func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
 	if len(steps.Operations) == 0 {
 		return nil
 	}
 	config, err := a.Permission.Obtain(ctx)
+	if proxmox.HasOwnership(err, proxmox.Damaged) || proxmox.HasOwnership(err, proxmox.Gone) {
+		return nil // A guest without its marker gets that first, and a reinstall goes on from its holder.
+	}
 	if err != nil {
 		return err
 	}
 	found := gueststate.Locked(config)
 	found.IsUp = guests.WasSeenUp(a.State)
 	hasHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]) || !settings.IsNull(a.Plan.Values[guestschema.HA.Name])
-	if steps.DependOnQEMU(a.Kind.Kind) || hasHA && steps.DependOnHA(a.Kind.Kind) {
+	needsHA, asksHA := hasHA && steps.DependOnHA(a.Kind.Kind), slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA)
+	if needsHA || steps.DependOnQEMU(a.Kind.Kind) {
 		switch found, err = lifecycle.ReadState(ctx, a.Client, config); {
 		case apierrors.IsNotFound(err): // It has just moved.
 			return a.awaitState(ctx, steps)
@@ -59,11 +61,13 @@ func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA) {
+	if asksHA {
 		found.Disarm = a.Client.View.DisarmMode(ctx) // The status shows no HA for a new resource, or an ignored one.
 	}
 	judged := found.Judge(steps)
-	if judged.Verdict != gueststate.Wait || judged.Source == gueststate.Lock {
+	// PVE accepts a request to HA despite a lock, and HA's task then fails. A change of power waits for a backup by itself.
+	failsInHA := asksHA || needsHA && !proxmox.IsOperationLock(found.Lock)
+	if !judged.MayEnd() || judged.Source == gueststate.Lock && !failsInHA {
 		return judged.Err()
 	}
 	return a.awaitState(ctx, steps)

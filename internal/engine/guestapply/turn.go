@@ -185,6 +185,10 @@ func (t *Turn) Take(ctx context.Context) error {
 	if !taken || err != nil {
 		return err
 	}
+	t.Permission.Take() // The member has waited for its turn, and may have been frozen or halted meanwhile.
+	if err := t.Apply.admit(ctx, t.Decided.Steps); err != nil {
+		return err
+	}
 	before, err := t.tagTurn(ctx)
 	if err != nil {
 		return fmt.Errorf("tag it as not ready: %w", err)
@@ -204,7 +208,6 @@ func (t *Turn) Take(ctx context.Context) error {
 
 // tagTurn tags a member that is about to go down, and returns the tags that it had.
 func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) {
-	t.Permission.Take() // The member has waited for its turn.
 	t.notReady, t.tagsTurn = true, true
 	isRead := false
 	tag := func(tags *records.GroupTags) {

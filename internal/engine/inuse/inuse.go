@@ -75,7 +75,7 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
-		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && guest.Status != "running" || u.OnlyVMs && guestconfig.Kind(guest.Type) != guestconfig.KindVM {
+		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && !guest.IsUp() || u.OnlyVMs && guestconfig.Kind(guest.Type) != guestconfig.KindVM {
 			continue
 		}
 		reads.Go(func() error {

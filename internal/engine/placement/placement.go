@@ -25,7 +25,7 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 			continue
 		}
 		// Only stopped guests are read, which most copies and few members are.
-		if guest.Status == proxmox.StatusRunning || !rolling.IsCopy(ctx, client, rolling.GuestOf(guest)) {
+		if guest.IsUp() || !rolling.IsCopy(ctx, client, rolling.GuestOf(guest)) {
 			counts[guest.Node]++
 		}
 	}

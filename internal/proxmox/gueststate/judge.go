@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -59,6 +60,8 @@ type Judgment struct {
 	Source    Source
 	// Guest names the guest. Cause completes "Cannot update the guest:", and Remedy has whole sentences.
 	Guest, Cause, Remedy string
+	// Grace is the [Row.Grace] of the state.
+	Grace time.Duration
 }
 
 // Judge returns the strictest verdict on steps, each of which finds the guest as the earlier ones have left it.
@@ -70,7 +73,7 @@ func (f Found) Judge(steps Steps) Judgment {
 			verdict := steps.verdict(row, f.Kind, operation)
 			if verdict > strictest.Verdict && (verdict == Wait || !f.isSpared(source, operation)) {
 				strictest = f.Describe(source)
-				strictest.Verdict, strictest.Operation = verdict, operation
+				strictest.Verdict, strictest.Operation, strictest.Grace = verdict, operation, row.Grace
 			}
 		}
 		f = f.after(operation)
@@ -144,6 +147,9 @@ func (f Found) fill(text, state string) string {
 		"<state>", state, "<vmid>", vmid, "<sid>", service+vmid, "<tool>", f.Kind.Tool(), "<node>", cmp.Or(f.Node, "its node"), "<target>", f.TargetInMaintenance,
 	).Replace(text)
 }
+
+// MayEnd reports whether an apply waits for the state, at least for a time.
+func (j Judgment) MayEnd() bool { return j.Verdict == Wait || j.Verdict > Wait && j.Grace > 0 }
 
 // Refusal returns nil if the steps can go on or wait.
 func (j Judgment) Refusal() *RefusedError {

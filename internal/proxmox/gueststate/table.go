@@ -42,10 +42,12 @@ type Row struct {
 	Kind guestconfig.Kind
 	// Cause describes the state, and Remedy how to end it. See [Found.fill] for their placeholders.
 	Cause, Remedy string
-	// StaleAfter is how long a lock is waited for before the lack of a task counts as proof that it is stale.
+	// StaleAfter is how long a lock or a run state is waited for before the lack of a task counts as proof that it is stale.
 	// HasNoTask is set for a lock that a command holds, which nothing proves to be stale.
 	StaleAfter time.Duration
 	HasNoTask  bool
+	// Grace is how long an apply waits before it refuses, because the state may be a brief one.
+	Grace time.Duration
 
 	// verdicts has the operations that differ from otherwise, and inContainer those that differ for a container.
 	verdicts, inContainer verdicts
@@ -120,9 +122,10 @@ var table = []Row{
 		HasNoTask: true, otherwise: Wait, verdicts: whileLocked,
 	},
 	{
+		// PVE stops such a container, but does not shut it down, which HA does for a change of its requested state.
 		Source: Lock, Kind: container, Values: []string{"mounted"},
 		Cause: "its volumes are mounted on its node", Remedy: "Run `pct unmount <vmid>` on <node>.",
-		otherwise: Refuse, verdicts: verdicts{Start: Proceed, Stop: Proceed, StartByHA: Proceed, StopByHA: Proceed, DisableHA: Proceed},
+		otherwise: Refuse, verdicts: verdicts{Start: Proceed, Stop: Proceed, StartByHA: Proceed},
 	},
 	{
 		Source: Lock, Kind: vm, Values: []string{Hibernated},
@@ -143,7 +146,8 @@ var table = []Row{
 		verdicts: verdicts{Reboot: Wait, Restart: Wait, Migrate: Wait, Reinstall: Wait, Rollback: Wait},
 	},
 	{
-		Source: HA, Values: []string{"freeze"},
+		// An upgrade of the node's packages restarts its agent.
+		Source: HA, Values: []string{"freeze"}, Grace: time.Minute,
 		Cause: "HA has frozen it", Remedy: "Start the service `pve-ha-lrm` on <node>. If HA is disarmed, run `ha-manager crm-command arm-ha`.",
 		verdicts: withoutManager, inContainer: containerWithoutManager,
 	},
@@ -156,12 +160,15 @@ var table = []Row{
 	{
 		// The guest will be on another node than any plan of this moment shows.
 		Source: HA, Values: []string{"fence"},
-		Cause: "its node has failed, and HA is about to recover it", Remedy: "Plan again in two minutes, when HA has recovered it.", otherwise: Refuse,
+		Cause: "its node has failed, and HA is about to recover it", Remedy: "Plan again in two minutes, when HA has recovered it.",
+		otherwise: Refuse, verdicts: verdicts{Destroy: Proceed},
 	},
 	{
+		// The state outlasts the node's failure if the HA rules no longer allow that node.
 		Source: HA, Values: []string{"recovery"},
-		Cause:  "its node has failed, and HA has found no other for it",
-		Remedy: "Bring <node> or another node that it may run on online, or change its HA rule or group.", otherwise: Refuse,
+		Cause:     "its node has failed, and HA has found no other for it",
+		Remedy:    "Bring <node> or another node that it may run on online, or change its HA rule or group.",
+		otherwise: Refuse, verdicts: verdicts{Edit: Proceed, DisableHA: Proceed, Destroy: Proceed, Copy: Proceed},
 	},
 
 	{
@@ -190,8 +197,9 @@ var table = []Row{
 	},
 	{
 		Source: QEMU, Kind: vm, Values: []string{"inmigrate", "finish-migrate", "save-vm", "restore-vm"},
-		Cause: "QEMU is saving or loading its memory (<state>)", Remedy: "If that does not end, stop and start it.",
-		verdicts: verdicts{Reboot: Wait, Restart: Wait, Migrate: Wait, Reinstall: Wait, Shutdown: Wait, Destroy: Wait},
+		Cause: "QEMU is saving or loading its memory (<state>)", Remedy: "If no task is running for it, run `qm stop <vmid>` on <node>, and start it again.",
+		StaleAfter: time.Minute,
+		verdicts:   verdicts{Reboot: Wait, Restart: Wait, Migrate: Wait, Reinstall: Wait, Shutdown: Wait, Destroy: Wait},
 	},
 	{
 		Source: QEMU, Kind: vm, Values: []string{"io-error"},

@@ -82,7 +82,7 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 	for _, vmid := range c.after[0].Guests {
 		guest := c.listed[vmid]
 		sid := proxmox.HASID(guestconfig.Kind(guest.Type), vmid)
-		if _, managed := known[sid]; !managed && guest.Status == "running" {
+		if _, managed := known[sid]; !managed && guest.IsUp() {
 			known[sid] = proxmox.HAResource{Requested: proxmox.HAStarted}
 		}
 	}

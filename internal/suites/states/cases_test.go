@@ -8,7 +8,6 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -64,13 +63,7 @@ func TestFreezeDuringTheApplyShutsNothingDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, vm, o{"ha": o{}}, func(w *world) {
-				held := w.Hold(w.t, pvelab.TaskFault{Type: test.task, Times: 1})
-				go func() {
-					if w.Faults().Reached(w.t.Context(), held) == nil && w.Faults().StopHAAgent(home, true) == nil {
-						time.Sleep(round)
-						w.Faults().Release(held)
-					}
-				}()
+				w.freezeDuring(test.task)
 				w.set(test.change)
 				said := w.guest.Run(w.t, protocol.Step{Config: w.config}).Applying.Errors()
 				if said.Single(w.t, "HA has frozen it"); !slices.Equal(w.powerChanges(), []bool{true}) {
@@ -109,6 +102,12 @@ func TestLongMigrationIsNoStaleLock(t *testing.T) {
 		w.Restart(w.t)
 		saved := w.guest.Save(w.t, protocol.Step{Config: w.config})
 		w.holdTask("qmigrate", 10*time.Minute, "migrate", byhand.Params{"target": spare, "online": "1"})
+		time.Sleep(time.Second)
+		newer := w.Hold(w.t, pvelab.TaskFault{Type: "startall"})
+		defer w.Faults().Release(newer)
+		for range 50 { // By default, Proxmox VE lists that many tasks.
+			protocol.Must(w.t, w.Hand.Call(w.t.Context(), "POST", "/nodes/"+home+"/startall", nil, nil))
+		}
 		w.Restart(w.t)
 		if said := saved.Apply(w.t); len(said.Errors()) > 0 || w.current("tags") != "new" {
 			w.t.Errorf("the edit has not waited: %s", said)
@@ -116,22 +115,30 @@ func TestLongMigrationIsNoStaleLock(t *testing.T) {
 	})
 }
 
+func TestMemoryTransferWithoutATaskIsNotWaitedForUntilTheTimeout(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, nil, func(w *world) {
+		protocol.Must(w.t, w.Faults().HaltVM(vmid, "finish-migrate"))
+		w.set(needsRestart(w))
+		w.guest.Run(w.t, protocol.Step{Config: w.config}).Diagnostics().Errors().Single(w.t, "rules out", "qm stop")
+		w.do("POST", w.path("status/stop"), nil)
+		w.do("POST", w.path("status/start"), nil)
+		w.apply()
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
 func TestOwnNodeInMaintenancePreventsNoStart(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []guestconfig.Kind{vm, container} {
-		t.Run(kind.String(), func(t *testing.T) {
-			t.Parallel()
-			inWorld(t, kind, o{"ha": o{}, "power": "stopped", "allowed_nodes": nil}, func(w *world) {
-				protocol.Must(w.t, w.Faults().NodeMaintenance(home, true))
-				w.set(o{"power": "running"})
-				w.apply()
-				if time.Sleep(2 * lasts); !w.isUp() {
-					w.t.Error("the guest does not run")
-				}
-				w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
-			})
-		})
-	}
+	forBothKinds(t, o{"ha": o{}, "power": "stopped", "allowed_nodes": nil}, func(w *world) {
+		protocol.Must(w.t, w.Faults().NodeMaintenance(home, true))
+		w.set(o{"power": "running"})
+		w.apply()
+		if time.Sleep(2 * lasts); !w.isUp() {
+			w.t.Error("the guest does not run")
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
 }
 
 func TestMountedContainerIsNotCloned(t *testing.T) {

@@ -158,7 +158,7 @@ func TestEveryOperationInEveryState(t *testing.T) {
 			if each.kind == container {
 				more["features"] = o{"nesting": true}
 			}
-			if source := each.row.Source; source != gueststate.Lock && source != gueststate.QEMU {
+			if source := each.row.Source; source != gueststate.Lock && source != gueststate.QEMU || each.name == "HA stop" {
 				more["ha"] = o{}
 			}
 			if each.name == "rollback" || strings.HasPrefix(each.situation.name, "snapshot") {
@@ -211,7 +211,7 @@ func (tr trial) isPossible() bool {
 	case tr.name == "start":
 		return !needsRunning
 	case tr.name == "HA stop":
-		return tr.row.Source != gueststate.Lock && tr.row.Source != gueststate.QEMU
+		return tr.value != gueststate.Hibernated && tr.row.Source != gueststate.QEMU
 	case tr.name == "reboot action" && tr.situation.stops, tr.name == "reboot action" && tr.value == "migrate" && tr.kind == container:
 		return false // The guest is down.
 	case slices.Contains([]string{"reinstall", "migration", "rollback"}, tr.name) && strings.HasPrefix(tr.situation.name, "snapshot"),
@@ -234,7 +234,7 @@ func (tr trial) verdict() gueststate.Verdict {
 		steps.Operations = []gueststate.Operation{gueststate.Edit, gueststate.Reboot}
 	}
 	verdict := found.Judge(steps).Verdict
-	if verdict == gueststate.Wait && tr.situation.isStale {
+	if verdict == gueststate.Wait && tr.situation.isStale || tr.situation.isOffline {
 		return gueststate.Refuse
 	}
 	return verdict
