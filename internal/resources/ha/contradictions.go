@@ -82,7 +82,9 @@ func rejectContradictions(ctx context.Context, c *objects.Change) {
 	for _, each := range all {
 		found := contradictionsOf(each, all)
 		if each.Affinity == proxmox.HANegative && !configured[each.Name].hasUnknownGuests && len(nodes) > 0 {
-			found = append(found, lackOfNodes(each, all, nodes)...)
+			if lack := lackOfNodes(each, all, nodes); len(lack) > 0 && !mayGetMoreNodes(ctx, c, each, all, configured) {
+				found = append(found, lack...)
+			}
 		}
 		for _, one := range found {
 			if _, isInvolved := one.rules.Named(rule.Name); isInvolved && slices.ContainsFunc(one.rules, isWritten) {
@@ -141,6 +143,17 @@ func lackOfNodes(rule proxmox.HARule, all proxmox.HARules, nodes []string) []con
 	}
 	return []contradiction{{append(placing, rule), fmt.Sprintf("%q needs a node for each of %s, but their rules select only %s. Select more nodes, or remove guests from %[1]q.",
 		rule.Name, describeGuests(placed), strings.Join(slices.Sorted(maps.Keys(selected)), ", "))}}
+}
+
+// mayGetMoreNodes reports whether a rule that the run has not planned yet, or does not manage, selects nodes for another
+// guest of a negative rule. PVE counts the nodes of all its guests together, so that rule may end a lack of nodes.
+func mayGetMoreNodes(ctx context.Context, c *objects.Change, rule proxmox.HARule, all proxmox.HARules, configured map[string]configuredRule) bool {
+	unplaced := slices.DeleteFunc(slices.Clone(rule.Guests), func(vmid int) bool { return len(nodeRulesFor([]int{vmid}, all)) > 0 })
+	saved, _ := c.Client.View.HARules(ctx) // checkMoves reports the error.
+	return slices.ContainsFunc(nodeRulesFor(unplaced, saved), func(other proxmox.HARule) bool {
+		_, isPlanned := configured[other.Name]
+		return !isPlanned && !other.Disabled
+	})
 }
 
 // nodeRulesFor returns the rules with nodes that have any of some guests.

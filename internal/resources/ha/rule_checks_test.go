@@ -149,3 +149,33 @@ func TestGuestChangesItsRuleInOnePlan(t *testing.T) {
 		}
 	}
 }
+
+// PVE adds up the nodes of all guests of a negative rule, so the order of the plans must not matter.
+func TestRuleThatIsPlannedLaterEndsALackOfNodes(t *testing.T) {
+	t.Parallel()
+	lab := labWithHAGuests(t)
+	configs := []object{named(0, on(object{"pve2": 0, "pve3": 0}, 1003)), named(1, on(object{"pve1": 0}, 1001, 1002)), named(2, apart(1001, 1002, 1003))}
+	var rules []*protocol.Resource
+	for _, config := range configs {
+		rules = append(rules, objecttest.Created(t, lab, "proxmox_ha_rule", config))
+	}
+	lab.NextRun(t)
+	changed := objecttest.With(configs[2], object{"comment": "changed"})
+	_, unchanged := rules[1].Plan(t, configs[1])
+	if errs := slices.Concat(unchanged, rules[2].Apply(t, changed)).Errors(); len(errs) > 0 {
+		t.Error(errs)
+	}
+}
+
+func TestGuestsSwapTheirRules(t *testing.T) {
+	t.Parallel()
+	lab := labWithHAGuests(t)
+	first := objecttest.Created(t, lab, "proxmox_ha_rule", named(0, on(object{"pve1": 0}, 1001)))
+	second := objecttest.Created(t, lab, "proxmox_ha_rule", named(1, on(object{"pve2": 0}, 1002)))
+	swapped := named(0, on(object{"pve1": 0}, 1002))
+	lab.NextRun(t)
+	first.Apply(t, swapped).Errors().Single(t, "it contradicts another HA rule", "set enabled = false on one of them")
+	objecttest.Settle(t, lab, first, objecttest.With(swapped, object{"enabled": false}))
+	objecttest.Settle(t, lab, second, named(1, on(object{"pve2": 0}, 1001)))
+	objecttest.Settle(t, lab, first, swapped)
+}

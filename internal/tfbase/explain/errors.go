@@ -259,6 +259,12 @@ func conflict(err error) (explanation, bool) {
 			cause:  "it was changed concurrently",
 			remedy: "Nothing was written. Apply again: the new plan includes the other change.",
 		}, true
+	case apierrors.IsHARuleConflict(err):
+		return explanation{
+			cause: "it contradicts another HA rule",
+			remedy: "Proxmox VE checks each rule against the saved ones. If this apply has changed or deleted the other rule, apply again. " +
+				"To swap guests between two rules, set enabled = false on one of them for one apply. Otherwise correct one of the rules.",
+		}, true
 	case apierrors.IsSDNLocked(err):
 		return explanation{
 			cause: "another tool has locked the SDN configuration",
