@@ -2,8 +2,10 @@ package startcheck
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -22,6 +24,22 @@ var architectureRules = []rule{
 		check: when(func(g *guest) bool {
 			return g.isARM() && (g.key("bios") == "seabios" || g.isNew && !g.isUEFI()) && g.text("args") == ""
 		}, `SeaBIOS exists only for x86, so the VM would start without any firmware. Set bios = "ovmf" and efi_disk = {}.`),
+	},
+	{ // PVE's web interface offers no other for ARM (allowedScsiHw in Architecture.js).
+		at: "scsi_controller", summary: "An ARM VM needs a VirtIO SCSI controller", then: failsInGuest,
+		check: when(func(g *guest) bool {
+			return g.isARM() && g.hasSCSIDrive() && !strings.HasPrefix(g.text("scsi_controller"), "virtio")
+		}, `With another controller, the firmware and the system may not find the SCSI disks, the seed or the cloud-init drive. Set scsi_controller = "virtio-scsi-single".`),
+	},
+	{ // The web interface avoids SATA on ARM for that reason (OSDefaults.js).
+		at: "disks", summary: "An ARM VM does not boot from a SATA disk", then: failsInGuest,
+		check: when(func(g *guest) bool {
+			if !g.isARM() {
+				return false
+			}
+			slots := g.allSlots("disks")
+			return len(slots) > 0 && !slices.ContainsFunc(slots, func(slot string) bool { return !strings.HasPrefix(slot, "sata") })
+		}, "All disks of the VM are in SATA slots, which its firmware does not read. Put the system disk into a SCSI slot, such as scsi0."),
 	},
 	{at: "machine.type", summary: "The machine type is for another architecture", check: foreignMachine},
 	{at: "cpu.type", summary: "The CPU type is for another architecture", check: foreignCPUModel},
@@ -100,13 +118,30 @@ func onlyX86(at, what, remedy string, has func(*guest) bool) rule {
 
 // ideDrive is about a drive that print_drivedevice_full attaches to an IDE bus, which the ARM machine lacks.
 func ideDrive(slot string) rule {
-	return rule{
-		at: "architecture", summary: "An ARM VM cannot have IDE drives",
-		check: when(func(g *guest) bool { return g.isARM() && g.hasKey(slot) },
-			fmt.Sprintf("The VM has a drive in %s. Use a SCSI slot instead, in disks, cdrom, seed.slot or cloud_init.drive_slot. "+
-				"To do without an inherited drive, add %[1]s to drop_inherited.", slot)),
-	}
+	detail := fmt.Sprintf("The VM has a drive in %s. Use a SCSI slot instead, in disks, cdrom, seed.slot or cloud_init.drive_slot. "+
+		"To do without an inherited drive, add %[1]s to drop_inherited.", slot)
+	return rule{at: "architecture", summary: "An ARM VM cannot have IDE drives", check: func(g *guest) string {
+		switch {
+		case !g.isARM() || !g.hasKey(slot):
+			return ""
+		case g.isNew:
+			return detail
+		}
+		return fmt.Sprintf("%s A seed that moves leaves its drive behind: delete that with `qm set VMID --delete %s`.", detail, slot)
+	}}
 }
+
+// hasSCSIDrive also counts a seed and a cloud-init drive.
+func (g *guest) hasSCSIDrive() bool {
+	return slices.ContainsFunc(scsiSlots, g.hasKey)
+}
+
+var scsiSlots = func() (slots []string) {
+	for i := range 31 {
+		slots = append(slots, fmt.Sprint("scsi", i))
+	}
+	return slots
+}()
 
 // foreignMachine is about a type that get_vm_machine passes on, whatever the architecture is.
 func foreignMachine(g *guest) string {
@@ -124,6 +159,9 @@ func foreignMachine(g *guest) string {
 func foreignCPUModel(g *guest) string {
 	switch model := g.cpuModel(); {
 	case proxmox.ArchitectureOfCPUModel(model) == proxmox.X86 && g.isARM():
+		if g.before != nil && g.before.value("cpu").Exists() == predict.No { // An earlier release has generated kvm64 for an import.
+			return fmt.Sprintf("The CPU type is %s, but the VM is an ARM VM. Remove cpu.type to keep the CPU that the VM has now.", model)
+		}
 		return fmt.Sprintf(`The CPU type is %s, but the VM is an ARM VM. Set cpu.type = "max".`, model)
 	case proxmox.ArchitectureOfCPUModel(model) == proxmox.ARM && g.isX86():
 		return fmt.Sprintf(`The CPU type is %s, but the VM is an x86 VM. Set cpu.type to a model such as x86-64-v2-AES, or choose an ARM node.`, model)

@@ -47,6 +47,9 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 	if !c.Creates() && c.After().GoesDown != predict.No && c.After().Up != predict.No && len(introduced) == 0 {
 		warnOfRestart(c, f, newProblems(rules, facts, nil, after))
 	}
+	if len(introduced) == 0 && !c.Creates() && c.Before().Up == predict.No && c.After().Up == predict.Yes && !c.Decided.Resumes {
+		rejectStart(c, f, newProblems(rules, facts, nil, after))
+	}
 	for _, p := range introduced {
 		at := pathOf(p)
 		switch {
@@ -71,6 +74,16 @@ func warnOfRestart(c *guestplan.Change, f *guestplan.Findings, problems []proble
 		if p.rule.then == failsStart {
 			f.AddAttributeWarning(pathOf(p), p.rule.summary,
 				fmt.Sprintf("The %s already has these settings, with which Proxmox VE would not start it. If the apply restarts it, it would stay down. %s", c.Kind, p.detail))
+		}
+	}
+}
+
+// rejectStart reports the rules that a stopped guest already breaks, if the apply starts it.
+func rejectStart(c *guestplan.Change, f *guestplan.Findings, problems []problem) {
+	for _, p := range problems {
+		if p.rule.then == failsStart && !p.rule.nodeMayChange {
+			f.AddAttributeError(pathOf(p), p.rule.summary,
+				fmt.Sprintf(`The apply has to start the %s, and Proxmox VE would not start it with the settings that it has. %s Or set power = "stopped".`, c.Kind, p.detail))
 		}
 	}
 }

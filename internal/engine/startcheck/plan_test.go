@@ -101,6 +101,8 @@ func TestGuestThatCannotStartCanStillBeManaged(t *testing.T) {
 	vm.WantEmpty(t, with(stopped, memory(3000)))
 	mustApply(t, vm, with(stopped, memory(3000), o{"tags": []any{"web"}}))
 	wantRejected(t, vm, with(stopped, memory(3001)), "2560 or 3072")
+	wantRejected(t, vm, with(stopped, memory(3000), o{"power": "running"}), "The apply has to start the VM", "2560 or 3072")
+	mustApply(t, vm, with(stopped, memory(3072), o{"power": "running"}))
 }
 
 func TestTemplateIsRejectedOnlyIfItBoots(t *testing.T) {
