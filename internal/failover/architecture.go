@@ -10,7 +10,7 @@ import (
 
 // checkArchitecture requires a node that can run the guest's system. HA's select_service_node does not consider that.
 func (c *Cluster) checkArchitecture(ctx context.Context, g Guest, node string) obstacle {
-	if armNodes, _ := c.client.View.ARMNodes(ctx); len(armNodes) == 0 { // The reader of the guest reports an error.
+	if armNodes, _ := c.client.View.ARMNodes(ctx); len(armNodes) == 0 || g.AwaitsSystem { // The reader of the guest reports an error.
 		return obstacle{}
 	}
 	from, _ := c.client.View.Architecture(ctx, g.Node)

@@ -34,6 +34,8 @@ type Guest struct {
 	Values map[string]string
 	// Targets are the nodes that it is replicated to.
 	Targets []string
+	// AwaitsSystem is set for a new guest if its node depends on the architecture of a source that is not known yet.
+	AwaitsSystem bool
 }
 
 // ReadGuest reads an existing guest, with the pending changes that its next start applies.

@@ -43,7 +43,9 @@ func (r reader) read(ctx context.Context, node proxmox.Node, diags *diag.Diagnos
 		m.AnswersAPI = new(node.Node == r.apiNode)
 	}
 	architecture, err := r.client.View.Architecture(ctx, node.Node)
-	explain.AddError(diags, "read the architectures of the nodes", err)
+	if !apierrors.IsUnavailable(err) { // Such as without quorum, of which the read of the details warns.
+		explain.AddError(diags, "read the architectures of the nodes", err)
+	}
 	m.Architecture = nilIfZero(string(architecture))
 	if !node.Online() {
 		return m

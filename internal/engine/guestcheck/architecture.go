@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -91,4 +92,12 @@ func tiedByArchitecture(ctx context.Context, c *guestplan.Change) (refusal strin
 		return fmt.Sprintf(`a running VM cannot migrate from an %s node to an %s node, so set power = "stopped" for this apply`, from, to), nil
 	}
 	return "", nil
+}
+
+// awaitsSystem reports whether a new guest is checked on a candidate node that its template or image may yet rule out.
+func awaitsSystem(c *guestplan.Change) bool {
+	if !c.Creates() || !c.IsForCandidate() {
+		return false
+	}
+	return !c.After().Wanted.Get("arch").IsKnown() && c.Source == nil || c.HasUnknown("template") || !settings.IsFullyKnown(c.Config.Values["disks"])
 }

@@ -107,7 +107,7 @@ func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	read, err := c.Read(ctx)
 	f.CouldNotCheck("what the guest has beyond its configuration", err)
-	guest := failover.Guest{VMID: c.Plan.VMID(), Node: c.Node, Values: neededValues(read), Targets: plannedTargets(ctx, c)}
+	guest := failover.Guest{VMID: c.Plan.VMID(), Node: c.Node, Values: neededValues(read), Targets: plannedTargets(ctx, c), AwaitsSystem: awaitsSystem(c)}
 	if problems := cluster.Unreplicable(ctx, guest); len(problems) > 0 {
 		f.AddAttributeWarning(settings.At(guestschema.Replication.Name), "A replication job will fail",
 			fmt.Sprintf("Proxmox VE cannot replicate %s.\n\n%s", plannedName(c), strings.Join(problems, "\n\n")))

@@ -83,7 +83,7 @@ type Change struct {
 	Scope    privileges.Scope
 	Storages map[string]path.Path
 
-	// isDisplaced is set for a new guest whose default node is offline, and that allows others.
+	// isDisplaced is set for a new guest that allows several nodes, if its default one is offline or may have the wrong architecture.
 	isDisplaced bool
 	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.
 	forgets bool

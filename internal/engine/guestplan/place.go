@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -59,16 +60,21 @@ func (n nodePlan) planNew(ctx context.Context) {
 	if n.Client != nil && len(n.Config.AllowedNodes()) > 1 {
 		inventory, _ := n.Client.View.Inventory(ctx) // The checks report any error.
 		n.offline = inventory.OfflineNodes
+		n.Decided.ARMNodes, _ = n.Client.View.ARMNodes(ctx)
 	}
 	isChosenAtApply := guests.Spreads(n.Config) || n.HasUnknownAllowedNodes()
 	switch config := n.Config.Values["node"]; {
 	case !settings.IsNull(config):
 		n.Plan.Values["node"] = config
-	case !isChosenAtApply && n.Defaults.Node != "" && n.AllowsNode(n.Defaults.Node):
+	case !isChosenAtApply && n.allowsDefaultNode() && !n.allowsBothArchitectures():
 		n.prefer(n.Defaults.Node)
 	default:
 		n.Plan.SetUnknown("node")
 	}
+}
+
+func (n nodePlan) allowsDefaultNode() bool {
+	return n.Defaults.Node != "" && n.AllowsNode(n.Defaults.Node)
 }
 
 // prefer plans the node of a new guest that configures none. If that node is offline, the apply chooses among the
@@ -129,9 +135,15 @@ func (n nodePlan) planMigration() {
 
 // PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
 // source to take one from. It waits for the provider's configuration, whose default comes first.
-func (d *Draft) PlanAllowedNode() {
-	if allowed := d.Config.AllowedNodes(); len(allowed) > 0 && d.Client != nil && d.NeedsNode() {
-		nodePlan{d}.prefer(slices.Min(allowed))
+// image is the file that the guest gets its system from, or "".
+func (d *Draft) PlanAllowedNode(image string, isImageKnown bool) {
+	n, allowed := nodePlan{d}, d.Config.AllowedNodes()
+	switch {
+	case len(allowed) == 0 || d.Client == nil || !d.NeedsNode():
+	case n.allowsBothArchitectures() && (!isImageKnown || d.HasUnknown("architecture")):
+		d.isDisplaced = true // The plan that the apply repeats knows the architecture.
+	default:
+		n.prefer(n.suitableNode(slices.Min(allowed), proxmox.ArchitectureOfFile(image)))
 	}
 }
 
@@ -162,8 +174,10 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 		source = new(*source)
 		source.Node = node
 	}
-	if d.NeedsNode() && (!changes || node != "") {
-		nodePlan{d}.prefer(guests.NodeOfClone(d.Config, source.Node))
+	n := nodePlan{d}
+	isOpen := changes && node == "" || n.allowsBothArchitectures() && (changes || d.HasUnknown("architecture"))
+	if d.NeedsNode() && !isOpen {
+		n.prefer(n.suitableNode(guests.NodeOfClone(d.Config, source.Node), n.architectureOf(source)))
 	}
 	d.inherit(source)
 }

@@ -105,6 +105,17 @@ func TestExistingVMKeepsItsSlot(t *testing.T) {
 	vm.WantSettled(t, protocol.Step{Config: config})
 	c.apply(vm, with(config, o{"seed": o{"storage": "shared-nfs", "user_data": "#cloud-config\npackages: [vim]\n"}}))
 	c.wantDrive(vm, "ide2", ":iso/")
+
+	_, err := c.Do("PUT", "/nodes/pve1/qemu/20000/config", map[string]string{"delete": "vmgenid"}) // An ARM node creates none.
+	protocol.Must(t, err)
+	running := with(config, quickStop, o{"power": "running"})
+	c.refuses(vm, running, "cannot have IDE drives", "seed.slot", "qm set VMID --delete ide2")
+	moved := with(running, o{"seed": with(seed["seed"].(o), o{"slot": "scsi30"})})
+	c.refuses(vm, moved, "qm set VMID --delete ide2")
+	protocol.Must(t, c.Hand.Configure(t.Context(), 20000, byhand.Params{"delete": "ide2"}))
+	c.apply(vm, moved)
+	c.wantDrive(vm, "scsi30", ":iso/")
+	vm.State.Want(t, o{"status": "running"})
 }
 
 func TestInheritedIDEDrive(t *testing.T) {
@@ -205,4 +216,41 @@ func TestReinstallOnAnARMNode(t *testing.T) {
 
 	x86 := c.create("proxmox_template", with(fromImage(x86Image), o{"name": "x86", "node": "pve2"}))
 	c.refuses(vm, with(config, o{"template": vmidOf(x86)}), "is for x86_64, but the VM on pve1 is an aarch64 VM")
+}
+
+func TestReinstallWithoutAFreeSATASlot(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c, drives := newCluster(t, "pve1"), o{}
+	for _, slot := range []string{"sata0", "sata1", "sata2", "sata3", "sata4", "sata5"} {
+		drives[slot] = o{"volume_id": "none"}
+	}
+	config := with(clone, o{"cdrom": drives, "reinstall": o{"trigger": "1"}})
+	vm := c.create("proxmox_vm", config)
+	c.apply(vm, with(config, o{"reinstall": o{"trigger": "2"}})).WantContains(t, "cannot start while its reinstall copies the disks")
+	vm.State.Want(t, o{"status": "running"})
+}
+
+func TestNodesAreListedWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := newLab(t, pvelab.Options{})
+	protocol.Must(t, c.Faults().NodeOffline("pve2"))
+	protocol.Must(t, c.Faults().NodeOffline("pve3"))
+	c.Restart(t)
+	all, diagnostics := c.ReadDataSource(t, "proxmox_nodes", o{})
+	if len(diagnostics.Errors()) > 0 || all.At(t, "nodes", "pve2")["status"] != "offline" {
+		t.Errorf("got %v: %s", all, diagnostics)
+	}
+}
+
+// Earlier releases have generated the defaults of x86 for an imported ARM VM.
+func TestDefaultsOfX86InTheConfiguration(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "pve1")
+	vm := c.create("proxmox_vm", armVM)
+	c.refuses(vm, with(armVM, o{"cpu": o{"type": "kvm64"}, "kvm": true}), "Remove cpu.type to keep")
+	c.apply(vm, with(armVM, o{"kvm": true}))
+	if keys := c.keys(vm); keys["cpu"] != "" || keys["kvm"] != "" || len(vm.State["reboot_required"].([]any)) > 0 {
+		t.Errorf("the VM has changed: %v", keys)
+	}
 }

@@ -179,3 +179,65 @@ func TestFailoverAvoidsAnotherArchitecture(t *testing.T) {
 		})
 	}
 }
+
+// The provider's default node is pve1.
+func TestDefaultNodeGivesWayToOneOfTheGuestsArchitecture(t *testing.T) {
+	t.Parallel()
+	allowed := o{"allowed_nodes": list{"pve1", "pve2", "pve3"}}
+	for name, test := range map[string]struct {
+		resource, armNode, want string
+		config                  o
+	}{
+		"ARM image":     {"proxmox_vm", "pve3", "pve3", with(armVM, seed)},
+		"x86 image":     {"proxmox_vm", "pve1", "pve2", with(fromImage(x86Image), quickStop, o{"vmid": 20000})},
+		"architecture":  {"proxmox_vm", "pve3", "pve3", with(armVM, emulated)},
+		"ARM container": {"proxmox_container", "pve3", "pve3", with(container, o{"template": armTemplate})},
+		"x86 container": {"proxmox_container", "pve3", "pve1", container},
+		"x86 clone":     {"proxmox_vm", "pve3", "pve1", clone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, test.armNode)
+			c.create(test.resource, with(test.config, allowed)).State.Want(t, o{"node": test.want, "status": "running"})
+		})
+	}
+	t.Run("ARM clone", func(t *testing.T) {
+		t.Parallel()
+		c := newCluster(t, "pve2", "pve3")
+		config := with(clone, o{"template": vmidOf(c.create("proxmox_template", with(fromImage(armImage), o{"node": "pve3"})))})
+		c.create("proxmox_vm", with(config, allowed)).State.Want(t, o{"node": "pve3"})
+		c.create("proxmox_vm", with(config, o{"vmid": 20001, "name": "db", "allowed_nodes": list{"pve1", "pve2"}})).State.Want(t, o{"node": "pve2"})
+	})
+}
+
+// A node that the plan names has to hold in the plan that the apply repeats.
+func TestNodeIsUnknownWhileTheArchitectureIs(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "pve3")
+	for _, test := range []struct {
+		resource string
+		config   o
+	}{
+		{"proxmox_vm", with(clone, o{"template": protocol.Unknown})},
+		{"proxmox_vm", with(armVM, o{"disks": o{"scsi0": o{"import_from": protocol.Unknown}}})},
+		{"proxmox_vm", with(clone, o{"architecture": protocol.Unknown})},
+		{"proxmox_container", with(container, o{"template": protocol.Unknown})},
+	} {
+		for other, want := range map[string]any{"pve2": "pve1", "pve3": protocol.Unknown} {
+			c.Restart(t)
+			plan, diagnostics := c.Manage(t, test.resource).Plan(t, with(test.config, o{"allowed_nodes": list{"pve1", other}}))
+			if plan == nil || len(diagnostics) > 0 || plan.After["node"] != want {
+				t.Errorf("%v with %s: want the node %v, got %v: %s", test.config, other, want, plan, diagnostics)
+			}
+		}
+	}
+}
+
+func TestFailoverOfACloneOfAnUnknownTemplate(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, "pve1", "pve3")
+	config := with(clone, anywhere, o{"template": protocol.Unknown, "ha": o{}})
+	if _, diagnostics := c.Manage(t, "proxmox_vm").Plan(t, config); len(diagnostics) > 0 {
+		t.Error(diagnostics)
+	}
+}

@@ -62,7 +62,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	if d.Creates() {
 		d.Plan.Values["reinstallation"] = types.MapNull(types.StringType) // It has never been reinstalled.
 		if !ctmodel.IsClone(d.Config) || guests.IsRestored(d.Config) {
-			d.PlanAllowedNode()
+			d.PlanAllowedNode(d.Config.Text("template"), !d.HasUnknown("template"))
 		}
 		return
 	}

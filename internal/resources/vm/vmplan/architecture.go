@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -99,4 +102,17 @@ func warnOfForeignImage(ctx context.Context, c *guestplan.Change, f *guestplan.F
 func suitsOtherArchitecture(c *guestplan.Change, model string) bool {
 	ofModel := proxmox.ArchitectureOfCPUModel(model)
 	return !settings.IsNull(c.Config.Values["architecture"]) || ofModel != "" && (ofModel == proxmox.ARM) != c.IsOnARMNode()
+}
+
+// warnOfStagingOnIDE warns if a reinstall has to copy a disk of an ARM VM into an IDE slot. That works unless the VM has to
+// start before the disks are swapped. An ARM VM does start with a SATA disk, for which config_to_command adds a PCI controller.
+func (v *vmFacts) warnOfStagingOnIDE(c *guestplan.Change, f *guestplan.Findings, spares []string) {
+	usable := slices.DeleteFunc(slices.Clone(spares), func(slot string) bool { return strings.HasPrefix(slot, "ide") })
+	needsIDE := len(usable) < len(c.NewDisks) && len(c.NewDisks) <= len(spares) && !vmreinstall.HasStaged(v.reinstalled)
+	if needsIDE && vmsettings.IsARM(v.reinstalled.Wanted(vmsettings.ArchitectureKey), c.Decided.IsARMNode(v.reinstalled.Node)) {
+		f.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), "An ARM VM cannot start while its reinstall copies the disks",
+			fmt.Sprintf("%s has too few free SATA slots, so a new disk is copied into an IDE slot, with which an ARM VM does not start. "+
+				"If the reinstall is interrupted, apply again before you start the VM. To avoid this, free a SATA slot first, or add disks to reinstall.keep.",
+				c.Kind.Describe(c.State)))
+	}
 }

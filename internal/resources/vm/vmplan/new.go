@@ -27,7 +27,8 @@ func (d *vmDraft) planNew() {
 	if vmmodel.IsClone(d.Plan) && !guests.IsRestored(d.Plan) {
 		return
 	}
-	d.PlanAllowedNode()
+	images := vmmodel.ConfiguredImages(d.Config)
+	d.PlanAllowedNode(images[vmmodel.FirstToBoot(images)], settings.IsFullyKnown(d.Config.Values["disks"]))
 	if guests.IsRestored(d.Plan) {
 		return
 	}

@@ -220,6 +220,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	case len(spares) < len(c.NewDisks) && !vmreinstall.HasStaged(v.reinstalled):
 		reject("it has too few free slots", strings.ToUpper(vmreinstall.ErrNoSpareSlot.Error()[:1])+vmreinstall.ErrNoSpareSlot.Error()[1:]+".")
 	}
+	v.warnOfStagingOnIDE(c, f, spares)
 	for _, slot := range vmmodel.KeptDisks(c.Plan) {
 		if _, configured := c.Config.Disks()[slot]; slot != "" && !configured && c.Device(slot) == "" {
 			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
