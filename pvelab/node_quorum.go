@@ -47,6 +47,8 @@ func (c *call) noQuorumMessage(rt *route) string {
 	case strings.HasPrefix(path, "/cluster"), strings.HasSuffix(path, "/status/start"), strings.HasSuffix(path, "/clone"),
 		strings.HasSuffix(path, "/migrate"), path == "/nodes/{node}/qemu", path == "/nodes/{node}/lxc":
 		return noQuorum
+	case strings.Contains(path, "/{vmid}/firewall/"):
+		return fmt.Sprintf("cfs-lock 'firewall-vm-%d' error: no quorum!", c.params.integer("vmid"))
 	case strings.HasSuffix(path, "/{vmid}/config"):
 		dir := map[bool]string{true: "lxc", false: "qemu-server"}[strings.Contains(path, "/lxc/")]
 		return fmt.Sprintf("unable to open file '/etc/pve/nodes/%s/%s/%d.conf.tmp.%d' - Permission denied",

@@ -26,6 +26,8 @@ type FirewallService struct {
 
 	mu   sync.Mutex
 	held map[string]chan struct{}
+	// agreed has, by path, the first content that all nodes behind a load balancer agreed on: see [FirewallService.get].
+	agreed sync.Map
 }
 
 // FirewallKind is the kind of object that a firewall belongs to.
@@ -171,7 +173,7 @@ func (s *FirewallService) Rules(ctx context.Context, scope FirewallScope) (Firew
 // Rule reads the rule at a position, and the digest of the whole list.
 func (s *FirewallService) Rule(ctx context.Context, scope FirewallScope, position int) (rule FirewallRule, digest string, err error) {
 	var raw json.RawMessage
-	if err := s.c.get(ctx, scope.path("rules", strconv.Itoa(position)), nil, &raw); err != nil {
+	if err := s.get(ctx, scope.path("rules", strconv.Itoa(position)), &raw); err != nil {
 		return rule, "", err
 	}
 	var list struct {
@@ -184,7 +186,7 @@ func (s *FirewallService) Rule(ctx context.Context, scope FirewallScope, positio
 // list reads a list in which each entry carries the digest of the whole list.
 func (s *FirewallService) list(ctx context.Context, path wire.Route, out any) (digest string, err error) {
 	var raw json.RawMessage
-	if err := s.c.get(ctx, path, nil, &raw); err != nil {
+	if err := s.get(ctx, path, &raw); err != nil {
 		return "", err
 	}
 	var digests []struct {
@@ -211,7 +213,7 @@ type FirewallOptions struct {
 // Options reads a scope's options. Security groups have none.
 func (s *FirewallService) Options(ctx context.Context, scope FirewallScope) (FirewallOptions, error) {
 	var raw map[string]codec.Text
-	if err := s.c.get(ctx, scope.path("options"), nil, &raw); err != nil {
+	if err := s.get(ctx, scope.path("options"), &raw); err != nil {
 		return FirewallOptions{}, err
 	}
 	options := FirewallOptions{Values: map[string]string{}, Digest: string(raw["digest"])}
@@ -319,6 +321,7 @@ func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
 // Lock locks a scope's firewall within this process until release is called. Without the lock, two
 // concurrent changes to one list would keep forcing each other to start over.
 func (s *FirewallService) Lock(ctx context.Context, scope FirewallScope) (release func(), err error) {
+	_ = s.c.wire.FindDoubt(ctx) // The reads for a change must know of a load balancer: see [FirewallService.get].
 	slot := s.slot(scope.String())
 	select {
 	case slot <- struct{}{}:

@@ -88,9 +88,8 @@ func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource
 	return resources, err
 }
 
-// getFromMajority reads a list that shows which nodes are online. No node lists itself as offline. So behind a load
-// balancer, a list that has all offline nodes as such comes from none of them, and is proof. Any other is read
-// again, without a filter, which might hide the nodes.
+// getFromMajority reads a list that shows which nodes are online. Behind a load balancer, a list that may come from a node
+// outside the majority is read again, without a filter, which might hide the nodes.
 func getFromMajority[T any](ctx context.Context, c *Client, path wire.Route, filter url.Values, nodesOf func(T) nodeStatuses) (T, error) {
 	var none T
 	for attempt := 0; ; attempt++ {
@@ -100,11 +99,14 @@ func getFromMajority[T any](ctx context.Context, c *Client, path wire.Route, fil
 			return none, err
 		}
 		nodes := nodesOf(list)
+		if len(nodes) > 0 {
+			c.quorum.isIncomplete.Store(nodes.online() < len(nodes))
+		}
 		if doubt == nil && len(nodes) > 0 && !nodes.majorityOnline() {
 			doubt = c.wire.FindDoubt(ctx)
 		}
 		switch {
-		case doubt == nil, !slices.ContainsFunc(doubt.Offline, func(node string) bool { return nodes[node] != nodeOffline }):
+		case doubt == nil, nodes.isOfMajority(doubt.Offline):
 			return list, nil
 		case attempt == wire.BalancerAttempts:
 			return none, doubt
@@ -112,4 +114,10 @@ func getFromMajority[T any](ctx context.Context, c *Client, path wire.Route, fil
 			ctx, filter = c.withQuorum(ctx), nil // The nodes may be back by now.
 		}
 	}
+}
+
+// isOfMajority reports whether a list comes from none of the nodes that the majority has lost. A node lists itself as
+// offline only until its cluster file system has joined corosync's group, and then lists all nodes that way.
+func (n nodeStatuses) isOfMajority(lost []string) bool {
+	return len(n.offline()) < len(n) && !slices.ContainsFunc(lost, func(node string) bool { return n[node] != nodeOffline })
 }

@@ -46,6 +46,8 @@ type quorumCache struct {
 	counted atomic.Pointer[nodeStatuses]
 	// quorate is the latest status from a node that had quorum.
 	quorate atomic.Pointer[checkedStatus]
+	// isIncomplete is set if the latest list of nodes has one that is not online.
+	isIncomplete atomic.Bool
 }
 
 type checkedStatus struct {
@@ -115,7 +117,7 @@ func (c *Client) checkMembership(ctx context.Context, on wire.Endpoint) (wire.Me
 func identifier[T any](on wire.Endpoint, path wire.Route, responder func(T) wire.Responder) func(context.Context) (wire.Responder, error) {
 	return func(ctx context.Context) (wire.Responder, error) {
 		var response T
-		err := on.Get(wire.Guarded(ctx), path, &response)
+		err := on.Get(wire.Nested(wire.Guarded(ctx)), path, &response) // A new connection lets a balancer choose again.
 		return responder(response), err
 	}
 }

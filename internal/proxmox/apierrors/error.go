@@ -182,6 +182,8 @@ type NoQuorumError struct {
 	// IsBalanced is set if several nodes respond at the endpoint while some are offline. The node that
 	// responds to the next request may then be one without quorum.
 	IsBalanced bool
+	// HasOutsider is set if a node outside the majority was seen to respond behind that load balancer.
+	HasOutsider bool
 }
 
 func (e *NoQuorumError) Error() string {

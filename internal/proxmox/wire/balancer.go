@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"regexp"
 	"slices"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // A response does not name its node. So behind a load balancer, one node may confirm its quorum, and another, which
 // is cut off, may then report that a guest does not exist. That is harmless while all nodes are in contact.
 // Otherwise the endpoint is in doubt, and serves every call except a proof. What it finds can be changed, because
-// PVE rejects a change without quorum, and forwards a call for a node to that very node.
+// PVE rejects a change without quorum, and forwards a call for a node to that very node, except as in [IsForwarded].
 
 // surveySize is how often an endpoint is asked for its node. A balancer that chooses between two nodes at random
 // goes unnoticed once in 65,536 surveys.
@@ -63,7 +64,9 @@ func (s survey) doubt(host string) (doubt *apierrors.NoQuorumError, hasMajority 
 		return nil, false
 	}
 	slices.Sort(offline)
-	return &apierrors.NoQuorumError{Endpoint: host, Offline: slices.Compact(offline), IsBalanced: true}, len(ofMajority) > 0
+	doubt = &apierrors.NoQuorumError{Endpoint: host, Offline: slices.Compact(offline), IsBalanced: true}
+	doubt.HasOutsider = slices.ContainsFunc(s.responders, func(each Responder) bool { return each.IsInMinority || len(each.Offline) == 0 })
+	return doubt, len(ofMajority) > 0
 }
 
 // withDoubt returns the membership of the endpoint as a whole, given that of the node that has served its check. Unless
@@ -129,17 +132,35 @@ func (c *Client) FindDoubt(ctx context.Context) *apierrors.NoQuorumError {
 	return c.memberships.doubtAt(ctx, c.endpoints.hosts[c.endpoints.order()[0]], "")
 }
 
+// IsSuspect reports whether the node of the endpoint in use may be cut off, or have lost contact with others.
+func (c *Client) IsSuspect() bool {
+	return c.memberships.isSuspect(c.endpoints.hosts[c.endpoints.order()[0]])
+}
+
+// notForwarded matches the calls below a node that the receiving node serves itself, from its own copy of the cluster's files.
+var notForwarded = regexp.MustCompile(`^/nodes/[^/]+/((qemu|lxc)/\d+/firewall/(rules|aliases|ipset|refs)(/.*)?|storage/[^/]+/upload)$`)
+
+// IsForwarded reports whether a call is served by the node in its path, whichever node receives it.
+func IsForwarded(path string) bool {
+	node := nodeOf(path)
+	return node != "" && node != "localhost" && !notForwarded.MatchString(path)
+}
+
 // takeSurvey asks an endpoint for its node. A balancer may still send some of the requests to a node that is down.
 func takeSurvey(ctx context.Context, host string, m Membership) (survey, error) {
 	found := survey{responders: []Responder{m.Responder}, checkedAt: m.CheckedAt}
 	for failures := 0; len(found.responders) <= surveySize; {
-		if _, hasMajority := found.doubt(host); hasMajority {
+		doubt, hasMajority := found.doubt(host)
+		if hasMajority && doubt.HasOutsider {
 			break
 		}
 		next, err := m.Identify(ctx)
 		if err == nil {
 			found.responders, failures = append(found.responders, next), 0
 		} else if failures++; failures == surveyFailures || !apierrors.IsConnection(err) {
+			if hasMajority {
+				break
+			}
 			return survey{}, err
 		}
 	}

@@ -65,9 +65,15 @@ func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*htt
 		case !t.mayNotKnow(req, host, err):
 			return nil, err
 		}
-		_, isResponse := apierrors.AsResponse(err)
-		if !isResponse || attempt == BalancerAttempts || t.memberships.doubtAt(req.Context(), host, nodeOf(apiPath(req))) == nil {
+		if _, isResponse := apierrors.AsResponse(err); !isResponse || attempt == BalancerAttempts {
 			return nil, err
+		}
+		doubt := t.memberships.doubtAt(req.Context(), host, nodeOf(apiPath(req)))
+		if doubt == nil {
+			return nil, err
+		}
+		if doubt.HasOutsider && isNoConnection(err) {
+			t.stalls.record(host) // That node takes longer to give up than a permission of the gate lasts, so reads must not wait for it.
 		}
 	}
 }
@@ -78,7 +84,7 @@ func (t *failoverTransport) mayNotKnow(req *http.Request, host string, err error
 	if apierrors.HasStatus(err, http.StatusForbidden) {
 		return !isRead(req) || strings.HasPrefix(apiPath(req), "/access/users/") || t.memberships.isSuspect(host)
 	}
-	return !isRead(req) && apierrors.IsNotFound(err) && t.memberships.isSuspect(host)
+	return !isRead(req) && !IsForwarded(apiPath(req)) && apierrors.IsNotFound(err) && t.memberships.isSuspect(host)
 }
 
 // isTargetHung reports whether an endpoint has timed out waiting for the node of a request, and is not cut off from it.
@@ -127,6 +133,10 @@ func (t *failoverTransport) sendTo(req *http.Request, host string) (*http.Respon
 		return nil, membership.doubt
 	}
 	reportDoubt(req.Context(), membership.doubt)
+	if membership.doubt != nil && membership.doubt.HasOutsider && isPooled(req) {
+		// A balancer that passes TLS through would keep a shared connection, and so each repetition, at the same node.
+		req = req.WithContext(Nested(req.Context()))
+	}
 	req, err = cloneRequest(req)
 	if err != nil {
 		return nil, err

@@ -26,21 +26,19 @@ const (
 )
 
 // A probe reads one of these below the node. None needs a privilege, so the endpoint forwards it. pveproxy serves
-// the version itself, and passes the lists of guests on to pvedaemon, which can hang alone.
+// the version itself, and passes the list of replication jobs on to pvedaemon, which can hang alone. Unlike a list of
+// guests, which one stuck guest can block, that list only reads files.
 const (
-	probeOfProxy      = "version"
-	probeOfVMs        = "qemu"
-	probeOfContainers = "lxc"
+	probeOfProxy  = "version"
+	probeOfDaemon = "replication"
 )
 
-// probeFor returns the probe that shows whether a node is back after a read of path has timed out.
-func probeFor(path string) string {
-	for _, list := range []string{probeOfVMs, probeOfContainers} {
-		if path == nodesPath+nodeOf(path)+"/"+list {
-			return list
-		}
+// probeFor returns the probe that shows whether a node is back after a read has timed out.
+func probeFor(req *http.Request) string {
+	if isPooled(req) {
+		return probeOfProxy
 	}
-	return probeOfProxy
+	return probeOfDaemon
 }
 
 // hungNodes knows the hung nodes.
@@ -109,8 +107,8 @@ func (h *hungNodes) examine(ctx context.Context, node string) bool {
 		h.begin(ctx, node, health.probe, 0, true)
 	case health.probe != "":
 		h.begin(ctx, node, health.probe, shortPatience, true)
-	case noted != "":
-		h.begin(ctx, node, probeFor(nodesPath+node+"/"+noted), shortPatience, true)
+	case noted == probeOfProxy, noted == probeOfDaemon:
+		h.begin(ctx, node, noted, shortPatience, true)
 	case health.known.Before(h.stalls.lastBegan()):
 		h.begin(ctx, node, probeOfProxy, longPatience, false)
 	}

@@ -161,8 +161,8 @@ func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
 		}
 	case err == nil, responded:
 		t.outages.recordResponse(apiPath(req), t.clock.Now())
-		if node := targetNode(req); node != "" && isRead(req) {
-			t.hung.record(node, "")
+		if IsForwarded(apiPath(req)) && isRead(req) {
+			t.hung.record(targetNode(req), "")
 		}
 	}
 	return resp, err
@@ -174,7 +174,7 @@ func (t *retryTransport) isNodeHung(req *http.Request, place string, asked time.
 	case node == "" || place == "":
 		return false
 	case place == nodesPath+node:
-		t.hung.record(node, probeFor(apiPath(req)))
+		t.hung.record(node, probeFor(req))
 		return true
 	default:
 		t.hung.suspect(req.Context(), node, asked, shortPatience)

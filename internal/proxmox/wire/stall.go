@@ -38,6 +38,8 @@ type stallTransport struct {
 	// last is when each endpoint last stalled. began is when one last did so that had not before.
 	last  map[string]time.Time
 	began time.Time
+	// losing has the endpoints at which the copy of a read has overtaken the original.
+	losing sync.Map
 }
 
 // newStallTransport begins with the endpoints that have stalled in the command's earlier processes.
@@ -55,7 +57,7 @@ func (t *stallTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	send := t.next.RoundTrip
 	switch {
 	case !t.isStalled(req.URL.Host):
-	case isRead(req) && !strings.Contains(apiPath(req), "/agent/"): // The agent returns a command's result only once.
+	case t.mayCopy(req):
 		send = t.race
 	default:
 		send = t.reconnect
@@ -66,6 +68,14 @@ func (t *stallTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.record(req.URL.Host)
 	}
 	return resp, err
+}
+
+// mayCopy reports whether a request may be in flight several times. The agent returns a command's result only once. Copies
+// of a read of a slow storage would occupy all of pvedaemon's workers, so they need a sign that the endpoint loses requests.
+func (t *stallTransport) mayCopy(req *http.Request) bool {
+	path := apiPath(req)
+	_, isLosing := t.losing.Load(req.URL.Host)
+	return isRead(req) && !strings.Contains(path, "/agent/") && (isLosing || !strings.HasPrefix(path, nodesPath+nodeOf(path)+"/storage"))
 }
 
 // blamesEndpoint reports whether a request that has taken long has failed because of its endpoint. A call for a
@@ -104,6 +114,7 @@ func (t *stallTransport) race(req *http.Request) (*http.Response, error) {
 				continue
 			}
 			if got.isCopy && got.err == nil {
+				t.losing.Store(req.URL.Host, true)
 				t.record(req.URL.Host)
 			}
 			return got.resp, got.err
