@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -13,10 +14,13 @@ import (
 // once in 17,000 times.
 const comparedReads = 24
 
+// ErrNodesDisagree reports that it is unknown which of several contents of a firewall is the current one.
+var ErrNodesDisagree = errors.New("the nodes return different contents")
+
 // get reads a part of a firewall. PVE serves most parts, even a guest's, from the files of the node that receives the request.
 // Changes that rest on outdated rules would duplicate some and leave others behind. So while a node outside the cluster responds
 // behind a load balancer, get uses another endpoint, or else compares responses. That node's files do not change: if all
-// nodes agreed at first, a second content is the current one. If they never did, get returns a [*apierrors.NoQuorumError].
+// nodes agreed at first, a second content is the current one. If they never did, get returns [ErrNodesDisagree].
 func (s *FirewallService) get(ctx context.Context, path wire.Route, out any) error {
 	if wire.IsForwarded(path.String()) || !s.c.hasOutsider(ctx) {
 		return s.c.get(ctx, path, nil, out)
@@ -46,7 +50,7 @@ func (s *FirewallService) get(ctx context.Context, path wire.Route, out any) err
 			return json.Unmarshal([]byte(content), out)
 		}
 	}
-	return fmt.Errorf("the nodes disagree about %s: %w", path, doubt)
+	return fmt.Errorf("GET %s: %w: %w", path, ErrNodesDisagree, doubt)
 }
 
 // hasOutsider reports whether a node outside the cluster responds at the endpoint. It makes no call without a sign of trouble.

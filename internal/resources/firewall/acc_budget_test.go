@@ -47,7 +47,7 @@ func TestAccFirewall_budget(t *testing.T) {
 `+manyRules(number, -1, "")+"}\n"))
 	acctest.MustRun(t, group, "plan", "-out", "group.plan")
 	count = counted(t, target, group, "apply", "group.plan")
-	if n := mutations(count.Requests); n != number+1 || count.Total > number+9 {
+	if n := mutations(count.Requests); n != number+1 || count.Total > number+11 { // Two calls look for a node outside the cluster.
 		t.Errorf("creating a group of %d rules took %d calls, %d of them mutating: %v", number, count.Total, n, count.Requests)
 	}
 

@@ -42,6 +42,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	switch {
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
+	case errors.Is(err, proxmox.ErrNodesDisagree) && !imported:
+		explain.AddWarningAs(&resp.Diagnostics, "Cannot refresh a resource; its last known state is kept", "read the firewall of "+j.scope.String(), err)
+		return
 	case explain.IsDueToBalancer(err) && !imported:
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the firewall of "+j.scope.String(), err)
 		return

@@ -51,7 +51,11 @@ func TestFirewallRulesAreNotReadFromANodeOutsideTheCluster(t *testing.T) {
 			}
 			wantPorts(t, lab, "22 80 443")
 			lab.Restart(t)
-			if failed := firewall.Run(t, step{Config: firewallWith("22")}).Diagnostics().Errors(); len(failed) != 0 {
+			edit := firewall.Run(t, step{Config: firewallWith("22")}).Diagnostics()
+			if edit.Contains("seem to be gone") {
+				t.Errorf("the firewall exists: %s", edit)
+			}
+			if failed := edit.Errors(); len(failed) != 0 {
 				switch path.Base(t.Name()) {
 				case "down":
 					t.Fatal(failed)
