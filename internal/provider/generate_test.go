@@ -31,7 +31,7 @@ func TestGeneratedConfiguration(t *testing.T) {
 		"proxmox_container": {
 			"hostname": "ct-20011", "node": "pve1", "vmid": 20011.0, "os_type": "debian", "architecture": "amd64", "power": "stopped", "cpu": protocol.Object{"cores": 2.0},
 			"root_volume":  protocol.Object{"size_gib": 1.0, "storage": "local-lvm"},
-			"mount_points": protocol.Object{"mp0": protocol.Object{"size_gib": 1.0, "storage": "local-lvm", "path": "/data", "backup": true, "volume": "local-lvm:vm-20011-disk-1"}},
+			"mount_points": protocol.Object{"mp0": protocol.Object{"size_gib": 1.0, "storage": "local-lvm", "path": "/data", "backup": true}},
 		},
 	} {
 		imported, diagnostics := lab.Import(t, kind, "", protocol.Object{"vmid": want["vmid"]})

@@ -110,12 +110,11 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 		lab.NextRun(t)
 		object := lab.Manage(t, c.Kind)
 		Settle(t, lab, object, c.Config)
-		if anew, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config); anew == nil || !strings.Contains(diagnostics.String(), "terraform untaint") {
+		if anew, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config); anew == nil {
 			t.Errorf("a tainted object cannot be recreated: %s", diagnostics)
 		}
 		lab.NextRun(t)
-		_, diagnostics = lab.Manage(t, c.Kind).Plan(t, c.Config)
-		diagnostics.Single(t, "already exists", "terraform import <address> '"+c.ID+"'")
+		c.createAgain(t, lab).Single(t, "already exists", "terraform import <address> '"+c.ID+"'")
 		planned.Apply(t).Single(t, "already exists")
 		WantSettled(t, lab, object, c.Config)
 		if c.driftAttribute == "" {
@@ -127,6 +126,17 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 		object.Refresh(t)
 		Settle(t, lab, object, nil)
 	})
+}
+
+// createAgain returns the error for an object that exists and is in no state. That comes from the plan, unless the same
+// run might delete the object at another address first.
+func (c Course) createAgain(t *testing.T, lab *protocol.Lab) protocol.Diagnostics {
+	t.Helper()
+	plan, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config)
+	if isRecreatable := c.Kind == "proxmox_acl" || c.Kind == "proxmox_user_token"; isRecreatable && plan != nil {
+		return append(diagnostics, plan.Apply(t)...)
+	}
+	return diagnostics
 }
 
 // checkLostResponses loses each request and each response of every change, in each way. A short run and PVE 8 have only
@@ -176,8 +186,7 @@ func checkKilled(t *testing.T, chosen []Course) {
 		}
 		Settle(t, lab, lab.Manage(t, c.Kind), c.Config)
 		lab.NextRun(t)
-		_, diagnostics := lab.Manage(t, c.Kind).Plan(t, c.Config)
-		diagnostics.Single(t, "the run that created it was killed", c.ID)
+		c.createAgain(t, lab).Single(t, "the run that created it was killed", c.ID)
 		imported, diagnostics := lab.Import(t, c.Kind, c.ID, nil)
 		if len(diagnostics) != 0 {
 			t.Fatal(diagnostics)

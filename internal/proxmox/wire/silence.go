@@ -65,8 +65,11 @@ func (s *outageTracker) check(req *http.Request, now time.Time) error {
 // unresponsiveError returns an error that satisfies [apierrors.IsUnavailable].
 func unresponsiveError(req *http.Request, place string) error {
 	cause := apierrors.ErrUnresponsive
-	if strings.HasPrefix(place, nodesPath+nodeOf(place)+"/storage") {
+	switch ofNode := nodesPath + nodeOf(place); {
+	case strings.HasPrefix(place, ofNode+"/storage"):
 		cause = apierrors.ErrStorageTimedOut
+	case strings.HasPrefix(place, ofNode+"/"):
+		cause = apierrors.ErrGuestTimedOut
 	}
 	return &apierrors.ConnectionError{Method: req.Method, Path: apiPath(req), Endpoint: cmp.Or(nodeOf(place), req.URL.Host), Err: cause}
 }

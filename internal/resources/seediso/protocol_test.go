@@ -168,18 +168,20 @@ func TestUnreadableSeedKeepsState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := newLab(t)
-			seed := lab.Manage(t, "proxmox_seed_iso")
-			if diagnostics := seed.Apply(t, wanted("one", nil)); len(diagnostics) != 0 {
-				t.Fatal(diagnostics)
-			}
-			before := volume(seed)
-			lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Status: test.status, Text: "no list", Times: -1})
-			diagnostics := seed.Refresh(t)
-			diagnostics.Single(t, test.says, "no list")
-			if fails := len(diagnostics.Errors()) != 0; fails != test.fails || volume(seed) != before {
-				t.Errorf("%s; the state is %v", diagnostics, seed.State)
-			}
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := newLab(t)
+				seed := lab.Manage(t, "proxmox_seed_iso")
+				if diagnostics := seed.Apply(t, wanted("one", nil)); len(diagnostics) != 0 {
+					t.Fatal(diagnostics)
+				}
+				before := volume(seed)
+				lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: contents, Status: test.status, Text: "no list", Times: -1})
+				diagnostics := seed.Refresh(t)
+				diagnostics.Single(t, test.says, "no list")
+				if fails := len(diagnostics.Errors()) != 0; fails != test.fails || volume(seed) != before {
+					t.Errorf("%s; the state is %v", diagnostics, seed.State)
+				}
+			})
 		})
 	}
 }
@@ -325,24 +327,26 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 		},
 		"no response": {
 			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Status: 596, Text: "not now"},
-			[]string{"delete the seed", "VM 20001", "may use", "not now"},
+			[]string{"delete the seed", "the request for the guest timed out", "VM 20001", "may use"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := newLab(t)
-			seed := lab.Manage(t, "proxmox_seed_iso")
-			image := apply(t, seed, wanted("one", nil))
-			protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20001, byhand.Params{
-				"ide2": image + ",media=cdrom", "description": "terraform-proxmox-uid=" + uid + "/20001",
-			}))
-			test.fault.Times = -1
-			lab.InjectFault(t, test.fault)
-			seed.Apply(t, nil).Single(t, test.says...)
-			wantImages(t, lab, image)
-			if volume(seed) != image {
-				t.Errorf("the state is %v, want an unchanged volume id", seed.State)
-			}
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := newLab(t)
+				seed := lab.Manage(t, "proxmox_seed_iso")
+				image := apply(t, seed, wanted("one", nil))
+				protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20001, byhand.Params{
+					"ide2": image + ",media=cdrom", "description": "terraform-proxmox-uid=" + uid + "/20001",
+				}))
+				test.fault.Times = -1
+				lab.InjectFault(t, test.fault)
+				seed.Apply(t, nil).Single(t, test.says...)
+				wantImages(t, lab, image)
+				if volume(seed) != image {
+					t.Errorf("the state is %v, want an unchanged volume id", seed.State)
+				}
+			})
 		})
 	}
 }

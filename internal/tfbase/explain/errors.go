@@ -162,6 +162,11 @@ func connection(err error) (explanation, bool) {
 			cause:  "the node cannot be reached",
 			remedy: "Try again when the node is back. The endpoint responds, but the node is down or cut off from it.",
 		}, true
+	case apierrors.IsGuestTimeout(err):
+		return explanation{
+			cause:  "the request for the guest timed out",
+			remedy: "Its node may be overloaded, or its storage or process may hang. Check the guest in Proxmox VE, and try again.",
+		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{
 			cause: "the node cannot be reached",
