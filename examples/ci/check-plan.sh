@@ -39,7 +39,7 @@ report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LO
 		if ends(" is reinstalled by this apply", " may be reinstalled")
 			or starts("The update deletes volumes with their data: ", "The update may delete volumes with their data: ",
 				"The update erases the encryption key of storage ", "The update may erase the encryption key of storage ",
-				"The backup prunes older backups")
+				"The backup prunes older backups", "Cannot tell which older backups the action prunes")
 		then "data loss"
 		elif ends(" is restarted by this apply", " may be restarted", " is shut down by this apply", " may be shut down",
 				" is paused by this apply", " may be paused", " is migrated with downtime by this apply", " may be migrated with downtime",

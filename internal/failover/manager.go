@@ -18,9 +18,25 @@ type manager struct {
 // recoveryNodes returns those of the available nodes among which the manager chooses by load. It takes the
 // highest priority first, and only then drops the nodes of guests that this one must stay apart from.
 func (m manager) recoveryNodes(g Guest, available []string) []string {
+	return m.nodesApartFrom(m.rules.ApartFrom(m.rules.TiedTo(g.VMID)), g, available)
+}
+
+// blockersOf returns the guests without any one of which a guest has a recovery node.
+func (m manager) blockersOf(g Guest, available []string) (blockers []int) {
+	apart := m.rules.ApartFrom(m.rules.TiedTo(g.VMID))
+	for _, absent := range apart {
+		rest := slices.DeleteFunc(slices.Clone(apart), func(vmid int) bool { return vmid == absent })
+		if len(m.nodesApartFrom(rest, g, available)) > 0 {
+			blockers = append(blockers, absent)
+		}
+	}
+	return blockers
+}
+
+func (m manager) nodesApartFrom(apart []int, g Guest, available []string) []string {
 	nodes := m.rules.NodeRuleOf(g.VMID, g.Group).BestAmong(available)
 	competitors := 0
-	for _, other := range m.rules.ApartFrom(m.rules.TiedTo(g.VMID)) {
+	for _, other := range apart {
 		switch service := m.status.Service(other); {
 		case service.IsDown():
 		case service.Node == g.Node:

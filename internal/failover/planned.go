@@ -31,6 +31,8 @@ type Risk struct {
 	IsFinal bool
 	// IsConfined is set if the only problem is that the rules permit no other node.
 	IsConfined bool
+	// Blockers are the guests without any one of which the rules would permit a node.
+	Blockers []int
 }
 
 // Judge returns a guest's risk under the cluster's rules. It judges the configuration, and so counts on the
@@ -50,6 +52,7 @@ func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
 	risk := Risk{Problems: verdict.Problems, IsCertain: len(verdict.Nodes) == 0}
 	if len(chosen) == 0 {
 		risk.Problems = []string{"HA has no other node for it, because of " + m.limitsOf(g) + ". Permit one more node, or add one to the cluster."}
+		risk.Blockers = m.blockersOf(g, others)
 	}
 	if len(risk.Problems) > 0 {
 		risk.Fit = c.Check(ctx, g, others).Nodes

@@ -84,21 +84,27 @@ func WarnOfStopMode(diags *diag.Diagnostics, subject, guests string) {
 		subject+` has mode = "stop", which Proxmox VE rejects while a guest's requested HA state is started. It creates no backup of `+guests+`. Back such guests up with mode = "snapshot".`)
 }
 
-// WarnOfPoolChange warns of the jobs that no longer back up a guest once it has left its pool.
-func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old proxmox.Resource, planned proxmox.KnownGuest, diags *diag.Diagnostics) {
-	var left, remaining []string
+// WarnOfPoolChange warns of the jobs that no longer back up a guest once it has left its pool, unless another job takes
+// over. One that has the guest already does not: it may run less often, or keep less. The job of the new pool may be planned later.
+func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old proxmox.Resource, planned proxmox.KnownGuest, isCertain bool, diags *diag.Diagnostics) {
+	var left []string
 	for _, job := range enabled(ctx, client) {
-		if job.covers(planned.Resource) {
-			remaining = append(remaining, job.ID)
-		} else if job.Pool == old.Pool && job.covers(old) {
+		switch before, after := job.covers(old), job.covers(planned.Resource); {
+		case after && !before:
+			return
+		case before && !after && job.Pool == old.Pool:
 			left = append(left, job.ID)
 		}
 	}
-	if len(left) > 0 {
-		diags.AddWarning("A guest leaves the pool of its backup job",
-			fmt.Sprintf("The %s leaves pool %s, and with it these backup jobs: %s. Jobs that back it up afterwards: %s.\n\nTo keep its backups going, add it or its new pool to a job, or set pool = %[2]q.",
-				describe(planned), old.Pool, strings.Join(left, ", "), cmp.Or(strings.Join(remaining, ", "), "none")))
+	if len(left) == 0 {
+		return
 	}
+	summary := "A guest leaves the pool of its backup job"
+	if !isCertain {
+		summary = "A guest may leave the pool of its backup job"
+	}
+	diags.AddWarning(summary, fmt.Sprintf("Outside pool %s, the %s loses these backup jobs: %s. Make sure that another job selects it or its new pool, or set pool = %[1]q.",
+		old.Pool, describe(planned), strings.Join(left, ", ")))
 }
 
 func describeListed(guest proxmox.Resource) string {

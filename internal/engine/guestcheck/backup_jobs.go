@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // warnedOfBackups has the VMIDs of the guests whose replacement was already known in their first plan.
@@ -43,8 +44,12 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if isNew && old.VMID != 0 {
 		warnOfRecovery(ctx, c, old, &found)
 	}
-	if old.Pool != "" && old.Pool != planned.Pool && !c.Config.Values["pool"].IsUnknown() {
-		backupjobs.WarnOfPoolChange(ctx, c.Client, old, planned, &found)
+	isPoolKnown := !c.Config.Values[guests.PoolName].IsUnknown()
+	if !isPoolKnown {
+		planned.Pool = ""
+	}
+	if old.Pool != "" && old.Pool != planned.Pool && !handover.IsRepeated(ctx) { // The apply may not have got to the new pool's job yet.
+		backupjobs.WarnOfPoolChange(ctx, c.Client, old, planned, isPoolKnown, &found)
 	}
 	if startsUnderHA(c) {
 		backupjobs.PlanHAGuest(ctx, c.Client, planned, &found)

@@ -131,7 +131,8 @@ func plannedName(c *guestplan.Change) string {
 }
 
 func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk failover.Risk, advice string) {
-	if len(risk.Problems) == 0 {
+	isRemoved := func(vmid int) bool { return c.Data.Run().Guest(vmid).IsDestroyed }
+	if len(risk.Problems) == 0 || risk.IsConfined && slices.ContainsFunc(risk.Blockers, isRemoved) {
 		return
 	}
 	if vmid := strconv.Itoa(c.Plan.VMID()); risk.IsConfined {
@@ -139,13 +140,13 @@ func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk fa
 			return
 		}
 		runfacts.ConfinedByGuest.Add(c.Client.Facts, vmid)
-		if !risk.IsFinal {
-			advice = strings.TrimSpace(advice + " If this plan changes the rule, that may not count yet, because Terraform plans a rule after its guests.")
-		}
 	}
 	outcome := "If %s fails, HA may move %s to a node where it cannot start."
 	if risk.IsCertain {
 		outcome = "If %s fails, %s stays down."
+	}
+	if !risk.IsFinal { // The CLI plans a rule after its guests.
+		outcome = strings.Replace(outcome, "If", "With the HA rules as they are before this apply, if", 1)
 	}
 	paragraphs := slices.Concat([]string{fmt.Sprintf(outcome, node, plannedName(c))}, risk.Problems,
 		[]string{advice, "If that is deliberate, set ha.check_failover = false."})

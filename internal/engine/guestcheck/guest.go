@@ -164,6 +164,24 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
 }
 
+// TakenVMID warns of a replacement under the VMID of another guest with a marker, which [rejectTakenVMID] tolerates.
+// Only the first plan of a replacement can warn.
+func TakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	vmid := c.Config.VMID()
+	if len(c.Replaces) == 0 || vmid == 0 || vmid == c.State.VMID() {
+		return
+	}
+	other, isTaken, _ := c.Client.View.Guest(ctx, vmid) // The second plan reports the error.
+	if !isTaken {
+		return
+	}
+	if name, isMarked := guestplan.Identify(ctx, c.Client, other); isMarked && other.Type == string(c.Kind.Kind) {
+		f.AddAttributeWarning(settings.At("vmid"), "The vmid of a replacement is still in use",
+			fmt.Sprintf("The apply may destroy %s and then fail to create the new one, because %s has that VMID. Choose another vmid, or free it in an earlier apply.",
+				c.Kind.Describe(c.State), proxmox.NameGuest(c.Kind.Kind, vmid, name, "")))
+	}
+}
+
 // RootOnlySettings rejects settings that PVE accepts only from root@pam logged in with a password.
 func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client.IsRoot() {

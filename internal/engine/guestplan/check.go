@@ -40,6 +40,8 @@ type Findings struct {
 	diag.Diagnostics
 	// Migration has the details of the guest's migration.
 	Migration Migration
+	// StoppedOnly names the volumes that the update moves, and that a running VM cannot give up.
+	StoppedOnly string
 	// CloudInitChanges are the attributes that change what cloud-init reads at a VM's next boot.
 	CloudInitChanges []string
 	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso in one of its drives.

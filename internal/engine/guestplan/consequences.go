@@ -61,22 +61,27 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 func (a announcement) restart() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Restart, Holds: after.Restarts, At: settings.At("reboot")}
-	const allowed = "the reboot attribute allows the restart."
+	const allowed = " The reboot attribute allows the restart."
 	switch cause := a.describeCauseOfReboot(); {
 	case s.Holds == predict.No:
 	case a.Decided.StopsToMove:
-		s.Detail = fmt.Sprintf("It is down while its volumes move. Proxmox VE cannot move them while the %s runs, and %s", a.Kind, allowed)
+		s.Detail = "It is down while its volumes move, because " + a.explainStop() + allowed
 	case a.MayStopToMove && after.Reboots != predict.Yes:
 		s.Detail = fmt.Sprintf("The place of a volume is unknown until apply. If it differs, the %s is down while that volume moves.", a.Kind)
 	case s.Holds == predict.Yes:
-		s.Detail = fmt.Sprintf("The running %s cannot take %s, and %s", a.Kind, cause, allowed)
+		s.Detail = fmt.Sprintf("The %s has to restart for %s.%s", a.Kind, cause, allowed)
 	case !a.Config.IsFullyKnown():
-		s.Detail = fmt.Sprintf("A value is unknown until apply. If the running %s cannot take %s, %s", a.Kind, cause, allowed)
+		s.Detail = fmt.Sprintf("A value is unknown until apply, so the %s may have to restart for %s.%s", a.Kind, cause, allowed)
 	default:
-		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s. If the guest does not cooperate, %s", cause, a.Kind, allowed)
+		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s, and restarts it if the guest does not cooperate.%s", cause, a.Kind, allowed)
 	}
 	s.Detail += a.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf))
 	return s
+}
+
+// explainStop returns a clause, with its period, on the volumes that move only in a stopped guest.
+func (a announcement) explainStop() string {
+	return fmt.Sprintf("Proxmox VE cannot move the %s of a running %s.", cmp.Or(a.found.StoppedOnly, "volumes"), a.Kind)
 }
 
 const pendingChangeOf = "the pending change of "
@@ -147,7 +152,11 @@ func (a announcement) pause() consequences.Statement {
 	return s
 }
 
+// liveMigration is silent if it would only restate an edit of node.
 func (a announcement) liveMigration() consequences.Statement {
+	if settings.IsKnown(a.Config.Values["node"]) && len(a.Decided.StorageMap) == 0 {
+		return consequences.Statement{}
+	}
 	return consequences.Statement{
 		Of: consequences.LiveMigration, Holds: a.After().MigratesLive, At: settings.At("node"),
 		Detail: fmt.Sprintf("%s keeps running while it moves %s.%s", a.who(), a.describeRoute(), a.found.Migration.How),
@@ -157,7 +166,7 @@ func (a announcement) liveMigration() consequences.Statement {
 func (a announcement) migrationWithDowntime() consequences.Statement {
 	cause := "Proxmox VE cannot migrate a running container."
 	if a.Kind.Kind == guestconfig.KindVM {
-		cause = "Proxmox VE cannot move some of its volumes while it runs."
+		cause = a.explainStop()
 	}
 	return consequences.Statement{
 		Of: consequences.MigrationWithDowntime, Holds: a.After().MigratesWithDowntime, At: settings.At("node"),

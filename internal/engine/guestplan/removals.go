@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -124,7 +125,7 @@ func (d *Draft) planRemovals() {
 	if len(detached) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
 		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
 			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one%s. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
-				`on_destroy = { unknown_disks = "destroy" }. %s`, d.Kind.Describe(d.State), strings.Join(detached, ", "), wayBack, remedy))
+				`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(d.Kind.Describe(d.State)), strings.Join(detached, ", "), wayBack, remedy))
 	}
 }
 

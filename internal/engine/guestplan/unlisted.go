@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
@@ -75,6 +76,9 @@ func (d *Draft) forgetImported() {
 		}
 	}
 }
+
+// Stored returns a value of the state, also of a group that [Draft.forgetImported] has dropped from State.
+func (d *Draft) Stored(at path.Path) attr.Value { return d.prior.At(at) }
 
 // announceForgotten warns about values that the plan shows as removed, but that only leave the state.
 func (d *Draft) announceForgotten() {

@@ -27,9 +27,10 @@ func ChecksFailover(d settings.Document) bool {
 	return Recovers(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
 }
 
-// RecordUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover.
+// RecordUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover. The new
+// guests whose VMID is unknown share VMID 0.
 func RecordUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
-	if vmid != 0 && !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
+	if !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
 		runfacts.UncheckedGuests.Add(client.Facts, strconv.Itoa(vmid))
 	}
 }

@@ -67,6 +67,9 @@ func (k *Kind) PendingChanges(state settings.Document, power string, waiting []s
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
 		mode = guestschema.RebootCloudInit
 	}
+	if i := slices.Index(waiting, "name"); i >= 0 { // Proxmox VE renames a VM at once.
+		waiting[i] = "the host name that cloud-init takes from name"
+	}
 	remedy := fmt.Sprintf("Reboot it from Proxmox VE, or set reboot = %q to let the apply do that.", mode)
 	if power == PowerPaused {
 		remedy = fmt.Sprintf(`A paused VM cannot be rebooted. To let the apply reboot it, set power = "running" and reboot = %q.`, mode)

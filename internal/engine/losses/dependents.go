@@ -50,7 +50,7 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 	if len(lines) > 0 {
 		summary, consequence := "A destroyed guest loses ", "Proxmox VE deletes these with %s. Ignore those that this plan also changes or destroys."
 		if l.Replaced {
-			summary, consequence = mayLose, "Proxmox VE deletes these with %s, and the new guest gets only those that the plan shows as updated or replaced. "+
+			summary, consequence = mayLose, "These belong to %s, and the new guest gets only those that the plan shows as updated or replaced. "+
 				"Set the others up again afterwards."
 		}
 		summary += strings.Join(nouns, " and ")
@@ -117,10 +117,10 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 		}
 		var values []string
 		for _, key := range slices.Sorted(maps.Keys(options.Values)) {
-			values = append(values, key+": "+options.Values[key])
+			values = append(values, key+"="+options.Values[key])
 		}
 		if len(values) > 0 {
-			add("firewall", strings.Join(values, ", "))
+			add("firewall", "options: "+strings.Join(values, ", "))
 		}
 	}
 	return found, nil
@@ -159,7 +159,7 @@ func (l Loss) haRules(ctx context.Context) (found []dependent, _ error) {
 	rules, err := client.View.List(ctx, "/cluster/ha/rules", nil, nil)
 	sid := proxmox.HASID(l.Guest.Kind, l.Guest.VMID)
 	for _, rule := range rules {
-		if members := strings.Split(rule["resources"], ","); slices.Contains(members, sid) {
+		if members := strings.Split(rule["resources"], ","); slices.Contains(members, sid) && l.missesPlaceIn(members) {
 			found = append(found, newDependent("ha_rule", rule["rule"], "HA rule "+rule["rule"]+removalEffect(members)))
 		}
 	}
@@ -180,6 +180,7 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 			found = append(found, newDependent("backup_job", job["id"], "backup job "+job["id"]+effect))
 		}
 		switch members := strings.Split(job["vmid"], ","); {
+		case !l.missesPlaceIn(members):
 		case slices.Contains(members, id) && l.Guest.Purge:
 			add(removalEffect(members))
 		case slices.Contains(members, id):
@@ -190,6 +191,10 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 	}
 	return found, err
 }
+
+// missesPlaceIn reports whether anything is lost when the guest leaves a rule or job with these members: the new guest's
+// protection, or the rule or job itself.
+func (l Loss) missesPlaceIn(members []string) bool { return l.Replaced || len(members) == 1 }
 
 // removalEffect describes what happens to a rule or job with these members when one of them is removed.
 func removalEffect(members []string) string {

@@ -33,27 +33,6 @@ func TestResourcesOfAnOfflineNodeShareAWarning(t *testing.T) {
 	})
 }
 
-func TestHARuleOfNewGuestsIsQuiet(t *testing.T) {
-	t.Parallel()
-	lab := objecttest.NewLab(t)
-	nodes := o{"pve1": 2, "pve2": 1}
-	for _, each := range []struct {
-		rule  o
-		warns bool
-	}{
-		{o{"guests": []any{protocol.Unknown}, "nodes": nodes}, false},
-		{o{"guests": []any{protocol.Unknown, 9000}, "nodes": nodes}, false},
-		{o{"guests": []any{protocol.Unknown, 9000}, "affinity": "positive"}, true},
-		{o{"guests": []any{9000}, "nodes": protocol.Unknown}, true},
-		{o{"guests": protocol.Unknown, "nodes": nodes}, true},
-	} {
-		said := objecttest.PlanOf(t, lab, lab.Manage(t, "proxmox_ha_rule"), objecttest.With(each.rule, o{"name": "web"}))
-		if len(said.Errors()) > 0 || said.Contains("HA may migrate") != each.warns {
-			t.Errorf("%v: want a warning: %t, got: %s", each.rule, each.warns, said)
-		}
-	}
-}
-
 func TestDestroyOfAFenceWarnsOnlyOfWhatStaysDown(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {

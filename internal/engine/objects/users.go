@@ -67,7 +67,7 @@ type Effect struct {
 	// IfStranded is [Blocked.Advice] for the users that block the deletion.
 	IfStranded string
 	// Afterwards is optional, for users that are usually removed together with the object, and that their labels are enough to
-	// restore. The plan of a removal is then silent, and the apply lists those that were left, after this sentence.
+	// restore. The plan of a removal or a rotation is then silent, and the apply lists those that were left, after this sentence.
 	Afterwards string
 }
 
@@ -102,15 +102,18 @@ func (u Use) WithAdvice(advice string) Use {
 // checkUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
 func (d deletionCheck) checkUsers(ctx context.Context) {
 	// The plan of `terraform destroy` has no refresh, and comes after those of the dependents.
-	precedesUsers := !d.Plan.Exists() && handover.PlanOf(ctx).Refreshed
+	// An object that a changed attribute recreates under its name, as a rotated token, is deleted after its replaced users.
+	precedesUsers := !d.Plan.Exists() && handover.PlanOf(ctx).Refreshed || d.users.Recreated && !d.isForced
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
-		if precedesUsers && effect.Afterwards != "" {
-			d.users.IsReportDue = true
+		isReportable := effect.Afterwards != ""
+		// The second plan of a replacement is forced too, and the CLI drops its warnings.
+		d.users.IsReportDue = d.users.IsReportDue || isReportable && (precedesUsers || d.isForced)
+		if isReportable && precedesUsers {
 			continue
 		}
 		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.IsStranded }), effect)

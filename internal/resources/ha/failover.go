@@ -31,15 +31,8 @@ func (c *cluster) warnOfFailover(ctx context.Context, diags *diag.Diagnostics) {
 	if err != nil || slices.ContainsFunc(c.before, func(old proxmox.HARule) bool { return isSame(old, rule) }) {
 		return
 	}
-	services, groups := c.services()
-	if rule.Affinity == proxmox.HANegative && !rule.Disabled {
-		running := slices.DeleteFunc(slices.Clone(rule.Guests), func(vmid int) bool { return services[vmid].sid == "" })
-		if nodes := checker.Permitted(failover.Guest{}, proxmox.HARule{}); len(running) >= len(nodes) && slices.ContainsFunc(running, c.isChecked) {
-			diags.AddWarning("HA has no other node to recover guests on",
-				fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
-					"To let it fail over, add a node, or take a guest out of the rule. %s", rule.Name, len(running), len(nodes), unlessDeliberate))
-		}
-	}
+	c.warnOfNoFreeNode(diags, checker, 0)
+	_, groups := c.services()
 	var vmids []int
 	before := slices.Clone(c.before)
 	if handover.IsRepeated(ctx) { // A guest that leaves the rule may be one that this apply replaces and then destroys.
@@ -63,6 +56,47 @@ func (c *cluster) warnOfFailover(ctx context.Context, diags *diag.Diagnostics) {
 	c.warnOfRisks(ctx, diags, checker, affected)
 }
 
+// noOtherNode is the summary for a rule or group that prevents every failover.
+const noOtherNode = "HA has no other node to recover guests on"
+
+// warnOfNewGuests is [cluster.warnOfFailover] for a rule that lacks its new guests, because their VMIDs may be unknown.
+func (c *cluster) warnOfNewGuests(ctx context.Context, diags *diag.Diagnostics, count int) {
+	checker, err := failover.ForPlan(ctx, c.client)
+	if rule := c.after[0]; err == nil && !rule.Disabled {
+		c.warnOfNoFreeNode(diags, checker, count)
+		if permitted := checker.Permitted(failover.Guest{}, rule); len(permitted) == 1 && rule.Strict && c.checksNewGuests() {
+			warnOfSingleNode(diags, rule, permitted[0])
+		}
+	}
+}
+
+// warnOfNoFreeNode warns if a negative rule keeps a guest on every node. unlisted is how many new guests the rule lacks.
+func (c *cluster) warnOfNoFreeNode(diags *diag.Diagnostics, checker *failover.Cluster, unlisted int) {
+	rule := c.after[0]
+	if rule.Affinity != proxmox.HANegative || rule.Disabled {
+		return
+	}
+	services, _ := c.services()
+	running := slices.DeleteFunc(slices.Clone(rule.Guests), func(vmid int) bool {
+		return services[vmid].sid == "" && !run.Of(c.client.Facts).Guest(vmid).IsNew
+	})
+	count, nodes := len(running)+unlisted, checker.Permitted(failover.Guest{}, proxmox.HARule{})
+	if count >= len(nodes) && (slices.ContainsFunc(running, c.isChecked) || unlisted > 0 && c.checksNewGuests()) {
+		diags.AddWarning(noOtherNode, fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
+			"To let it fail over, add a node, or take a guest out of the rule. %s", rule.Name, count, len(nodes), unlessDeliberate))
+	}
+}
+
+func warnOfSingleNode(diags *diag.Diagnostics, rule proxmox.HARule, node string) {
+	diags.AddWarning(noOtherNode, fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
+		"To let them fail over, permit a second node. %s", rule.Name, node, unlessDeliberate))
+}
+
+// checksNewGuests reports whether all new HA guests want the warnings about a failover. Nothing tells which of them a rule has.
+func (c *cluster) checksNewGuests() bool {
+	return run.Of(c.client.Facts).Guest(0).Failover != nil && !runfacts.UncheckedGuests.Has(c.client.Facts, "0")
+}
+
 // isSame reports whether a change leaves a rule's effect as it is.
 func isSame(a, b proxmox.HARule) bool {
 	a.Guests, b.Guests = slices.Sorted(slices.Values(a.Guests)), slices.Sorted(slices.Values(b.Guests))
@@ -82,9 +116,7 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 			lines = append(lines, fmt.Sprintf("Guest %d can start only on %s. %s", g.VMID, strings.Join(usable, ", "), strings.Join(risk.Problems, " ")))
 		case len(permitted) == 1 && rule.Strict && !runfacts.ConfinedByGuest.Has(c.client.Facts, strconv.Itoa(g.VMID)):
 			runfacts.ConfinedByRule.Add(c.client.Facts, strconv.Itoa(g.VMID))
-			diags.AddWarning("HA has no other node to recover guests on",
-				fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
-					"To let them fail over, permit a second node. %s", rule.Name, permitted[0], unlessDeliberate))
+			warnOfSingleNode(diags, rule, permitted[0])
 		}
 	}
 	if len(lines) > maxNamed {

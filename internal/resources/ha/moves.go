@@ -11,9 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/objects"
@@ -212,7 +210,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	}
 	params, known := plannedParams(rows, change.Plan)
 	if !known {
-		warnOfUnknownMoves(ctx, change, rows)
+		checkUnknownRule(ctx, change, rows)
 		return
 	}
 	name := change.Plan.Text("name")
@@ -226,32 +224,6 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 		c.warnOfMoves(change.Diags, "saved", change.Client.View.Planned().HARuleChanges())
 		c.warnOfFailover(ctx, change.Diags)
 	}
-}
-
-// warnOfUnknownMoves is for a rule or group with unknown values. An unknown VMID is that of a new guest,
-// which serves nothing yet, so only the moves of the other guests count.
-func warnOfUnknownMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
-	plan := change.Plan.Clone()
-	if guests, isSet := plan.Values["guests"].(types.Set); isSet && settings.IsKnown(guests) {
-		existing := slices.DeleteFunc(guests.Elements(), func(guest attr.Value) bool {
-			vmid, _ := guest.(types.Int64)
-			return guest.IsUnknown() || run.Of(change.Client.Facts).Guest(int(vmid.ValueInt64())).IsNew
-		})
-		if len(existing) == 0 {
-			return
-		}
-		plan.Values["guests"] = types.SetValueMust(types.Int64Type, existing)
-	}
-	// In a rule without nodes, a new guest may draw the others to its node, or drive them from it.
-	if params, known := plannedParams(rows, plan); known && params.Has("nodes") {
-		if c, err := readCluster(ctx, change.Client, plan.Text("name"), params); err == nil {
-			c.afterUpdates = true
-			c.warnOfMoves(change.Diags, "saved", nil)
-			return
-		}
-	}
-	change.Diags.AddWarning("HA may migrate guests when this plan is applied",
-		"A value of the HA rule or group is unknown until apply, so the plan cannot name the guests that it moves. A running container restarts for that.")
 }
 
 const checkingMoves = "check which guests HA would migrate"

@@ -32,8 +32,8 @@ func TestSeedMovesWithVM(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
-	if plan == nil || !strings.Contains(diagnostics.String(), "keeps running") || !strings.Contains(diagnostics.String(), "recreated on the target node") {
-		t.Fatalf("got %s, want a warning that the VM keeps running and its seed is recreated", diagnostics)
+	if plan == nil || len(diagnostics) != 0 {
+		t.Fatalf("got %s, want a plan without warnings", diagnostics)
 	}
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
@@ -141,7 +141,7 @@ func TestMoveOfALockedVM(t *testing.T) {
 	d.apply(t, config(block{"node": "pve1", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
 	d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20000/migrate", Status: http.StatusInternalServerError, Text: "VM is locked (migrate)"})
 	plan, diagnostics := d.Plan(t, config(block{"node": "pve2", "storage": "shared-nfs", "power": "running", "wait_for": "none"}))
-	if plan == nil || len(diagnostics.Errors()) != 0 || !strings.Contains(diagnostics.String(), "is migrated live by this apply") {
-		t.Errorf("got %s, want a successful plan that announces the migration", diagnostics)
+	if plan == nil || len(diagnostics.Errors()) != 0 {
+		t.Errorf("got %s, want a successful plan", diagnostics)
 	}
 }

@@ -117,7 +117,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	return map[string]effect{
 		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold},
 		shutdown.name:      exactly(before.running && !after.running),
-		liveMigration.name: exactly(isLive),
+		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
 		pendingChange.name: {

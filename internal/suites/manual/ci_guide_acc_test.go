@@ -71,7 +71,7 @@ func TestAccCheckPlan(t *testing.T) {
 
 	change := []string{"-var=mib=2048", "-replace=proxmox_container.cache", "-out=tfplan"}
 	refused := check(`proxmox_vm.web["a"]`, "", change...)
-	refused.want(t, 2, "cannot take the change of memory")
+	refused.want(t, 2, "has to restart for the change of memory")
 	wantShown(t, strings.Join(refused.findings(), "\n")+"\n", "NOT ALLOWED")
 	check("proxmox_vm.web", "proxmox_container.cache", change...).want(t, 0)
 	acctest.MustRun(t, workspace, "apply", "tfplan")

@@ -46,6 +46,7 @@ var promised = map[string]string{
 	"The update erases the encryption key of storage …":    dataLoss,
 	"The update may erase the encryption key of storage …": dataLoss,
 	"The backup prunes older backups":                      dataLoss,
+	"Cannot tell which older backups the action prunes":    dataLoss,
 
 	"A VM is migrated live by this apply":                                     neither,
 	"A VM may be migrated live":                                               neither,

@@ -70,7 +70,7 @@ type consequence struct {
 
 var (
 	isReinstalled   = consequence{regexp.MustCompile(`is reinstalled by this apply$`), goesDown}
-	mayMigrate      = consequence{regexp.MustCompile(`^HA may migrate guests`), "The rule gets the new VMID, so the plan cannot rule out that containers restart."}
+	mayMigrate      = consequence{regexp.MustCompile(`^HA may migrate guests`), "The rule gets the new VMID, so the plan cannot rule out that its containers restart."}
 	losesData       = consequence{regexp.MustCompile(`has (data disks|snapshots), which are (destroyed|deleted) with it$`), "The diff does not show the data that is lost."}
 	losesProtection = consequence{
 		regexp.MustCompile(`^A (replaced guest may lose|destroyed guest loses) its `),

@@ -112,8 +112,13 @@ func TestGuestLeavesPoolOfItsJob(t *testing.T) {
 		r, moved := create(t, lab, kind, config), config.With(t, "pool", "databases")
 		_, replaced := r.Plan(t, moved.With(t, "vmid", 20011))
 		replaced.WantContains(t, "these backup jobs: nightly")
-		settle(t, r, protocol.Update, moved).Planning.Single(t, "these backup jobs: nightly", "afterwards: none")
+		_, unknown := r.Plan(t, config.With(t, "pool", protocol.Unknown))
+		unknown.WantContains(t, "may leave the pool of its backup job")
+		settle(t, r, protocol.Update, moved).Planning.Single(t, "these backup jobs: nightly")
 		wantQuiet(t, settle(t, r, protocol.Update, config.With(t, "pool", "terraform")).Planning)
+
+		create(t, lab, "backup_job", poolJob("databases").With(t, "pool", "databases"))
+		wantQuiet(t, settle(t, r, protocol.Update, moved).Planning)
 	})
 }
 

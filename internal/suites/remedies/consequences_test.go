@@ -55,7 +55,8 @@ func TestEachConsequenceHasItsOwnSummary(t *testing.T) {
 	}{
 		{vm, set("memory.mib", 4096), []string{restarted}},
 		{container, set("console.tty_count", 4), []string{restarted}},
-		{vm, set("node", "pve2"), []string{"A VM is migrated live by this apply"}},
+		{vm, set("node", "pve2"), nil},
+		{vm, do(omit("node"), set("allowed_nodes", []any{"pve2"})), []string{"A VM is migrated live by this apply"}},
 		{container, set("node", "pve2"), []string{`Container 20000 "web" is migrated with downtime by this apply`}},
 		{vm, do(set("node", "pve2"), stopped), []string{`VM 20000 "web" is shut down by this apply`}},
 		{container, do(set("node", "pve2"), stopped), []string{`Container 20000 "web" is shut down by this apply`}},

@@ -31,8 +31,34 @@ func TestThePlanThatRestoresAMarkerDoesNotAdviseIt(t *testing.T) {
 func TestARestartNamesOnlyItsCause(t *testing.T) {
 	t.Parallel()
 	first := applied("reboot", "auto-cloud-init", "cloud_init.user", "ops", "disks.scsi0", object{})
-	story(t, vm, first, later, set("disks.scsi0.aio", "threads", "cloud_init.type", "nocloud"), planSays("cannot take the change of disks,"), isNotTold("cloud_init"))
-	story(t, vm, first, later, set("disks.scsi0.aio", "threads", "cloud_init.user", "other"), planSays("cannot take the change of cloud_init, disks,"))
+	story(t, vm, first, later, set("disks.scsi0.aio", "threads", "cloud_init.type", "nocloud"), planSays("has to restart for the change of disks."), isNotTold("cloud_init"))
+	story(t, vm, first, later, set("disks.scsi0.aio", "threads", "cloud_init.user", "other"), planSays("has to restart for the change of cloud_init, disks."))
+}
+
+func TestAWarningNamesWhatNeedsTheRestart(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("reboot", "auto"), later, set("cloud_init.drive_storage", "local-zfs"), planSays("cannot move the cloud-init drive of a running VM"))
+	story(t, vm, apply, later, set("name", "other"), planSays("next start: the host name that cloud-init takes from name."))
+}
+
+func TestAReplacementMayDestroyItsGuestAndFail(t *testing.T) {
+	t.Parallel()
+	const mayFail = `20000 "web" and then fail to create the new one`
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, stopped, apply, beside(g.subject, stopped, set("vmid", 20010)), later, set("vmid", 20010), planSays(mayFail), set("vmid", 20011), isNotTold(mayFail))
+	})
+	attached := set("disks.scsi1.volume", heldID)
+	story(t, vm, stopped, apply, beside(volume, adoptedVolume), beside(vm, stopped, set("name", "other", "vmid", 20010), attached), later,
+		attached, isNotTold(mayFail), set("template", 9001), planSays(mayFail, "VM 20010 has "+heldID))
+}
+
+func TestARotatedTokenReportsTheACLEntriesThatWereLeft(t *testing.T) {
+	t.Parallel()
+	token := subject{resource: "proxmox_user_token", config: object{"user_id": "ci@pve", "name": "deploy"}}
+	grant := inPVE(http.MethodPut, "/access/acl", params{"path": "/vms", "roles": "PVEAuditor", "tokens": "ci@pve!deploy"})
+	const report = "has deleted these ACL entries with the token ci@pve!deploy"
+	story(t, token, inPVE(http.MethodPost, "/access/users", params{"userid": "ci@pve"}), apply, grant,
+		set("rotate_when", "2"), announces(), isTold(report), grant, replace, isTold(report))
 }
 
 func TestADriveStaysInARemovedSlot(t *testing.T) {
@@ -42,6 +68,7 @@ func TestADriveStaysInARemovedSlot(t *testing.T) {
 		story(t, vm, stopped, applied("cloud_init.user", "ops", "cloud_init.drive_slot", "sata1"), omit(path), planSays(stays), apply, isNotTold(stays),
 			set("cloud_init.drive_slot", "ide2"), ends, stores("ide2", ".*cloudinit.*"), omit(path), isNotTold("stays in"))
 	}
+	story(t, vm, stopped, applied("cloud_init.drive_slot", "sata1"), omit("cloud_init"), planSays(stays), ends, isNotTold(stays))
 }
 
 func TestAFailedCloneWithoutAHostName(t *testing.T) {

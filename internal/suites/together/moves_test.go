@@ -110,7 +110,7 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 		"two targets":                {twoDisks, "sata sata", "nvme flash", live, 1},
 		"another type":               {twoDisks, "sata shared-nfs", "tank shared-nfs", live, 0},
 		"a source on both nodes":     {twoDisks, "local-lvm local-lvm", "nvme nvme", live, 0},
-		"a disk that stays":          {twoDisks, "local-lvm local-lvm", "nvme local-lvm", live, 1},
+		"a disk that stays":          {twoDisks, "local-lvm local-lvm", "nvme local-lvm", "", 1},
 		"TPM and cloud-init":         {firmware, "sata sas", "nvme flash", live, 0},
 		"a seed":                     {seeded, "sata sas", "nvme flash", live, 0},
 		"inherited disks":            {clone, "sata -", "nvme -", live, 0},
@@ -126,7 +126,11 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 				lab := twoNodes(t)
 				guest := lab.Manage(t, "proxmox_"+each.guest.kind)
 				settle(t, lab, guest, each.guest.at("pve1 "+each.from))
-				settle(t, lab, guest, each.guest.at("pve2 "+each.to)).Single(t, each.how)
+				if said := settle(t, lab, guest, each.guest.at("pve2 "+each.to)); each.how != "" {
+					said.Single(t, each.how)
+				} else if len(said) > 0 {
+					t.Errorf("the diff shows every move, but the plan says: %s", said)
+				}
 				if moves := movesOfVolumes(t, lab); moves != each.moves {
 					t.Errorf("%d volumes have moved after the migration, want %d", moves, each.moves)
 				}

@@ -74,6 +74,7 @@ var checks = guestplan.Checks{
 	Last: []guestplan.Check{
 		guestcheck.Reverts,
 		guestcheck.Backups,
+		guestcheck.TakenVMID,
 		guestcheck.Namesake,
 	},
 }

@@ -52,7 +52,7 @@ func (d *containerDraft) planReinstall(happens predict.Fact) {
 	d.setVolumesUnknown(func(string) bool { return true })
 	d.planReinstallDeletions()
 	d.Reinstall = guestplan.Reinstall{Happens: happens, How: "It is stopped, destroyed and created again under the same VMID. " +
-		"In the meantime, a temporary container has its firewall, ACL entries and kept volumes.\n\n" + strings.Join(lines, "\n")}
+		"The apply keeps its firewall, its ACL entries, and the volumes that are listed as kept.\n\n" + strings.Join(lines, "\n")}
 }
 
 // planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.

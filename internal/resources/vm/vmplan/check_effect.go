@@ -32,7 +32,6 @@ func warnOfEditsWithoutEffect(_ context.Context, c *guestplan.Change, f *guestpl
 	if c.Imported || c.RunsReinstall {
 		return
 	}
-	warnOfKeptDriveSlot(c, f)
 	for slot, disk := range c.Elements("disks") {
 		isAdded := settings.IsKnown(disk["import_from"]) && settings.IsNull(vmmodel.ImageOf(c.State, slot))
 		if isAdded && c.State.Disks()[slot] != nil {

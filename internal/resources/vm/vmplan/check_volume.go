@@ -102,14 +102,33 @@ func keepsRunning(c *guestplan.Change) bool {
 // movesStoppedOnly tells whether the update moves the cloud-init drive or the TPM state, which a running VM cannot give up.
 func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 	tpm := c.Config.Values[vmsettings.TPMGroup.Name]
-	state, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
+	_, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
 	storage := settings.Field(tpm, "storage")
-	if recreatesCloudInitDrive(c) || hasTPM && settings.IsKnown(storage) && settings.TextOf(storage) != c.Decided.StorageMap.Of(state.Storage()) {
+	if describeStoppedOnly(c) != "" {
 		return predict.Yes
 	}
 	hasUnknownDrive := hasUnknownDriveLocation(c.Config) || c.HasUnknown(vmsettings.CloudInitGroup.Name)
 	mayMoveDrive := hasUnknownDrive && vmmodel.DriveInState(c.State).Slot != ""
 	return predict.No.Unless(mayMoveDrive || hasTPM && (settings.IsUnknown(tpm) || settings.IsUnknown(storage)))
+}
+
+// describeStoppedOnly names those of the two that the update is known to move, or returns "".
+func describeStoppedOnly(c *guestplan.Change) string {
+	var moved []string
+	if recreatesCloudInitDrive(c) {
+		moved = append(moved, "cloud-init drive")
+	}
+	state, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
+	storage := settings.Field(c.Config.Values[vmsettings.TPMGroup.Name], "storage")
+	if hasTPM && settings.IsKnown(storage) && settings.TextOf(storage) != c.Decided.StorageMap.Of(state.Storage()) {
+		moved = append(moved, "TPM state")
+	}
+	return strings.Join(moved, " and ")
+}
+
+// noteStoppedOnly supplies the cause of a restart for a move.
+func noteStoppedOnly(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	f.StoppedOnly = describeStoppedOnly(c)
 }
 
 // checkLiveMove rejects a move that Proxmox VE does only while the VM is stopped.

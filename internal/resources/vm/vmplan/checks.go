@@ -43,6 +43,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkDrives,
 			v.checkRoomForSeed,
 			checkCloudInitDrive,
+			noteStoppedOnly,
 			checkDescription,
 			checkWait,
 			warnOfEditsWithoutEffect,
@@ -101,6 +102,8 @@ func (p vmPlanner) Checks() guestplan.Checks {
 		Last: []guestplan.Check{
 			guestcheck.Reverts,
 			guestcheck.Backups,
+			guestcheck.TakenVMID,
+			warnOfTakenVolumes,
 			guestcheck.Namesake,
 		},
 	}

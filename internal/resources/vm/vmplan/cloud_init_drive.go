@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -43,12 +44,16 @@ func (d *vmDraft) warnOfUnmovedDrive() {
 }
 
 // warnOfKeptDriveSlot warns that the drive stays in a slot that the configuration no longer names, unless that is the default.
-func warnOfKeptDriveSlot(c *guestplan.Change, f *guestplan.Findings) {
-	at, slot := settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveInState(c.State).Slot
-	isRemoved := settings.IsKnown(c.State.At(at)) && !c.Config.Values[vmsettings.CloudInitGroup.Name].IsUnknown() && settings.IsNull(c.Config.At(at))
-	if isRemoved && slot != "" && slot != vmmodel.CloudInitSlots(false)[0] && c.After().CloudInitDrive() == slot {
-		f.AddAttributeWarning(at, "A removed attribute keeps its value in Proxmox VE",
-			fmt.Sprintf("The cloud-init drive of %s stays in %s. To move it, set %s to another slot.", c.Kind.Describe(c.State), slot, at))
+func (d *vmDraft) warnOfKeptDriveSlot() {
+	if !d.State.Exists() || !d.State.Provisioned() || !d.UpdatesInPlace() || d.Imported || d.RunsReinstall {
+		return
+	}
+	at, slot := settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveInState(d.State).Slot
+	isRemoved := settings.IsKnown(d.Stored(at)) && !d.Config.Values[vmsettings.CloudInitGroup.Name].IsUnknown() && settings.IsNull(d.Config.At(at))
+	isTaken := !settings.IsNull(d.Config.Values["seed"]) || !isUnclaimed(d.Change, slot) || slices.Contains(settings.ItemsOf(d.Config.Values["drop_inherited"]), slot)
+	if isRemoved && slot != "" && slot != vmmodel.CloudInitSlots(false)[0] && !isTaken {
+		d.Diags.AddAttributeWarning(at, "A removed attribute keeps its value in Proxmox VE",
+			fmt.Sprintf("The cloud-init drive of %s stays in %s. To move it, set %s to another slot.", d.Kind.Describe(d.State), slot, at))
 	}
 }
 

@@ -51,6 +51,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planSwap()
 	d.PlanMoves(ctx, movesStoppedOnly)
 	d.planCloudInitDrive()
+	d.warnOfKeptDriveSlot()
 	d.touchSeedDrive()
 	d.planBootOrder()
 }

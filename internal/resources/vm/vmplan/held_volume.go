@@ -129,6 +129,26 @@ func checkHeldSlot(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	return ok
 }
 
+// warnOfTakenVolumes warns of a replacement with a volume that another managed VM has, which [checkNewHeld] tolerates.
+// Only the first plan of a replacement can warn. The second one reports all errors.
+func warnOfTakenVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
+		if len(c.Replaces) == 0 || volid == "" || volid == codec.VolumeIn(c.Device(slot)) {
+			continue
+		}
+		v, err := volumes.LookUpVolume(ctx, c.Client, volid)
+		if err == nil {
+			err = volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID())
+		}
+		var inUse *volumes.VolumeInUseError
+		if errors.As(err, &inUse) && inUse.Users[0].Guest.UID != "" {
+			f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume of a replacement is still in use",
+				fmt.Sprintf("The apply may destroy %s and then fail to create the new one, because VM %d has %s. Detach the volume in an earlier apply.",
+					c.Kind.Describe(c.State), inUse.Users[0].Guest.VMID, volid))
+		}
+	}
+}
+
 // checkNewHeld checks a volume that the VM does not have yet.
 func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot, volid string) {
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
