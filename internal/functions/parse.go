@@ -9,14 +9,15 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-var sizePattern = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?(?:([KMGT])(?:I?B)?)?$`)
+var sizePattern = lazyregexp.New(`^([0-9]+(?:\.[0-9]+)?) ?(?:([KMGT])(?:I?B)?)?$`)
 
 // GiB returns a size such as "512M" in GiB.
 func GiB(size string) (*float64, error) {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -259,7 +259,7 @@ func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []prox
 }
 
 // allocatedName matches the names that PVE gives to a guest's new volumes.
-var allocatedName = regexp.MustCompile(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
+var allocatedName = lazyregexp.New(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
 
 // judge finds the leftovers among the volumes that a storage lists for the VMID.
 func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {

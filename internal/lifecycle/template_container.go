@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -75,7 +75,7 @@ func convertContainer(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 }
 
 // volumePrefix matches the part of a volume's name that a conversion changes.
-var volumePrefix = regexp.MustCompile(`^(vm|subvol|base|basevol)-`)
+var volumePrefix = lazyregexp.New(`^(vm|subvol|base|basevol)-`)
 
 // renamedVolumes returns the base volumes that have replaced those in a container's configuration.
 // PVE never gives two volumes of a guest the same number on one storage.

@@ -1,11 +1,11 @@
 package predict
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -132,7 +132,7 @@ func (r *run) plugsUSB() Fact {
 	return min(Known(slices.Contains([]string{"l26", "win8", "win10", "win11"}, system)).Unless(!isKnown), isOld.Not())
 }
 
-var machineBefore71 = regexp.MustCompile(`-([1-6]\.\d+|7\.0)\b`)
+var machineBefore71 = lazyregexp.New(`-([1-6]\.\d+|7\.0)\b`)
 
 // replugsNIC tells whether a VM's network device is plugged in or pulled out, and not only rewired.
 func replugsNIC(current, value Value) Fact {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/shirou/gopsutil/v4/process"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/rawvalue"
@@ -86,7 +86,7 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 }
 
 // shellWord matches one argument in TF_CLI_ARGS.
-var shellWord = regexp.MustCompile(`(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|\S)+`)
+var shellWord = lazyregexp.New(`(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|\S)+`)
 
 // splitArguments returns the CLI's subcommand, and its options with those from the environment. The last one of a name counts.
 func splitArguments(args []string, getenv func(string) string) (command string, flags []string) {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -105,9 +105,9 @@ func (c *Client) Operations(ctx context.Context, node string) (Operations, error
 }
 
 var (
-	textBackupStarts = regexp.MustCompile(`^INFO: Starting Backup of VM (\d+) `)
+	textBackupStarts = lazyregexp.New(`^INFO: Starting Backup of VM (\d+) `)
 	// textBackupEnds is logged after the guest was restarted.
-	textBackupEnds = regexp.MustCompile(`^(INFO: Finished Backup of VM \d+ |ERROR: Backup of VM \d+ failed)`)
+	textBackupEnds = lazyregexp.New(`^(INFO: Finished Backup of VM \d+ |ERROR: Backup of VM \d+ failed)`)
 )
 
 // backupProgress finds the guest that a backup job is working on by reading its log backward. The

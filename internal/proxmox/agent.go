@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -132,7 +132,7 @@ func (g *Gate) ProbeManaged(ctx context.Context, guest Guest) (*ProbeTarget, err
 
 // unitName matches systemd unit names. A leading hyphen is excluded, because systemctl would take
 // it as an option.
-var unitName = regexp.MustCompile(`^[A-Za-z0-9_.][A-Za-z0-9_.:@\\-]*$`)
+var unitName = lazyregexp.New(`^[A-Za-z0-9_.][A-Za-z0-9_.:@\\-]*$`)
 
 // IsUnitName reports whether name is a valid systemd unit name.
 func IsUnitName(name string) bool { return len(name) <= 255 && unitName.MatchString(name) }

@@ -3,11 +3,11 @@ package proxmox
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
@@ -16,10 +16,10 @@ import (
 var (
 	// textCloneTarget matches the first line of a clone's log. The clone's UPID names only the
 	// source.
-	textCloneTarget = regexp.MustCompile(`^creating a clone of (?:VM|container) \d+ with ID (\d+)$`)
+	textCloneTarget = lazyregexp.New(`^creating a clone of (?:VM|container) \d+ with ID (\d+)$`)
 	// textCloneVolume matches the storage's log line for a new volume. PVE 8 does not log the
 	// target before that line, and not at all on storages that log nothing (ZFS, Ceph).
-	textCloneVolume = regexp.MustCompile(`^(?:Formatting '.*/|\s*Logical volume ")vm-(\d+)-`)
+	textCloneVolume = lazyregexp.New(`^(?:Formatting '.*/|\s*Logical volume ")vm-(\d+)-`)
 )
 
 // Scan is the cluster state that a create needs before it starts.
@@ -143,7 +143,7 @@ func (a *Allocator) target(ctx context.Context, upid codec.UPID) (int, error) {
 // cloneTarget returns the target VMID from the first lines of a clone's log, or 0 if there is none.
 func cloneTarget(lines []string) int {
 	for _, line := range lines {
-		for _, pattern := range []*regexp.Regexp{textCloneTarget, textCloneVolume} {
+		for _, pattern := range []*lazyregexp.Regexp{textCloneTarget, textCloneVolume} {
 			if match := pattern.FindStringSubmatch(line); match != nil {
 				vmid, _ := strconv.Atoi(match[1])
 				return vmid

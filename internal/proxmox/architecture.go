@@ -3,10 +3,11 @@ package proxmox
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Architecture is a family of processors, by the name that PVE has for nodes and VMs. It is "" if it is not known.
@@ -92,7 +93,7 @@ func ArchitectureNamed(name string) Architecture {
 	return Architecture(name)
 }
 
-var architectureInName = regexp.MustCompile(`[-_.](amd64|i386|x86[-_]64|arm64|armhf|aarch64|riscv64)[-_.]`)
+var architectureInName = lazyregexp.New(`[-_.](amd64|i386|x86[-_]64|arm64|armhf|aarch64|riscv64)[-_.]`)
 
 // ArchitectureOfFile returns the architecture that the name of an image or a container template has, or "". PVE's web
 // interface also goes by the name (templateArch in FileSelector.js).
@@ -106,8 +107,8 @@ func ArchitectureOfFile(volid string) Architecture {
 
 // The names of the CPU models in qemu-server's initialize_cpu_models. Only those for x86 have capital letters.
 var (
-	x86Model = regexp.MustCompile(`^([A-Z]|486|pentium|core2?duo|athlon|phenom|kvm\d|qemu\d|x86-64)`)
-	armModel = regexp.MustCompile(`^(a64fx|cortex-|neoverse-)`)
+	x86Model = lazyregexp.New(`^([A-Z]|486|pentium|core2?duo|athlon|phenom|kvm\d|qemu\d|x86-64)`)
+	armModel = lazyregexp.New(`^(a64fx|cortex-|neoverse-)`)
 )
 
 // ArchitectureOfCPUModel returns the only architecture that has a CPU model, or "" for one such as host, max or a custom model.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"math"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/wire"
@@ -27,7 +27,7 @@ type Version struct {
 	raw     string
 }
 
-var versionPattern = regexp.MustCompile(`^(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?(?:[-~+].*)?$`)
+var versionPattern = lazyregexp.New(`^(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?(?:[-~+].*)?$`)
 
 // ParseVersion parses a version such as "9.2.11", "8.4.21", "8.1" or
 // "9.0.0~11".

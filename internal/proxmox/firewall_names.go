@@ -3,11 +3,11 @@ package proxmox
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -74,7 +74,7 @@ func (n FirewallName) folded(scope string) FirewallName {
 	return FirewallName{n.Kind, strings.ToLower(n.Name), scope}
 }
 
-var nameReference = regexp.MustCompile(`^(\+?)(?:(guest|dc|sdn)/)?([A-Za-z][A-Za-z0-9_-]+)$`)
+var nameReference = lazyregexp.New(`^(\+?)(?:(guest|dc|sdn)/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 
 // ParseFirewallName returns the name that a rule's source or destination, or an IP set member, refers to.
 func ParseFirewallName(text string) (name FirewallName, ok bool) {

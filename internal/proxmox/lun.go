@@ -3,9 +3,9 @@ package proxmox
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -19,10 +19,10 @@ type LUN struct {
 }
 
 var (
-	lunVolume = regexp.MustCompile(`^[^:/]+:(?:\d+\.\d+\.(\d+)\.([^/\s]+)|lun(\d+))$`)
-	lunDevice = regexp.MustCompile(`^/dev/(?:disk/by-id|mapper)/(.+?)(?:-part\d+)?$`)
+	lunVolume = lazyregexp.New(`^[^:/]+:(?:\d+\.\d+\.(\d+)\.([^/\s]+)|lun(\d+))$`)
+	lunDevice = lazyregexp.New(`^/dev/(?:disk/by-id|mapper)/(.+?)(?:-part\d+)?$`)
 	// deviceLink is what udev and multipath put before a WWID.
-	deviceLink = regexp.MustCompile(`^(?:scsi|(?:dm-uuid-)?(?:part\d+-)?mpath|dm-name)-`)
+	deviceLink = lazyregexp.New(`^(?:scsi|(?:dm-uuid-)?(?:part\d+-)?mpath|dm-name)-`)
 )
 
 // LUN returns the disk that a volume ID or a device path names. For another volume, the result is no

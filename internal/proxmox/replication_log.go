@@ -3,10 +3,10 @@ package proxmox
 import (
 	"context"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -38,7 +38,7 @@ func (s *ReplicationService) LoggedVolumes(ctx context.Context, job ReplicationJ
 
 // routineLine matches the lines of a job's log that tell nothing of a failure: its steps, the progress of zfs send,
 // and the commands that have failed.
-var routineLine = regexp.MustCompile(`^(\(\w+\) )?(start replication|(guest|volumes) =>|(freeze|thaw) guest|(create|delete) .*snapshot|using |` +
+var routineLine = lazyregexp.New(`^(\(\w+\) )?(start replication|(guest|volumes) =>|(freeze|thaw) guest|(create|delete) .*snapshot|using |` +
 	`(full|incremental) sync|(full )?send (of|from) |total estimated|TIME |\d\d:\d\d:\d\d |successfully imported|command ')`)
 
 // maxCauseLines is how many lines of a log describe a failure.

@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -44,7 +44,7 @@ func (r Retention) Limit() (limit int) {
 }
 
 // standardBackupName matches the names of the backups that can be pruned. A renamed file is kept.
-var standardBackupName = regexp.MustCompile(`:backup/(vm/|ct/|vzdump-\w+-\d+-\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d\.(tgz|tar|vma)(\.\w+)?$)`)
+var standardBackupName = lazyregexp.New(`:backup/(vm/|ct/|vzdump-\w+-\d+-\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d\.(tgz|tar|vma)(\.\w+)?$)`)
 
 // Pruned returns the sorted IDs of a guest's backups that go when next, a new one, is complete. zone is the
 // time zone of the node.

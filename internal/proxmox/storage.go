@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -234,7 +234,7 @@ func BackupKind(backup string) guestconfig.Kind {
 }
 
 // backupOwner matches the VMID in a backup's name.
-var backupOwner = regexp.MustCompile(`:backup/(?:vzdump-(?:qemu|lxc)-|vm/|ct/)(\d+)[-/]`)
+var backupOwner = lazyregexp.New(`:backup/(?:vzdump-(?:qemu|lxc)-|vm/|ct/)(\d+)[-/]`)
 
 // BackupVMID returns the VMID of the guest in a backup, or "" if the name does not show it.
 func BackupVMID(backup string) string {

@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
@@ -212,7 +212,7 @@ func (s *StorageService) awaitOthers(ctx context.Context, to File, from Source, 
 
 // textTarget matches the target path in a task's log. A download logs it in the first line, and an
 // upload after verifying the checksum.
-var textTarget = regexp.MustCompile(`^(?:downloading .* to|target file:) (/\S+)$`)
+var textTarget = lazyregexp.New(`^(?:downloading .* to|target file:) (/\S+)$`)
 
 // writes reports whether a task writes the file. known is false until the log shows the target.
 func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (writes, known bool, err error) {
@@ -238,7 +238,7 @@ func (s *StorageService) writes(ctx context.Context, upid codec.UPID, to File) (
 
 // textSize matches the file size in the last lines of a task's log. The size of a decompressed
 // image is not logged.
-var textSize = regexp.MustCompile(`(?: saved \[|^file size is: |^decompressing )(\d*)`)
+var textSize = lazyregexp.New(`(?: saved \[|^file size is: |^decompressing )(\d*)`)
 
 // IsCreatedBy reports whether a file was created by a task that [StorageService.Transfer] returned: it was
 // last written while the task ran, and has the size in the task's log.

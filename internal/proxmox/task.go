@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // textEmptyLog matches the single line that PVE returns for an empty or missing log.
-var textEmptyLog = regexp.MustCompile(`^(no content$|unable to open file - )`)
+var textEmptyLog = lazyregexp.New(`^(no content$|unable to open file - )`)
 
 // TaskService reads, waits for and stops tasks.
 type TaskService struct{ c *Client }

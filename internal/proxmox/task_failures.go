@@ -2,10 +2,10 @@ package proxmox
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"sync"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -52,72 +52,72 @@ var (
 // loggedFailures are the failures that only a task's log shows.
 var loggedFailures = []struct {
 	tasks []string
-	line  *regexp.Regexp
+	line  *lazyregexp.Regexp
 	// alwaysRead is set if the task's status hides the failure, and the task is too rare for another request to matter.
 	// Otherwise the log is read if the status counts a warning, or with [WaitOptions.ReadLog].
 	alwaysRead     bool
 	effect, remedy string
 }{
 	{
-		tasks: []string{"resize"}, line: regexp.MustCompile(`^Failed to update the container's filesystem`),
+		tasks: []string{"resize"}, line: lazyregexp.New(`^Failed to update the container's filesystem`),
 		effect: "A container's volume has grown, but its file system has not",
 		remedy: "The container cannot use the new space, and no plan shows that. Increase size_gib a little more and apply, which grows the file system again. " +
 			"Or stop the container, and run e2fsck -f and resize2fs on the volume, as root on its node.",
 	},
 	{
-		tasks: containerStarts, line: regexp.MustCompile(`^WARN: DHCP failed`),
+		tasks: containerStarts, line: lazyregexp.New(`^WARN: DHCP failed`),
 		effect: "A host-managed interface of the container has no address from DHCP",
 		remedy: "Check that a DHCP server responds on the interface's bridge, and restart the container. Or give the interface a static address.",
 	},
 	{
-		tasks: containerStarts, line: regexp.MustCompile(`^WARN: .* ignoring 'idmap' option`),
+		tasks: containerStarts, line: lazyregexp.New(`^WARN: .* ignoring 'idmap' option`),
 		effect: "A privileged container ignores the id_map of a mount point",
 		remedy: "Remove id_map, or use an unprivileged container.",
 	},
 	{
-		tasks: containerStarts, line: regexp.MustCompile(`^WARN: old systemd `),
+		tasks: containerStarts, line: lazyregexp.New(`^WARN: old systemd `),
 		effect: "The container has started, but its systemd is too old to run",
 		remedy: "Use a template with systemd 232 or newer.",
 	},
 	{
-		tasks: []string{"qmstart"}, line: regexp.MustCompile(`^WARN: iothread is only valid`),
+		tasks: []string{"qmstart"}, line: lazyregexp.New(`^WARN: iothread is only valid`),
 		effect: "The VM runs without the I/O thread of a disk",
 		remedy: `Set scsi_controller = "virtio-scsi-single" and restart the VM, or remove iothread from its SCSI disks.`,
 	},
 	{
-		tasks: powerTasks, line: regexp.MustCompile(`^hookscript error for `),
+		tasks: powerTasks, line: lazyregexp.New(`^hookscript error for `),
 		effect: "The guest's hook script has failed",
 		remedy: "The guest was started or stopped all the same. Fix the script in hook_script, and do by hand what it has left out.",
 	},
 	{
 		tasks: freezingTasks, alwaysRead: true,
-		line:   regexp.MustCompile(`unable to freeze guest fs|after freezing guest fs failed|guest-fsfreeze-freeze(' failed| problems)|^fsfreeze '.*' failed`),
+		line:   lazyregexp.New(`unable to freeze guest fs|after freezing guest fs failed|guest-fsfreeze-freeze(' failed| problems)|^fsfreeze '.*' failed`),
 		effect: "The guest's file systems were not frozen for the snapshot or backup",
 		remedy: "It has the data as after a power failure. If that is not enough, create it again while the guest is stopped, or once the cause is fixed.",
 	},
 	{
 		tasks: freezingTasks, alwaysRead: true,
-		line:   regexp.MustCompile(`unable to thaw guest filesystem|guest-fsfreeze-thaw(' failed| problems)|^fsthaw '.*' failed`),
+		line:   lazyregexp.New(`unable to thaw guest filesystem|guest-fsfreeze-thaw(' failed| problems)|^fsthaw '.*' failed`),
 		effect: "The guest's file systems may still be frozen after the snapshot or backup",
 		remedy: "Check that the guest can write to its disks. If it cannot, run qm guest cmd <vmid> fsfreeze-thaw on a VM's node, or stop and start the guest.",
 	},
 	{
-		tasks: []string{"vzdump"}, alwaysRead: true, line: regexp.MustCompile(`unable to add notes`),
+		tasks: []string{"vzdump"}, alwaysRead: true, line: lazyregexp.New(`unable to add notes`),
 		effect: "The backup has no notes",
 		remedy: "The backup itself is complete. Add the notes in Proxmox VE.",
 	},
 	{
-		tasks: []string{"vzdump"}, alwaysRead: true, line: regexp.MustCompile(`snapshot 'vzdump' was not \(fully\) removed`),
+		tasks: []string{"vzdump"}, alwaysRead: true, line: lazyregexp.New(`snapshot 'vzdump' was not \(fully\) removed`),
 		effect: "The backup has left its temporary snapshot",
 		remedy: "The backup itself is complete. Delete the container's snapshot vzdump in Proxmox VE.",
 	},
 	{
-		tasks: []string{"move_volume"}, line: regexp.MustCompile(`^WARN: Failed to remove replication snapshots`),
+		tasks: []string{"move_volume"}, line: lazyregexp.New(`^WARN: Failed to remove replication snapshots`),
 		effect: "A container's volume has kept snapshots of a replication job",
 		remedy: "They take up space. Delete the volume's snapshots whose names begin with __replicate_, with zfs destroy on its node.",
 	},
 	{
-		tasks: []string{"srvreload"}, alwaysRead: true, line: regexp.MustCompile(`^\S+ : (warning|error): `),
+		tasks: []string{"srvreload"}, alwaysRead: true, line: lazyregexp.New(`^\S+ : (warning|error): `),
 		effect: "The node has not applied all settings of a network interface",
 		remedy: "Correct the interface that the log names, and apply again. To check the result, run ifquery --check -a on the node.",
 	},

@@ -2,10 +2,10 @@ package proxmox
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
@@ -16,18 +16,18 @@ const wholeLogPage = 10000
 // The texts of task logs, from PVE 9.2 and 8.4.
 var (
 	// textProgress matches a report of progress. Ceph prints a hundred for one volume.
-	textProgress = regexp.MustCompile(`^(?:[A-Z][a-z ]+: \d+% complete\.\.\.(?:done\.)?)+` +
+	textProgress = lazyregexp.New(`^(?:[A-Z][a-z ]+: \d+% complete\.\.\.(?:done\.)?)+` +
 		`|^(?:[\w-]+: )?transferred [\d.]+ \w+ of .*|^progress \d+% .*|^ *\d+K[ .]+\d+% .*` +
 		`|^trying to acquire (?:cfs )?lock(?: '[^']*' )?\.\.\.|^ OK$`)
 	// textStorageLock captures the storage whose lock timed out: a local lock, or the cluster's.
-	textStorageLock = regexp.MustCompile(`can't lock file '[^']*/pve-storage-([^'/]+)' - got timeout|cfs-lock 'storage-([^']+)' error: got lock request timeout`)
+	textStorageLock = lazyregexp.New(`can't lock file '[^']*/pve-storage-([^'/]+)' - got timeout|cfs-lock 'storage-([^']+)' error: got lock request timeout`)
 	// textNotDeleted captures a volume that a task failed to delete.
-	textNotDeleted = regexp.MustCompile(`^(?:WARN: )?(?:Could not remove disk|unable to cleanup) '([^']+)'`)
+	textNotDeleted = lazyregexp.New(`^(?:WARN: )?(?:Could not remove disk|unable to cleanup) '([^']+)'`)
 	// textCreated captures the ID of a volume that a task created.
-	textCreated = regexp.MustCompile(`^(?:\w+: successfully created disk|allocated target volume|new volume ID is) '([^',]+)`)
+	textCreated = lazyregexp.New(`^(?:\w+: successfully created disk|allocated target volume|new volume ID is) '([^',]+)`)
 	// textCreatedName captures only the name of such a volume, as the storage's own tool prints it.
-	textCreatedName = regexp.MustCompile(`^ *Logical volume "([^"]+)" created|^Formatting '[^']*/([^'/]+)'`)
-	textProblem     = regexp.MustCompile(`(?i)\b(error|failed|timeout|timed out|unable to|could not|cannot)\b`)
+	textCreatedName = lazyregexp.New(`^ *Logical volume "([^"]+)" created|^Formatting '[^']*/([^'/]+)'`)
+	textProblem     = lazyregexp.New(`(?i)\b(error|failed|timeout|timed out|unable to|could not|cannot)\b`)
 )
 
 // TaskLog is the whole log of a task that has ended, without its reports of progress.

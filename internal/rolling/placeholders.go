@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -24,14 +24,14 @@ const (
 
 var (
 	// placeholder also matches a shell's ${name}, which is left as it is.
-	placeholder = regexp.MustCompile(`\$?\{(name|address)\}`)
+	placeholder = lazyregexp.New(`\$?\{(name|address)\}`)
 	// addressAsHost matches a URL up to the placeholder that is its host.
-	addressAsHost = regexp.MustCompile(`^[^/?#]*//([^/?#]*@)?\{address\}`)
+	addressAsHost = lazyregexp.New(`^[^/?#]*//([^/?#]*@)?\{address\}`)
 	// plainName matches the names that PVE accepts, which need no quoting in a URL or a shell.
-	plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]*$`)
+	plainName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.-]*$`)
 	// staticAddress matches an address in a container's network device or a VM's ipconfig.
-	staticAddress = regexp.MustCompile(`(?:^|,)ip6?=([^,]+)`)
-	macAddress    = regexp.MustCompile(`(?i)=([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)`)
+	staticAddress = lazyregexp.New(`(?:^|,)ip6?=([^,]+)`)
+	macAddress    = lazyregexp.New(`(?i)=([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)`)
 )
 
 // errNoValue reports a guest that lacks what a placeholder stands for.

@@ -2,12 +2,12 @@ package seed
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -104,7 +104,7 @@ func isForCloudInit(content string) bool {
 }
 
 // cloudConfigKey matches a line that starts with a cloud-config key.
-var cloudConfigKey = regexp.MustCompile(`(?m)^"?(` + strings.Join(configKeys, "|") + `)"?:`)
+var cloudConfigKey = lazyregexp.New(`(?m)^"?(` + strings.Join(configKeys, "|") + `)"?:`)
 
 // LacksHeader reports whether user data looks like a cloud-config without its header line, which
 // cloud-init would ignore.
@@ -206,9 +206,9 @@ func valueOf(node *yaml.Node, key string) *yaml.Node {
 }
 
 var (
-	yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	yamlLine = lazyregexp.New(`^yaml: (?:line (\d+): )?`)
 	// yamlAnchor matches the only text from the file that the parser's errors quote.
-	yamlAnchor = regexp.MustCompile(`anchor '[^']*'`)
+	yamlAnchor = lazyregexp.New(`anchor '[^']*'`)
 )
 
 func syntaxError(err error) *InputError {
@@ -226,14 +226,14 @@ func syntaxError(err error) *InputError {
 
 // pastingFaults are what copying does to YAML, and the parser's errors do not name.
 var pastingFaults = []struct {
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 	remedy  string
 }{
-	{regexp.MustCompile("(?m)^```"), "Line %d is a Markdown code fence: remove it"},
-	{regexp.MustCompile(`(?m)^[ -]*([\w-]+:)?[\x{a0}\x{200b}]`), "Line %d has a no-break space or an invisible character: use plain spaces"},
-	{regexp.MustCompile(`(?m)^\t`), "Line %d is indented with a tab: use spaces"},
-	{regexp.MustCompile(`(?m)^ *[–—•] `), "Line %d has a typographic dash or a bullet: use -"},
-	{regexp.MustCompile(`(?m)^[ -]*([\w-]+: )?[“‘]`), "Line %d has typographic quotes: use straight ones"},
+	{lazyregexp.New("(?m)^```"), "Line %d is a Markdown code fence: remove it"},
+	{lazyregexp.New(`(?m)^[ -]*([\w-]+:)?[\x{a0}\x{200b}]`), "Line %d has a no-break space or an invisible character: use plain spaces"},
+	{lazyregexp.New(`(?m)^\t`), "Line %d is indented with a tab: use spaces"},
+	{lazyregexp.New(`(?m)^ *[–—•] `), "Line %d has a typographic dash or a bullet: use -"},
+	{lazyregexp.New(`(?m)^[ -]*([\w-]+: )?[“‘]`), "Line %d has typographic quotes: use straight ones"},
 }
 
 // withCause adds the likely cause to a syntax error.

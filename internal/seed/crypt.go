@@ -5,15 +5,16 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
-	"regexp"
 	"slices"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // hashed matches a password that cloud-init treats as already hashed.
-var hashed = regexp.MustCompile(`^\$(1|2a|2y|5|6)(\$[^:\s]+){2}$`)
+var hashed = lazyregexp.New(`^\$(1|2a|2y|5|6)(\$[^:\s]+){2}$`)
 
 // newerHash matches a hash of yescrypt, scrypt or bcrypt that cloud-init and Proxmox VE take for a password in plain text.
-var newerHash = regexp.MustCompile(`^\$(y|gy|7|2b)(\$[./A-Za-z0-9]+){2,3}$`)
+var newerHash = lazyregexp.New(`^\$(y|gy|7|2b)(\$[./A-Za-z0-9]+){2,3}$`)
 
 // IsNewerHash reports whether a password is a hash that Proxmox VE does not recognize.
 func IsNewerHash(password string) bool { return newerHash.MatchString(password) }

@@ -1,11 +1,12 @@
 package seed
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // commandStart matches what precedes a program's name in a line of shell code.
@@ -13,29 +14,29 @@ const commandStart = `(^|[;&|({]|\b(then|else|do)\s)\s*((sudo|exec)\s+)?(/\S*/)?
 
 // riskyCommands spoil a customization if they are run.
 var riskyCommands = []struct {
-	pattern         *regexp.Regexp
+	pattern         *lazyregexp.Regexp
 	problem, remedy string
 }{
 	{
-		regexp.MustCompile(commandStart + `cloud-init\s+status\s+(-\S+\s+)*(--wait|-w)\b([^&]|&&|>&)*$`),
+		lazyregexp.New(commandStart + `cloud-init\s+status\s+(-\S+\s+)*(--wait|-w)\b([^&]|&&|>&)*$`),
 		"with cloud-init status --wait, cloud-init waits for itself until the timeout", "Remove the command: the provider waits for cloud-init",
 	},
 	{
-		regexp.MustCompile(commandStart + `cloud-init\s+clean\b`),
+		lazyregexp.New(commandStart + `cloud-init\s+clean\b`),
 		"cloud-init clean keeps cloud-init before version 24.2 from reporting its result", "Remove the command: the provider runs it afterwards",
 	},
 	{
-		regexp.MustCompile(commandStart + `((systemctl\s+)?(reboot|poweroff|halt)\s*($|[\s;&|)])|shutdown\s*($|\s([^-]|-[^ck])))`),
+		lazyregexp.New(commandStart + `((systemctl\s+)?(reboot|poweroff|halt)\s*($|[\s;&|)])|shutdown\s*($|\s([^-]|-[^ck])))`),
 		"a command reboots or powers off the guest before its result is known", "Remove the command: the provider powers the VM off, and clones boot the new kernel",
 	},
 }
 
 var (
-	endsBootKey = regexp.MustCompile(`(?m)^(power_state:|(package|apt)_reboot_if_required: *(?i:true|yes|on))`)
+	endsBootKey = lazyregexp.New(`(?m)^(power_state:|(package|apt)_reboot_if_required: *(?i:true|yes|on))`)
 	// commandLists matches the lists of commands in a template, which need not be YAML before it is rendered.
-	commandLists = regexp.MustCompile(`(?m)^(run|boot)cmd:.*\n([-\s#{].*\n?)*`)
-	listMarker   = regexp.MustCompile(`(?m)^\s*- `)
-	shellSyntax  = regexp.MustCompile(`[\s;&|(){}#'"<]`)
+	commandLists = lazyregexp.New(`(?m)^(run|boot)cmd:.*\n([-\s#{].*\n?)*`)
+	listMarker   = lazyregexp.New(`(?m)^\s*- `)
+	shellSyntax  = lazyregexp.New(`[\s;&|(){}#'"<]`)
 )
 
 // CustomizationRisks returns what would spoil a customization if the guest came to it, which

@@ -2,11 +2,12 @@ package seed
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Defaults are the inputs of the settings with which a seed does what Proxmox VE's own drive does.
@@ -92,14 +93,14 @@ func SetsUpdates(f Files) bool { return ownDataOf(f).sets("updates") }
 // a profile beside it is not rewritten.
 var networkEdits = []struct {
 	name    string
-	pattern *regexp.Regexp
+	pattern *lazyregexp.Regexp
 }{
-	{"nmcli", regexp.MustCompile(`\bnmcli\W+(\w+\W+)?c\w*\W+(mod|del|edit)\w*\W+(id\W+)?(cloud-init|System\b|(eth|ens)\d+[^\w.-])|\bnmcli\W+c\w*\W+(mod|del)\w*\s+"?\$`)},
-	{"netplan set", regexp.MustCompile(`\bnetplan\W+set\b`)},
-	{"the files in /etc/netplan", regexp.MustCompile(changesFile + `/etc/netplan/\*`)},
-	{"the files in /etc/network/interfaces.d", regexp.MustCompile(changesFile + `/etc/network/interfaces\.d/\*`)},
-	{"the profiles of NetworkManager", regexp.MustCompile(`system-connections/cloud-init-|` + changesFile + `/etc/NetworkManager/system-connections/\*`)},
-	{"the files in /etc/sysconfig/network-scripts", regexp.MustCompile(changesFile + ifcfg + `|(>|\bpath)\W*` + ifcfg + `eth0[^\w.:-]`)},
+	{"nmcli", lazyregexp.New(`\bnmcli\W+(\w+\W+)?c\w*\W+(mod|del|edit)\w*\W+(id\W+)?(cloud-init|System\b|(eth|ens)\d+[^\w.-])|\bnmcli\W+c\w*\W+(mod|del)\w*\s+"?\$`)},
+	{"netplan set", lazyregexp.New(`\bnetplan\W+set\b`)},
+	{"the files in /etc/netplan", lazyregexp.New(changesFile + `/etc/netplan/\*`)},
+	{"the files in /etc/network/interfaces.d", lazyregexp.New(changesFile + `/etc/network/interfaces\.d/\*`)},
+	{"the profiles of NetworkManager", lazyregexp.New(`system-connections/cloud-init-|` + changesFile + `/etc/NetworkManager/system-connections/\*`)},
+	{"the files in /etc/sysconfig/network-scripts", lazyregexp.New(changesFile + ifcfg + `|(>|\bpath)\W*` + ifcfg + `eth0[^\w.:-]`)},
 }
 
 const (
@@ -109,7 +110,7 @@ const (
 )
 
 // harmlessLines matches comments, and a netplan set that writes a file of its own.
-var harmlessLines = regexp.MustCompile(`(?m)^\s*#.*|\bnetplan\W+set\b.*--origin-hint`)
+var harmlessLines = lazyregexp.New(`(?m)^\s*#.*|\bnetplan\W+set\b.*--origin-hint`)
 
 // UndoneNetworkEdit names the way in which the data changes a network that cloud-init rewrites at each boot, or returns "".
 func UndoneNetworkEdit(f Files) string {
@@ -128,7 +129,7 @@ func UndoneNetworkEdit(f Files) string {
 	return ""
 }
 
-var disabledNetwork = regexp.MustCompile(`network\W+(n\W+)?config\W+disabled`) // The n is that of an escaped line break.
+var disabledNetwork = lazyregexp.New(`network\W+(n\W+)?config\W+disabled`) // The n is that of an escaped line break.
 
 // DisablesNetwork reports whether the data writes a file that turns off cloud-init's configuration of
 // the network. That file outlasts the data and the instance.

@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Label is the volume label by which cloud-init finds a seed.
@@ -43,7 +44,7 @@ func IsLabel(label string) bool {
 	return label == "" || label == Label || label == strings.ToUpper(Label)
 }
 
-var portableName = regexp.MustCompile(`^[\w.+$-]*[\w+$-]$`)
+var portableName = lazyregexp.New(`^[\w.+$-]*[\w+$-]$`)
 
 // CheckFileNames checks the names of further files.
 func CheckFileNames(names []string) error {

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -208,14 +208,14 @@ func (in *inspection) gunzip(content string) (string, bool) {
 }
 
 var (
-	jinjaSyntax = regexp.MustCompile(`\{[{%#]`)
-	mimeStart   = regexp.MustCompile(`^(From |[!-9;-~]+:)`)
-	keyInHeader = regexp.MustCompile(`^` + cloudConfig + `\s*"?\w+"?:`)
+	jinjaSyntax = lazyregexp.New(`\{[{%#]`)
+	mimeStart   = lazyregexp.New(`^(From |[!-9;-~]+:)`)
+	keyInHeader = lazyregexp.New(`^` + cloudConfig + `\s*"?\w+"?:`)
 	// lateHeader matches a header that is preceded by comments or YAML markers.
-	lateHeader = regexp.MustCompile(`(?i)\A(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)+?[ \t]*(?:#cloud-config|#!/)`)
-	fileName   = regexp.MustCompile(`(?i)^([^\s{<#]*[/\\][^\s]*|[^\n{<#]+\.(ya?ml|cfg|conf|txt|sh|tpl|tftpl|tmpl|gz|ign|json|ps1))$`)
+	lateHeader = lazyregexp.New(`(?i)\A(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)+?[ \t]*(?:#cloud-config|#!/)`)
+	fileName   = lazyregexp.New(`(?i)^([^\s{<#]*[/\\][^\s]*|[^\n{<#]+\.(ya?ml|cfg|conf|txt|sh|tpl|tftpl|tmpl|gz|ign|json|ps1))$`)
 	// otherSystem matches data for Talos, Ignition, cloudbase-init, Kairos or Bottlerocket.
-	otherSystem = regexp.MustCompile(`(?im)\A\s*(#ps1|rem\s+cmd|<powershell|<script|<\?xml|<unattend|-----BEGIN CERTIFICATE|#(kairos|node)-config)|` +
+	otherSystem = lazyregexp.New(`(?im)\A\s*(#ps1|rem\s+cmd|<powershell|<script|<\?xml|<unattend|-----BEGIN CERTIFICATE|#(kairos|node)-config)|` +
 		`^"?(machine|cluster|apiVersion)"?:|^"?version"?:\s*"?v1alpha|^\[settings|"(ignition|machine)"\s*:`)
 	otherCompression = []string{"\xfd7zXZ", "BZh", "\x28\xb5\x2f\xfd", "PK\x03\x04"}
 )

@@ -2,15 +2,15 @@ package seed
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
 // unixFile matches the names of kickstart files, preseed files and shell scripts.
-var unixFile = regexp.MustCompile(`(?i)(\b(ks|kickstart|preseed)\b.*\.cfg|\.ks|\.sh)$`)
+var unixFile = lazyregexp.New(`(?i)(\b(ks|kickstart|preseed)\b.*\.cfg|\.ks|\.sh)$`)
 
 // EncodingProblems describes each byte order mark and line ending that a program other than cloud-init
 // would misread, with its remedy.

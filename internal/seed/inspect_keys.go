@@ -1,11 +1,12 @@
 package seed
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // configKeys are known top-level keys of a cloud-config. Other keys may belong to a newer
@@ -18,7 +19,7 @@ var configKeys = strings.Fields(`bootcmd chpasswd disable_root disk_setup final_
 var (
 	separators = strings.NewReplacer("_", "", "-", "")
 	// baseSixty matches YAML 1.1 base 60 numbers, such as a MAC address of digits only.
-	baseSixty = regexp.MustCompile(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
+	baseSixty = lazyregexp.New(`^[1-9][0-9]*(:[0-5]?[0-9])+$`)
 )
 
 // misspelled warns about keys that are not known, but whose stem resembles that of a known one. A stem ignores case,

@@ -11,18 +11,19 @@ import (
 	"mime/quotedprintable"
 	"net/mail"
 	"net/textproto"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // maxNesting limits the depth of nested messages, since each level is read again.
 const maxNesting = 8
 
-var gzipType = regexp.MustCompile(`^application/(x-)?(gzip|gzipped|gunzip|gzip-compressed|compress|compressed)$`)
+var gzipType = lazyregexp.New(`^application/(x-)?(gzip|gzipped|gunzip|gzip-compressed|compress|compressed)$`)
 
 // message inspects a MIME message.
 func (in *inspection) message(content string) {

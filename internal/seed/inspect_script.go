@@ -2,24 +2,24 @@ package seed
 
 import (
 	"encoding/base64"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
 const useParts = "Give each its own part of a MIME message, as the cloudinit_config data source does"
 
 var (
-	shell = regexp.MustCompile(`^#! ?\S*/(env +)?(ba|da|a|k|z)?sh\b`)
+	shell = lazyregexp.New(`^#! ?\S*/(env +)?(ba|da|a|k|z)?sh\b`)
 	// gluedHeader matches the header of a file that was appended to a line without a line break.
-	gluedHeader  = regexp.MustCompile(`[^\s#'"{\x{feff}]\x{feff}?(#!/\S+( \S+)?|#cloud-config)\s*$`)
-	hereDocument = regexp.MustCompile(`^<<(-?)[ \t]*\\?['"]?([A-Za-z_][\w-]*)`)
+	gluedHeader  = lazyregexp.New(`[^\s#'"{\x{feff}]\x{feff}?(#!/\S+( \S+)?|#cloud-config)\s*$`)
+	hereDocument = lazyregexp.New(`^<<(-?)[ \t]*\\?['"]?([A-Za-z_][\w-]*)`)
 	// typographic matches what word processors and web pages put in place of a shell's syntax.
-	typographic = regexp.MustCompile(`[“”‘’\x{a0}\x{200b}\x{feff}]|\s[–—]\w`)
-	endsScript  = regexp.MustCompile(`^(exit\b|exec [^<>0-9])`)
+	typographic = lazyregexp.New(`[“”‘’\x{a0}\x{200b}\x{feff}]|\s[–—]\w`)
+	endsScript  = lazyregexp.New(`^(exit\b|exec [^<>0-9])`)
 )
 
 // script inspects a script that begins with #!.

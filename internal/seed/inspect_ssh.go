@@ -1,17 +1,17 @@
 package seed
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
 // keyOfAccount matches how Kairos, which reads a cloud-config too, refers to an account's keys.
-var keyOfAccount = regexp.MustCompile(`^git(hub|lab):\S+$`)
+var keyOfAccount = lazyregexp.New(`^git(hub|lab):\S+$`)
 
 // KeysIn returns the entries of the lists of public SSH keys in the user data and the vendor data.
 func KeysIn(f Files) []string {

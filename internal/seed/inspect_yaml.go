@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -87,8 +87,8 @@ func strayTab(content string) int {
 
 var (
 	safeTags = []string{"!", "!!null", "!!bool", "!!int", "!!float", "!!binary", "!!timestamp", "!!omap", "!!pairs", "!!set", "!!str", "!!seq", "!!map", "!!merge", "!!python/unicode"}
-	date     = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
-	anchor   = regexp.MustCompile(`^[\w-]*$`)
+	date     = lazyregexp.New(`^\d{4}-\d\d-\d\d$`)
+	anchor   = lazyregexp.New(`^[\w-]*$`)
 )
 
 func (in *inspection) node(node, parent *yaml.Node, anchors map[string]bool) {

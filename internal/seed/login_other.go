@@ -1,11 +1,12 @@
 package seed
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // These list what is known to set up no login. Anything else may.
@@ -17,8 +18,8 @@ var (
 		sysctl systemctl timedatectl touch true yum zypper`)
 
 	// concernsLogin matches the files through which a login can be set up, and the substitution of a command.
-	concernsLogin    = regexp.MustCompile("ssh|passwd|shadow|getty|pam|sssd|cloud/|cron|systemd/|rc\\.|init\\.d|bin/|\\$\\(|`")
-	commandSeparator = regexp.MustCompile(`[;|\n]|&&|& `)
+	concernsLogin    = lazyregexp.New("ssh|passwd|shadow|getty|pam|sssd|cloud/|cron|systemd/|rc\\.|init\\.d|bin/|\\$\\(|`")
+	commandSeparator = lazyregexp.New(`[;|\n]|&&|& `)
 )
 
 // MayGiveLogin reports whether the data of a seed may set up a login, as by a key, a password or a command.

@@ -2,9 +2,10 @@ package seed
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Network is a guest's network configuration.
@@ -185,7 +186,7 @@ func (n Network) shareResolver(four, six *subnet) {
 	}
 }
 
-var namedMAC = regexp.MustCompile(`\bmac_?address["']?\s*:\s*["']?([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}\b`)
+var namedMAC = lazyregexp.New(`\bmac_?address["']?\s*:\s*["']?([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}\b`)
 
 // LowerMACs returns a network configuration with its MAC addresses in small letters. cloud-init finds no device by one in capitals.
 func LowerMACs(config string) string { return namedMAC.ReplaceAllStringFunc(config, strings.ToLower) }

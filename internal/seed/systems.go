@@ -2,10 +2,10 @@ package seed
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -21,9 +21,9 @@ const (
 )
 
 var (
-	cloudbaseData = regexp.MustCompile(`(?i)\A\s*(#ps1|rem\s+cmd|<powershell|<script)`)
-	ignitionData  = regexp.MustCompile(`(?s)\A\s*\{.*"ignition"\s*:`)
-	talosData     = regexp.MustCompile(`(?m)^"?(machine|cluster)"?:|^"?(apiVersion|version)"?:\s*"?v1alpha|"machine"\s*:`)
+	cloudbaseData = lazyregexp.New(`(?i)\A\s*(#ps1|rem\s+cmd|<powershell|<script)`)
+	ignitionData  = lazyregexp.New(`(?s)\A\s*\{.*"ignition"\s*:`)
+	talosData     = lazyregexp.New(`(?m)^"?(machine|cluster)"?:|^"?(apiVersion|version)"?:\s*"?v1alpha|"machine"\s*:`)
 )
 
 // SystemOf returns the system that user data is meant for. It defaults to [CloudInit].

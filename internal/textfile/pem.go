@@ -6,22 +6,23 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 var (
-	privateKeyStart = regexp.MustCompile(`BEGIN [A-Z0-9 ]*PRIVATE KEY|PuTTY-User-Key-File-\d|b3BlbnNzaC1rZXktdjE`)
-	pemBlock        = regexp.MustCompile(`-----BEGIN ([A-Z0-9 #]+)-----((?:[^-]|-[^-])*)-----END [A-Z0-9 #]+-----`)
+	privateKeyStart = lazyregexp.New(`BEGIN [A-Z0-9 ]*PRIVATE KEY|PuTTY-User-Key-File-\d|b3BlbnNzaC1rZXktdjE`)
+	pemBlock        = lazyregexp.New(`-----BEGIN ([A-Z0-9 #]+)-----((?:[^-]|-[^-])*)-----END [A-Z0-9 #]+-----`)
 	// escapes removes what JSON and one-line variables escape, also twice.
 	escapes = strings.NewReplacer(`\\r`, "", `\\n`, "", `\r`, "", `\n`, "", `\/`, "/")
 	// typographicDashes matches what a word processor makes of the five dashes of PEM.
-	typographicDashes = regexp.MustCompile(`-{0,4}[\x{2010}-\x{2015}\x{2212}][-\x{2010}-\x{2015}\x{2212}]{0,4}`)
+	typographicDashes = lazyregexp.New(`-{0,4}[\x{2010}-\x{2015}\x{2212}][-\x{2010}-\x{2015}\x{2212}]{0,4}`)
 	invisible         = strings.NewReplacer("\u00a0", " ", "\u200b", "", BOM, "")
-	certificateBegin  = regexp.MustCompile(`BEGIN (TRUSTED |X509 )?CERTIFICATE-`)
-	certificateEnd    = regexp.MustCompile(`END (TRUSTED |X509 )?CERTIFICATE-`)
-	pemFileName       = regexp.MustCompile(`(?i)^[^\n]{1,255}\.(pem|crt|cer|der|key|p7b|p12|pfx)$`)
+	certificateBegin  = lazyregexp.New(`BEGIN (TRUSTED |X509 )?CERTIFICATE-`)
+	certificateEnd    = lazyregexp.New(`END (TRUSTED |X509 )?CERTIFICATE-`)
+	pemFileName       = lazyregexp.New(`(?i)^[^\n]{1,255}\.(pem|crt|cer|der|key|p7b|p12|pfx)$`)
 )
 
 // unbase64 decodes base64 that may be wrapped, indented or on one line with escaped line breaks.

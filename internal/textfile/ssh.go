@@ -3,9 +3,10 @@ package textfile
 import (
 	"encoding/base64"
 	"encoding/binary"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 const (
@@ -16,10 +17,10 @@ const (
 )
 
 var (
-	sshKeyStart = regexp.MustCompile(sshKeyType + `[\s\p{Z}]+AAAA`)
-	sshOptions  = regexp.MustCompile(`^` + sshOption + `(?:,` + sshOption + `)*,?[ \t]+`)
+	sshKeyStart = lazyregexp.New(sshKeyType + `[\s\p{Z}]+AAAA`)
+	sshOptions  = lazyregexp.New(`^` + sshOption + `(?:,` + sshOption + `)*,?[ \t]+`)
 	// keyAfterComment matches a comment that runs into a key, unlike a key that is commented out.
-	keyAfterComment = regexp.MustCompile(`^#.*[^#\t -](?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-nistp\d+) AAAA`)
+	keyAfterComment = lazyregexp.New(`^#.*[^#\t -](?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-nistp\d+) AAAA`)
 )
 
 // KeyProblem is what is wrong with a line of public SSH keys.

@@ -7,11 +7,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // BOM is the byte order mark in UTF-8.
@@ -107,7 +108,7 @@ func PasswordHint(password string) string {
 	return ""
 }
 
-var uuid = regexp.MustCompile(`^[^/\\]*[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+var uuid = lazyregexp.New(`^[^/\\]*[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
 // Read returns the content of a file. Its error omits a path that is a key, a certificate or a
 // token's secret, as when the content is set in place of the path.
@@ -122,12 +123,12 @@ func Read(path string) (string, error) {
 	return "", err
 }
 
-var tokenPrefix = regexp.MustCompile(`(?i)^(Authorization:\s*)?PVEAPIToken[= ]`)
+var tokenPrefix = lazyregexp.New(`(?i)^(Authorization:\s*)?PVEAPIToken[= ]`)
 
 // Token reads an API token or its ID, also in the form of an HTTP Authorization header.
 func Token(content string) string { return Value(tokenPrefix.ReplaceAllString(Value(content), "")) }
 
-var fingerprintPrefix = regexp.MustCompile(`(?i)^(sha-?256[ _]?)?(fingerprint)?(\s*\(sha-?256\))?\s*[=:]\s*`)
+var fingerprintPrefix = lazyregexp.New(`(?i)^(sha-?256[ _]?)?(fingerprint)?(\s*\(sha-?256\))?\s*[=:]\s*`)
 
 // Fingerprint reads a SHA-256 fingerprint, also in the form that openssl prints.
 func Fingerprint(content string) string {

@@ -1,18 +1,18 @@
 package backups
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
 var (
 	// nameTime matches the time in a file's name.
-	nameTime = regexp.MustCompile(`\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d`)
+	nameTime = lazyregexp.New(`\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d`)
 	// standardName matches the name that vzdump gives a file.
-	standardName = regexp.MustCompile(`/vzdump-[a-z]+-\d+-` + nameTime.String() + `\.(tgz|tar|vma)(\.(gz|lzo|zst|bz2))?$`)
+	standardName = lazyregexp.New(`/vzdump-[a-z]+-\d+-` + nameTime.String() + `\.(tgz|tar|vma)(\.(gz|lzo|zst|bz2))?$`)
 )
 
 // zoneStep divides the offsets of all time zones.

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -14,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -30,7 +30,7 @@ import (
 const SeedKey = "seed"
 
 // CloudInitKey matches the keys whose values PVE writes into the cloud-init drive's image.
-var CloudInitKey = regexp.MustCompile(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
+var CloudInitKey = lazyregexp.New(`^(ci[a-z]+|sshkeys|nameserver|searchdomain|ipconfig\d+|name)$`)
 
 // IsCloudInitKey reports whether an element of reboot_required is a cloud-init change.
 func (k *Kind) IsCloudInitKey(key string) bool {

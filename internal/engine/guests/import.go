@@ -3,7 +3,6 @@ package guests
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -27,8 +27,8 @@ import (
 )
 
 var (
-	uidForm  = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
-	vmidForm = regexp.MustCompile(`^(?:([A-Za-z0-9-]+)/)?(\d{1,9})$`)
+	uidForm  = lazyregexp.New(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
+	vmidForm = lazyregexp.New(`^(?:([A-Za-z0-9-]+)/)?(\d{1,9})$`)
 )
 
 // Import imports a guest that has this provider's marker by uid, vmid or node/vmid, or an unmarked

@@ -36,7 +36,7 @@ const (
 )
 
 func groupValidators() []validator.String {
-	return []validator.String{stringvalidator.RegexMatches(records.GroupPattern,
+	return []validator.String{validators.RegexMatches(records.GroupPattern,
 		"must have at most 63 lowercase letters, digits, hyphens, underscores and dots, beginning with a letter or digit, because it is stored as a tag")}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -224,7 +225,7 @@ type Change struct {
 }
 
 // placeholder matches an attribute in [Kind.ID].
-var placeholder = regexp.MustCompile(`\{(\w+)\}`)
+var placeholder = lazyregexp.New(`\{(\w+)\}`)
 
 // IDNames returns the attributes that identify an object.
 func (k *Kind) IDNames() []string {
@@ -251,13 +252,13 @@ func (k *Kind) idOf(textOf func(attribute string) string) string {
 }
 
 // quotedPlaceholder matches a placeholder after [regexp.QuoteMeta].
-var quotedPlaceholder = regexp.MustCompile(`\\\{\w+\\\}`)
+var quotedPlaceholder = lazyregexp.New(`\\\{\w+\\\}`)
 
 // parseID extracts the identifying attributes from an import id.
 func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
 	form := quotedPlaceholder.ReplaceAllString(regexp.QuoteMeta(k.ID), "(.+?)")
 	form = strings.Replace(form, "(.+?)!", "(.+)!", 1) // A user id may contain "!" too.
-	found := regexp.MustCompile("^" + form + "$").FindStringSubmatch(id)
+	found := lazyregexp.New("^" + form + "$").FindStringSubmatch(id)
 	if found == nil {
 		return nil, false
 	}

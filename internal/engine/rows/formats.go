@@ -2,20 +2,21 @@ package rows
 
 import (
 	"net/netip"
-	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Formats that Proxmox VE requires in several kinds of objects.
 var (
 	// MailAddress also accepts Latin-1 letters, as PVE's pattern does.
 	MailAddress = settings.Matching(`[\w+~À-ÖØ-öø-ÿ-]+(\.[\w+~À-ÖØ-öø-ÿ-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*`, `an email address such as "ann@example.com"`)
-	DottedName  = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
+	DottedName  = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
 	HostAddress = settings.Accepting(func(text string) bool {
 		_, err := netip.ParseAddr(text)
 		return err == nil || DottedName.MatchString(text)
@@ -47,7 +48,7 @@ var NodeName = settings.Matching(hostLabel, "the name of a node")
 var ConfigName = settings.Matching(`[a-zA-Z][\w-]+`, "a name of at least two ASCII letters, digits, - and _ that begins with a letter")
 
 // NotBlank rejects a text that contains only whitespace.
-var NotBlank = stringvalidator.RegexMatches(regexp.MustCompile(`[^\s\pZ]`), "must not be empty")
+var NotBlank = validators.RegexMatches(lazyregexp.New(`[^\s\pZ]`), "must not be empty")
 
 // AtLeastOne is for sets where PVE treats an empty one as its default, or as an error.
 var AtLeastOne = []validator.Set{setvalidator.SizeAtLeast(1)}

@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/seed"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Extra holds what an image has beyond cloud-init's files: the values of [AddExtra].
@@ -42,7 +42,7 @@ func AddExtra(attributes map[string]schema.Attribute) {
 	rule := fmt.Sprintf("1 to %d ASCII letters, digits, hyphens and underscores", seed.MaxLabelLength)
 	attributes["label"] = schema.StringAttribute{
 		Optional:   true,
-		Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(fmt.Sprintf(`^[\w-]{1,%d}$`, seed.MaxLabelLength)), "must have "+rule)},
+		Validators: []validator.String{validators.RegexMatches(lazyregexp.New(fmt.Sprintf(`^[\w-]{1,%d}$`, seed.MaxLabelLength)), "must have "+rule)},
 		MarkdownDescription: "The volume label, such as `OEMDRV` for kickstart: " + rule + ". Defaults to `cidata`, by which cloud-init finds a seed. " +
 			"With another label, the image has cloud-init's files only if one of their attributes is set.",
 	}

@@ -2,7 +2,6 @@ package seedconfig
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -147,7 +147,7 @@ func isPartlyUnknown(value attr.Value) bool {
 }
 
 // encodedKey matches a public SSH key without its type, options and comment.
-var encodedKey = regexp.MustCompile(`\bAAAA[A-Za-z0-9+/]+`)
+var encodedKey = lazyregexp.New(`\bAAAA[A-Za-z0-9+/]+`)
 
 // knownKeys returns the [encodedKey] of each SSH key that is known.
 func (l Login) knownKeys() []string {

@@ -1,7 +1,6 @@
 package seedconfig
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/dynamicvalidator"
@@ -15,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/tfbase/computed"
@@ -170,13 +170,13 @@ func (f Form) interfaces() schema.Attribute {
 		checks = append(checks, distinctNames{})
 		attributes["name"] = schema.StringAttribute{
 			Optional: true, Validators: []validator.String{
-				stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][\w.-]{0,14}$`), "must be an interface name of at most 15 characters, such as ens18"), stringvalidator.NoneOf("lo"),
+				validators.RegexMatches(lazyregexp.New(`^[a-zA-Z][\w.-]{0,14}$`), "must be an interface name of at most 15 characters, such as ens18"), stringvalidator.NoneOf("lo"),
 			},
 			MarkdownDescription: "The interface's name in the guest, such as `ens18`. Defaults to `eth0` for `net0`, `eth1` for `net1`, and so on.",
 		}
 	}
 	if !f.OfGuest {
-		keys = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-z][a-z0-9_.-]{0,14}$`), "must be an interface name in the guest, such as eth0")
+		keys = validators.RegexMatches(lazyregexp.New(`^[a-z][a-z0-9_.-]{0,14}$`), "must be an interface name in the guest, such as eth0")
 		doc = "The guest's IP configuration, keyed by the interface's name in the guest, such as `eth0`. The interface is matched by its MAC address and given this name."
 		attributes["mac_address"] = schema.StringAttribute{
 			Required: true, Validators: []validator.String{validators.MAC()},

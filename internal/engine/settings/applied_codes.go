@@ -3,10 +3,11 @@ package settings
 import (
 	_ "embed" // For the patterns.
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // The CLI prints the whole of "applied" whenever it changes, so its words are abbreviated. Each becomes
@@ -31,7 +32,7 @@ const (
 
 var (
 	// slotInWord matches the slot in a path, or in the word for a volume.
-	slotInWord = regexp.MustCompile(`\["([\w.-]+)"\]|^` + volumeMark + `([\w.-]+)$`)
+	slotInWord = lazyregexp.New(`\["([\w.-]+)"\]|^` + volumeMark + `([\w.-]+)$`)
 
 	codeOf, patternOf = numberPatterns()
 )

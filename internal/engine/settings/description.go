@@ -1,11 +1,12 @@
 package settings
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // NoDefault is the [Setting.Default] of a row whose Absent value should not be documented as a
@@ -25,7 +26,7 @@ func (s *Setting) Description() string {
 	return s.Doc + " Defaults to " + value + "."
 }
 
-var sentenceEnd = regexp.MustCompile("\\.(\\s*\n| +[A-Z`*])")
+var sentenceEnd = lazyregexp.New("\\.(\\s*\n| +[A-Z`*])")
 
 // SplitDescription returns a description's first sentence, and the rest.
 func SplitDescription(description string) (opening, rest string) {

@@ -2,9 +2,10 @@ package settings
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Format checks one of PVE's rules for a text as it is sent. It returns the problem as the end of a
@@ -14,7 +15,7 @@ type Format func(sent string) (problem string)
 
 // Matching accepts texts that match the whole pattern; want describes them.
 func Matching(pattern, want string) Format {
-	whole := regexp.MustCompile(`^(?:` + pattern + `)$`)
+	whole := lazyregexp.New(`^(?:` + pattern + `)$`)
 	return Accepting(whole.MatchString, want)
 }
 
@@ -42,7 +43,7 @@ func AtMost(characters int) Format {
 var NoControl = Matching(`\P{Cc}*`, "free of tabs and other control characters")
 
 // calendarPart matches days of the week, a date, a time, or a keyword that stands for all three.
-var calendarPart = regexp.MustCompile(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
+var calendarPart = lazyregexp.New(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
 	`minutely|hourly|daily|weekly|monthly|yearly|annually|quarterly|semi-?annually)$`)
 
 // CalendarEvent accepts texts that look like a job schedule.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -70,7 +70,7 @@ func aboveBridgeMTU(g *guest) string {
 }
 
 // listedMachine matches the machine types that a node would list: the family, the version and PVE's revision.
-var listedMachine = regexp.MustCompile(`^(pc-i440fx-|pc-q35-|pc-)(\d+\.\d+)(?:\+pve0|(\+pve\d+))?(?:\.pxe)?$`)
+var listedMachine = lazyregexp.New(`^(pc-i440fx-|pc-q35-|pc-)(\d+\.\d+)(?:\+pve0|(\+pve\d+))?(?:\.pxe)?$`)
 
 func missingMachineType(g *guest) string {
 	m := listedMachine.FindStringSubmatch(g.text("machine.type"))

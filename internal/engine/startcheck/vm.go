@@ -2,9 +2,10 @@ package startcheck
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 var vmRules = slices.Concat(memoryRules, machineRules, architectureRules, deviceRules, pciRules, nodeRules)
@@ -124,7 +125,7 @@ func (g *guest) maxVCPUs() int64 { return max(g.integer("cpu.cores"), 1) * g.soc
 func (g *guest) isUEFI() bool    { return g.text("bios") == "ovmf" }
 func (g *guest) isQ35() bool     { return strings.Contains(g.text("machine.type"), "q35") }
 
-var machineVersion = regexp.MustCompile(`-(\d+)\.(\d+)`)
+var machineVersion = lazyregexp.New(`-(\d+)\.(\d+)`)
 
 // pinnedVersion returns the version in the machine type, 701 for 7.1, or 0 if it has none.
 func (g *guest) pinnedVersion() int64 { return versionOf(g.text("machine.type")) }

@@ -3,14 +3,15 @@ package apierrors
 import (
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // The texts of PVE's error responses, from PVE 9.2 and 8.4. All of them are listed here.
 var (
-	textNotFound = regexp.MustCompile(`Configuration file '[^']*' does not exist` +
+	textNotFound = lazyregexp.New(`Configuration file '[^']*' does not exist` +
 		`|unable to find configuration file for VM` +
 		`|(volume|pool|storage|disk|group|role|domain) '[^']*' does not exist` +
 		`|parent '[^']*' of pool '[^']*' does not exist` +
@@ -20,92 +21,92 @@ var (
 		`|ha groups have been migrated to rules` +
 		`|\b[Nn]o such (ha rule|ha group|task|storage|resource|user|token|job|replication job|alias|IPSet|security group|cluster node)\b`)
 	// textNoConfig captures the VMID of the guest whose configuration is missing.
-	textNoConfig = regexp.MustCompile(`Configuration file 'nodes/[^/']+/(?:qemu-server|lxc)/(\d+)\.conf' does not exist` +
+	textNoConfig = lazyregexp.New(`Configuration file 'nodes/[^/']+/(?:qemu-server|lxc)/(\d+)\.conf' does not exist` +
 		`|unable to find configuration file for (?:VM|CT) (\d+)`)
 	// textNoVolume matches the error of a volume list when a volume is deleted while it is being
 	// listed.
-	textNoVolume    = regexp.MustCompile(`Could not open '|No such file or directory`)
-	textNoCPUModel  = regexp.MustCompile(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
-	textLocked      = regexp.MustCompile(`\b(VM|CT)( \d+)? is locked\b`)
-	textLockTimeout = regexp.MustCompile(`can't lock file '[^']*' - got timeout|got lock request timeout`)
+	textNoVolume    = lazyregexp.New(`Could not open '|No such file or directory`)
+	textNoCPUModel  = lazyregexp.New(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
+	textLocked      = lazyregexp.New(`\b(VM|CT)( \d+)? is locked\b`)
+	textLockTimeout = lazyregexp.New(`can't lock file '[^']*' - got timeout|got lock request timeout`)
 	// A worker that writes the configuration for a VMID that is taken on another node fails with
 	// EEXIST from the cluster file system.
-	textExists = regexp.MustCompile(`\balready exists\b|\balready defined\b|\bFile exists\b`)
-	textDigest = regexp.MustCompile(`checksum mismatch \(file change by other user\?\)` +
+	textExists = lazyregexp.New(`\balready exists\b|\balready defined\b|\bFile exists\b`)
+	textDigest = lazyregexp.New(`checksum mismatch \(file change by other user\?\)` +
 		`|detected modified configuration`)
-	textRootOnly   = regexp.MustCompile(`(?i)\bonly root (can|may)\b`)
-	textPermission = regexp.MustCompile(`Permission check failed \((/[^,]*|), ([A-Za-z.|]+)(?: for modifying tag '([^']*)')?\)`)
-	textNoPool     = regexp.MustCompile(`pool '[^']*' does not exist`)
+	textRootOnly   = lazyregexp.New(`(?i)\bonly root (can|may)\b`)
+	textPermission = lazyregexp.New(`Permission check failed \((/[^,]*|), ([A-Za-z.|]+)(?: for modifying tag '([^']*)')?\)`)
+	textNoPool     = lazyregexp.New(`pool '[^']*' does not exist`)
 	// A node that is not, or no longer, a member of the cluster.
-	textNoNode = regexp.MustCompile(`hostname lookup '[^']*' failed|no such cluster node '`)
+	textNoNode = lazyregexp.New(`hostname lookup '[^']*' failed|no such cluster node '`)
 	// Without quorum, the cluster's files are read-only. Not every call checks for quorum before it
 	// writes.
-	textNoQuorum = regexp.MustCompile(`\bno quorum\b|/etc/pve/\S+ - Permission denied`)
-	textNoWorker = regexp.MustCompile(`got (no|strange) worker upid|starting worker failed`)
+	textNoQuorum = lazyregexp.New(`\bno quorum\b|/etc/pve/\S+ - Permission denied`)
+	textNoWorker = lazyregexp.New(`got (no|strange) worker upid|starting worker failed`)
 	// A task that ends at the same moment interrupts the daemon's current read, such as of a
 	// container's status ("failed to read from command socket"). Any container that stops at that
 	// moment closes the daemon's connection, which fails the whole list.
-	textInterrupted = regexp.MustCompile(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
-	textRunning     = regexp.MustCompile(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
+	textInterrupted = lazyregexp.New(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
+	textRunning     = lazyregexp.New(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
-	textSameSize     = regexp.MustCompile(`disk is already at specified size`)
-	textStillRunning = regexp.MustCompile(`VM quit/powerdown failed - got timeout`)
-	textPaused       = regexp.MustCompile(`VM is paused - cannot shutdown`)
+	textSameSize     = lazyregexp.New(`disk is already at specified size`)
+	textStillRunning = lazyregexp.New(`VM quit/powerdown failed - got timeout`)
+	textPaused       = lazyregexp.New(`VM is paused - cannot shutdown`)
 	// A hotplug that fails only because the VM is running.
-	textNeedsRestart = regexp.MustCompile(`error on hot-unplugging device|error unplug memory module|error unplugging cpu|can't unplug bootdisk` +
+	textNeedsRestart = lazyregexp.New(`error on hot-unplugging device|error unplug memory module|error unplugging cpu|can't unplug bootdisk` +
 		`|can't add more vcpus than maxcpus`)
-	textStopped = regexp.MustCompile(`\b(VM|CT) \d+ not running\b`)
-	textAgent   = regexp.MustCompile(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
+	textStopped = lazyregexp.New(`\b(VM|CT) \d+ not running\b`)
+	textAgent   = lazyregexp.New(`(?i)QEMU guest agent is not running|No QEMU guest agent configured` +
 		`|VM \d+ (is )?not running` +
 		// An agent that restarts, as in a package upgrade, leaves a command without a response (PVE
 		// 8 says qmp, PVE 9 qga).
 		`|VM \d+ (qmp|qga) command 'guest-[^']*' failed - |unable to connect to VM \d+ qga socket`)
 	// An error from the agent itself. On RHEL-family guests, for example, it may not open files.
-	textAgentRefused = regexp.MustCompile(`^Agent error: `)
-	textNoTicket     = regexp.MustCompile(`No ticket`)
-	textCSRF         = regexp.MustCompile(`csrf`)
-	textNoAgentFile  = regexp.MustCompile(`Agent error: failed to open file '.*' \(mode: 'r'\): No such file or directory` +
+	textAgentRefused = lazyregexp.New(`^Agent error: `)
+	textNoTicket     = lazyregexp.New(`No ticket`)
+	textCSRF         = lazyregexp.New(`csrf`)
+	textNoAgentFile  = lazyregexp.New(`Agent error: failed to open file '.*' \(mode: 'r'\): No such file or directory` +
 		`|Agent error: failed to open file '.*': The system cannot find the (file|path) specified`)
-	textUnknownParam = regexp.MustCompile(`^property is not defined in schema`)
+	textUnknownParam = lazyregexp.New(`^property is not defined in schema`)
 
 	// The agent's configuration blocks a command, or the guest's file systems are frozen. Only some
 	// versions of the agent say which.
-	textAgentDisabled = regexp.MustCompile(`^Agent error: (?:The command|Command) (guest-[a-z-]+) has been disabled`)
+	textAgentDisabled = lazyregexp.New(`^Agent error: (?:The command|Command) (guest-[a-z-]+) has been disabled`)
 	// PVE has passed a command on, and the agent's response did not come or was empty.
-	textAgentSilent = regexp.MustCompile(`command 'guest-exec' failed - |^Agent error: can't execute command`)
+	textAgentSilent = lazyregexp.New(`command 'guest-exec' failed - |^Agent error: can't execute command`)
 	// The agent forgets a process once it has reported its exit, and when it restarts.
-	textNoProcess = regexp.MustCompile(`^Agent error: (PID \S+ does not exist|Invalid parameter 'pid')`)
-	textVMStopped = regexp.MustCompile(`^VM \d+ (is )?not running`)
+	textNoProcess = lazyregexp.New(`^Agent error: (PID \S+ does not exist|Invalid parameter 'pid')`)
+	textVMStopped = lazyregexp.New(`^VM \d+ (is )?not running`)
 
-	textNoStorage = regexp.MustCompile(`storage '[^']*' (does not exist|is disabled|is not available on node|is not online)` +
+	textNoStorage = lazyregexp.New(`storage '[^']*' (does not exist|is disabled|is not available on node|is not online)` +
 		`|\bNo such storage\b`)
-	textContentRefused = regexp.MustCompile(`does not support (vm images|container directories|'[^']*' content|content[- ]type)` +
+	textContentRefused = lazyregexp.New(`does not support (vm images|container directories|'[^']*' content|content[- ]type)` +
 		`|does not allow content type|content type '[^']*' is not available` +
 		`|content type needs to be|has wrong type '[^']*' - needs to be`)
-	textVNetNotApplied = regexp.MustCompile(`^invalid vnet specified`)
-	textNoBridge       = regexp.MustCompile(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
+	textVNetNotApplied = lazyregexp.New(`^invalid vnet specified`)
+	textNoBridge       = lazyregexp.New(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
 	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
-	textNoSpace = regexp.MustCompile(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
+	textNoSpace = lazyregexp.New(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|: out of space|size is greater than available space|free space in thin pool \S+ reached threshold`)
-	textStorageDead     = regexp.MustCompile(`'storage-[^']*'-locked command timed out`)
-	textNoLogicalVolume = regexp.MustCompile(`no such logical volume`)
-	textReplicated      = regexp.MustCompile(`There is a replication job '\S+' for guest`)
-	textShrinking       = regexp.MustCompile(`shrinking disks is not supported|unable to shrink disk size`)
+	textStorageDead     = lazyregexp.New(`'storage-[^']*'-locked command timed out`)
+	textNoLogicalVolume = lazyregexp.New(`no such logical volume`)
+	textReplicated      = lazyregexp.New(`There is a replication job '\S+' for guest`)
+	textShrinking       = lazyregexp.New(`shrinking disks is not supported|unable to shrink disk size`)
 	// A download does not overwrite an existing file.
-	textFileTaken        = regexp.MustCompile(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
-	textDirectoryMissing = regexp.MustCompile(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
+	textFileTaken        = lazyregexp.New(`refusing to override existing file '|checksum mismatch: got '[^']*' != expect '[^']*', aborting`)
+	textDirectoryMissing = lazyregexp.New(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
-	textHAError = regexp.MustCompile(`service '([^']*)' in error state`)
+	textHAError = lazyregexp.New(`service '([^']*)' in error state`)
 	// textCopyLeft captures a volume that a migration has copied, and failed to delete on the source node.
-	textCopyLeft = regexp.MustCompile(`removing local copy of '([^']+)' failed`)
+	textCopyLeft = lazyregexp.New(`removing local copy of '([^']+)' failed`)
 	// PVE's HTTP server rejects a request before it becomes an API call.
-	textServer = regexp.MustCompile(`^(chunked transfer encoding not supported|for data too large|no such uri$|proxy loop detected` +
+	textServer = lazyregexp.New(`^(chunked transfer encoding not supported|for data too large|no such uri$|proxy loop detected` +
 		`|upload 'Content-Type '|Unexpected content for method '|write to temporary file failed|[^<{\n]* at /usr/share/perl5/PVE/)`)
 	// The credentials, the parameters or the call itself are not accepted.
-	textRejected = regexp.MustCompile(`^(Authentication failed!|authentication failure|No ticket|Permission denied - invalid ` +
+	textRejected = lazyregexp.New(`^(Authentication failed!|authentication failure|No ticket|Permission denied - invalid ` +
 		`|Parameter verification failed|[Mm]ethod '[^']*' not (implemented|available))`)
 	// The transferred data does not match the expected checksum.
-	textChecksum = regexp.MustCompile(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
+	textChecksum = lazyregexp.New(`checksum mismatch: got '[^']*' != expect '[^']*'$`)
 )
 
 // texts returns all of PVE's texts in an error: the message, parameter errors, a task's exit status
@@ -136,7 +137,7 @@ func reasons(err error) []string {
 	return found
 }
 
-func matchesAny(texts []string, pattern *regexp.Regexp) bool {
+func matchesAny(texts []string, pattern *lazyregexp.Regexp) bool {
 	return slices.ContainsFunc(texts, pattern.MatchString)
 }
 
@@ -245,7 +246,7 @@ func FailedPlugs(err error) (slots []string) {
 	return slices.Compact(slices.Sorted(slices.Values(slots)))
 }
 
-var failedPlug = regexp.MustCompile(`\b(net\d+): (?:hotplug problem -|unable to hotplug) (error on hot-unplugging)?`)
+var failedPlug = lazyregexp.New(`\b(net\d+): (?:hotplug problem -|unable to hotplug) (error on hot-unplugging)?`)
 
 // IsStopped reports whether PVE rejected a call because the guest is not running.
 func IsStopped(err error) bool { return matchesAny(reasons(err), textStopped) }

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // ProxyError is a response that Proxmox VE did not write. It says nothing about the object, nor about the call's
@@ -46,8 +47,8 @@ func IsWordedByServer(text string) bool { return textServer.MatchString(text) }
 
 // IsWordedByPVE reports whether a reason phrase is one of PVE's errors that callers act on.
 func IsWordedByPVE(reason string) bool {
-	return slices.ContainsFunc([]*regexp.Regexp{
+	return slices.ContainsFunc([]*lazyregexp.Regexp{
 		textServer, textRejected, textPermission, textRootOnly, textNotFound, textExists, textLocked, textLockTimeout, textDigest, textNoNode,
 		textNoQuorum, textNoWorker, textInterrupted, textRunning, textStopped, textAgent, textAgentRefused, textNoStorage,
-	}, func(text *regexp.Regexp) bool { return text.MatchString(reason) })
+	}, func(text *lazyregexp.Regexp) bool { return text.MatchString(reason) })
 }

@@ -3,7 +3,8 @@ package apierrors
 import (
 	"errors"
 	"net/http"
-	"regexp"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // statusProxyTimeout is the response of PVE's proxy after it has waited 30 seconds for a node or its
@@ -20,7 +21,7 @@ func IsProxyTimeout(err error) bool {
 // out.
 var ErrStorageTimedOut = errors.New("a recent request for the storage timed out")
 
-var storagePath = regexp.MustCompile(`^/nodes/[^/]+/storage/`)
+var storagePath = lazyregexp.New(`^/nodes/[^/]+/storage/`)
 
 // IsStorageTimeout reports whether a node took too long to read a storage.
 func IsStorageTimeout(err error) bool {
@@ -40,18 +41,18 @@ func IsReplicated(err error) bool { return matchesAny(reasons(err), textReplicat
 // IsShrinking reports whether a resize was rejected because the volume is larger than requested.
 func IsShrinking(err error) bool { return matchesAny(reasons(err), textShrinking) }
 
-var textBrokenRBDList = regexp.MustCompile(`rbd: listing images failed: \(2\)`)
+var textBrokenRBDList = lazyregexp.New(`rbd: listing images failed: \(2\)`)
 
 // IsBrokenRBDList reports whether Ceph could not list a pool, because an image in it is half removed
 // or because the pool or namespace does not exist.
 func IsBrokenRBDList(err error) bool { return matchesAny(reasons(err), textBrokenRBDList) }
 
-var textNoSnapshots = regexp.MustCompile(`snapshot feature is not available`)
+var textNoSnapshots = lazyregexp.New(`snapshot feature is not available`)
 
 // IsSnapshotUnsupported reports whether a snapshot failed because one of the guest's volumes cannot have any.
 func IsSnapshotUnsupported(err error) bool { return matchesAny(reasons(err), textNoSnapshots) }
 
-var textNoTemporaryFile = regexp.MustCompile(`write to temporary file failed`)
+var textNoTemporaryFile = lazyregexp.New(`write to temporary file failed`)
 
 // IsUploadNotBuffered reports whether a node could not write an upload to /var/tmp, where it keeps the file until
 // a task copies it to the storage. The response does not always have the reason.

@@ -1,10 +1,11 @@
 package codec
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Disk is a "scsiN", "virtioN", "sataN", "ideN", "efidisk0", "tpmstate0" or
@@ -66,9 +67,9 @@ func (d Disk) BaseOwner() int {
 }
 
 var (
-	cloudInitVolume = regexp.MustCompile(`[:/](vm-\d+-)?cloudinit(\.(raw|qcow2|qed|vmdk|cow|cloop|qcow))?$`)
-	baseVolume      = regexp.MustCompile(`[:/]base-\d+-[^/]+$`)
-	linkedVolume    = regexp.MustCompile(`[:/]base(?:vol)?-(\d+)-[^/]+/`)
+	cloudInitVolume = lazyregexp.New(`[:/](vm-\d+-)?cloudinit(\.(raw|qcow2|qed|vmdk|cow|cloop|qcow))?$`)
+	baseVolume      = lazyregexp.New(`[:/]base-\d+-[^/]+$`)
+	linkedVolume    = lazyregexp.New(`[:/]base(?:vol)?-(\d+)-[^/]+/`)
 )
 
 // Storage returns the volume's storage, or "" for an empty drive, the node's physical drive, or a

@@ -2,8 +2,9 @@ package codec
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // Size is a size in bytes, as PVE writes it in a volume's "size=".
@@ -11,7 +12,7 @@ type Size int64
 
 const unitStep = 1024
 
-var sizePattern = regexp.MustCompile(`^(\d+)(\.\d+)?([KMGT])?(iB)?$`)
+var sizePattern = lazyregexp.New(`^(\d+)(\.\d+)?([KMGT])?(iB)?$`)
 
 // ParseSize parses "20G", "512M", "16582K", "0T", "1.5G" and plain bytes. PVE's
 // units are powers of 1024.

@@ -2,8 +2,9 @@ package codec
 
 import (
 	"errors"
-	"regexp"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // TokenID is the id of an API token.
@@ -14,9 +15,9 @@ type TokenID struct {
 func (t TokenID) String() string { return t.User + "@" + t.Realm + "!" + t.Name }
 
 var (
-	uuidPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
+	uuidPattern = lazyregexp.New(`(?i)[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
 	// PVE requires token names to have at least two characters.
-	tokenIDPattern = regexp.MustCompile(`^([^\s:/]+)@([A-Za-z][A-Za-z0-9._-]+)!([A-Za-z][A-Za-z0-9._-]+)$`)
+	tokenIDPattern = lazyregexp.New(`^([^\s:/]+)@([A-Za-z][A-Za-z0-9._-]+)!([A-Za-z][A-Za-z0-9._-]+)$`)
 )
 
 // ParseTokenID parses "user@realm!tokenid". It has specific errors for the three common mistakes: a

@@ -2,9 +2,10 @@ package codec
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // UPID identifies a task: "UPID:node:pid:pstart:starttime:type:id:user:". Its
@@ -25,7 +26,7 @@ type UPID struct {
 	raw string
 }
 
-var upidPattern = regexp.MustCompile(`^UPID:([A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?):([0-9A-Fa-f]{8}):([0-9A-Fa-f]{8,9}):([0-9A-Fa-f]{8}):([^:\s/]+):([^:\s/]*):([^:\s/]+):$`)
+var upidPattern = lazyregexp.New(`^UPID:([A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?):([0-9A-Fa-f]{8}):([0-9A-Fa-f]{8,9}):([0-9A-Fa-f]{8}):([^:\s/]+):([^:\s/]*):([^:\s/]+):$`)
 
 // ParseUPID parses a task ID.
 func ParseUPID(s string) (UPID, error) {

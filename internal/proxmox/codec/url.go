@@ -1,15 +1,16 @@
 package codec
 
 import (
-	"regexp"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 var (
 	// urlInText matches what follows the scheme of a URL, without closing punctuation.
-	urlInText = regexp.MustCompile(`://[^\s"]*[^\s"'.,:;)]`)
+	urlInText = lazyregexp.New(`://[^\s"]*[^\s"'.,:;)]`)
 	// hostAndPort matches an authority without user information.
-	hostAndPort = regexp.MustCompile(`^(\[[^\]]*\]|[^:@]*)(:\d*)?$`)
+	hostAndPort = lazyregexp.New(`^(\[[^\]]*\]|[^:@]*)(:\d*)?$`)
 )
 
 // HideURLSecrets removes the user information and the query, which may be a signature, from each

@@ -2,9 +2,10 @@ package codec
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // SplitVolID splits a volume ID: "seeds:iso/x.iso" is "iso/x.iso" on the storage "seeds".
@@ -31,7 +32,7 @@ func VolumeIn(value string) string {
 	return ""
 }
 
-var newVolume = regexp.MustCompile(`^[^/:]+:(\d+(\.\d+)?|cloudinit)$`)
+var newVolume = lazyregexp.New(`^[^/:]+:(\d+(\.\d+)?|cloudinit)$`)
 
 // RequestsVolume reports whether the property string of a drive or mount point has a volume that PVE
 // is yet to create, such as local-lvm:8 or local-lvm:cloudinit.
@@ -40,13 +41,13 @@ func RequestsVolume(value string) bool { return newVolume.MatchString(VolumeIn(v
 var (
 	// ownerDirectory matches the end of a file volume's name, 100/any.qcow2, whose directory is the
 	// owner.
-	ownerDirectory = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$`)
+	ownerDirectory = lazyregexp.New(`(?:^|/)(\d+)/[^/]+$`)
 	// ownerPrefix matches the end of the name of a block volume or a ZFS dataset.
-	ownerPrefix = regexp.MustCompile(`(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
+	ownerPrefix = lazyregexp.New(`(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
 	// ownerSuffix matches the name of a LINSTOR volume.
-	ownerSuffix = regexp.MustCompile(`^pm-[0-9a-f]{8}_(\d+)$`)
+	ownerSuffix = lazyregexp.New(`^pm-[0-9a-f]{8}_(\d+)$`)
 	// ownerless matches the names of files other than disks.
-	ownerless = regexp.MustCompile(`^(?:import|iso|backup|vztmpl|snippets)/`)
+	ownerless = lazyregexp.New(`^(?:import|iso|backup|vztmpl|snippets)/`)
 )
 
 // HidesOwner reports whether a volume may have an owner that its name does not show, as with the names
@@ -67,7 +68,7 @@ func VolumeOwner(volid string) int {
 	if ownerless.MatchString(name) {
 		return 0
 	}
-	for _, pattern := range []*regexp.Regexp{ownerDirectory, ownerPrefix, ownerSuffix} {
+	for _, pattern := range []*lazyregexp.Regexp{ownerDirectory, ownerPrefix, ownerSuffix} {
 		if found := pattern.FindStringSubmatch(name); found != nil {
 			owner, _ := strconv.Atoi(found[1])
 			return owner

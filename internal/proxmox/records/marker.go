@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // MaxDescription is the maximum number of characters that PVE accepts in a description, including
@@ -18,7 +19,7 @@ const MaxDescription = 8192
 // whitespace are the characters that PVE trims from the end of a description.
 const whitespace = " \t\n\r\f\v"
 
-var uidPattern = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`)
+var uidPattern = lazyregexp.New(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`)
 
 // ErrInvalidUID is returned if a marker's UID is not a lowercase UUID.
 var ErrInvalidUID = errors.New("the uid of a marker must be a lowercase UUID")

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // ContainerHolderName returns the hostname of the holder of a container's reinstall.
@@ -41,7 +43,7 @@ func ParseReservation(parent, pool string) (vmid int, ok bool) {
 	return vmid, found && err == nil
 }
 
-var reservationForm = regexp.MustCompile(reservationInfix + `[0-9]+$`)
+var reservationForm = lazyregexp.New(reservationInfix + `[0-9]+$`)
 
 // IsReservation reports whether a pool reserves a VMID, below whichever parent.
 func IsReservation(pool string) bool { return reservationForm.MatchString(pool) }
@@ -88,7 +90,7 @@ func (s Seed) File() string {
 	return s.UID + "-" + s.Digest + seedSuffix
 }
 
-var seedForm = regexp.MustCompile(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})(` + filesInfix + `)?` + regexp.QuoteMeta(seedSuffix) + `$`)
+var seedForm = lazyregexp.New(`^([^:]+):iso/([0-9a-f-]{36})-([0-9a-f]{64})(` + filesInfix + `)?` + regexp.QuoteMeta(seedSuffix) + `$`)
 
 // ParseSeed parses a seed's volume ID.
 func ParseSeed(volid string) (Seed, bool) {

@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -63,7 +63,7 @@ const (
 	noFingerprint   = "------------"
 )
 
-var phaseSuffix = regexp.MustCompile(`^(.*)-(staging|swapped|kept)-(\d+)$`)
+var phaseSuffix = lazyregexp.New(`^(.*)-(staging|swapped|kept)-(\d+)$`)
 
 // ParseSwap parses a marker's progress. isSlot tells a disk's slot from the start of a volume's ID.
 func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {

@@ -1,11 +1,11 @@
 package records
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -43,7 +43,7 @@ const (
 )
 
 // GroupPattern matches the name of a group. PVE may fold the case of a tag.
-var GroupPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_.-]{0,62}$`)
+var GroupPattern = lazyregexp.New(`^[a-z0-9][a-z0-9_.-]{0,62}$`)
 
 // SplitTags separates a guest's group tags from the user's. Without group tags, it returns the
 // value unchanged.

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -19,11 +19,11 @@ const extJSPrefix = "/api2/extjs"
 const maxAgentResponseSize = (2*16*6 + 1) << 20
 
 var (
-	agentData = regexp.MustCompile(`^/nodes/[^/]+/qemu/\d+/agent/(file-read|exec-status)$`)
-	agentExec = regexp.MustCompile(`^/nodes/[^/]+/qemu/\d+/agent/exec$`)
+	agentData = lazyregexp.New(`^/nodes/[^/]+/qemu/\d+/agent/(file-read|exec-status)$`)
+	agentExec = lazyregexp.New(`^/nodes/[^/]+/qemu/\d+/agent/exec$`)
 	// quotedProgram matches a command's first element in an error of the agent. It may be a whole
 	// command line with a password.
-	quotedProgram = regexp.MustCompile(`(?s)[“"].*[”"]`)
+	quotedProgram = lazyregexp.New(`(?s)[“"].*[”"]`)
 )
 
 // responseLimit returns the maximum uncompressed size of a request's response in bytes.

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"regexp"
 	"slices"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -138,7 +138,7 @@ func (c *Client) IsSuspect() bool {
 }
 
 // notForwarded matches the calls below a node that the receiving node serves itself, from its own copy of the cluster's files.
-var notForwarded = regexp.MustCompile(`^/nodes/[^/]+/((qemu|lxc)/\d+/firewall/(rules|aliases|ipset|refs)(/.*)?|storage/[^/]+/upload)$`)
+var notForwarded = lazyregexp.New(`^/nodes/[^/]+/((qemu|lxc)/\d+/firewall/(rules|aliases|ipset|refs)(/.*)?|storage/[^/]+/upload)$`)
 
 // IsForwarded reports whether a call is served by the node in its path, whichever node receives it.
 func IsForwarded(path string) bool {

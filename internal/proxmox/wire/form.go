@@ -6,10 +6,10 @@ import (
 	"html"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -104,7 +104,7 @@ func isPlain(resp *http.Response) bool {
 	return len(content) == 0 || !bytes.ContainsAny(content[:1], "<{[")
 }
 
-var pageTitle = regexp.MustCompile(`(?i)<title>([^<]{1,120})</title>`)
+var pageTitle = lazyregexp.New(`(?i)<title>([^<]{1,120})</title>`)
 
 // proxyError describes a response that is not PVE's. It omits the page's text, which may repeat the request's headers.
 func proxyError(req *http.Request, resp *http.Response) *apierrors.ProxyError {

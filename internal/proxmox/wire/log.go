@@ -4,9 +4,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -16,11 +16,11 @@ const redacted = "(hidden)"
 // whose values, such as "is", occur in PVE's own messages. "data" contains an ACME plugin's
 // credentials, and the "url" of a download or a webhook may too. So may the headers and body of a
 // webhook or metric server, and the environment and entrypoint of a container.
-var secretParam = regexp.MustCompile(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-|headers?$|^body$|^env$|^entrypoint$`)
+var secretParam = lazyregexp.New(`(?i)pass|secret|ticket|token|otp|keys?$|keyring|csrf|private|credential|content|^data$|^url$|user-?data|^eab-|headers?$|^body$|^env$|^entrypoint$`)
 
 // contentTypes matches a list of a storage's content types, whose parameter has the same name as
 // that of a file's content.
-var contentTypes = regexp.MustCompile(`^(?:(?:images|rootdir|vztmpl|iso|backup|snippets|import)(?:,|$))+$`)
+var contentTypes = lazyregexp.New(`^(?:(?:images|rootdir|vztmpl|iso|backup|snippets|import)(?:,|$))+$`)
 
 // isSecret reports whether a parameter's values must be hidden.
 func isSecret(name string, values []string) bool {

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -22,7 +22,7 @@ type reverseProxy struct {
 }
 
 var (
-	headerName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
+	headerName = lazyregexp.New("^[\\w!#$%&'*+.^`|~-]+$")
 	ownHeaders = []string{"Accept-Encoding", "Connection", "Content-Length", "Content-Type", "Csrfpreventiontoken", "Transfer-Encoding"}
 )
 
@@ -137,4 +137,4 @@ func refusesClient(err error) bool {
 	return clientAlert.MatchString(err.Error())
 }
 
-var clientAlert = regexp.MustCompile(`remote error: tls: (certificate required|(bad|expired|revoked|unknown|unsupported) certificate)`)
+var clientAlert = lazyregexp.New(`remote error: tls: (certificate required|(bad|expired|revoked|unknown|unsupported) certificate)`)

@@ -3,9 +3,9 @@ package wire
 import (
 	"fmt"
 	"net/url"
-	"regexp"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -32,7 +32,7 @@ func (e *SegmentError) Error() string {
 
 // takesRest matches the paths below which PVE reads all that follows as one name, slashes included:
 // a storage's volumes, and an IP set's members.
-var takesRest = regexp.MustCompile(`^(/nodes/[^/]+/storage/[^/]+/content|(/cluster|/nodes/[^/]+/(qemu|lxc)/[^/]+)/firewall/ipset/[^/]+)$`)
+var takesRest = lazyregexp.New(`^(/nodes/[^/]+/storage/[^/]+/content|(/cluster|/nodes/[^/]+/(qemu|lxc)/[^/]+)/firewall/ipset/[^/]+)$`)
 
 // At joins the segments of a path, and rejects what would not arrive as one segment. That is enough
 // to keep a call at its endpoint, because no level of the API has both names and fixed words.
@@ -56,8 +56,8 @@ func At(segments ...string) Route {
 }
 
 var (
-	nodeName    = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$`)
-	storageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]$`)
+	nodeName    = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$`)
+	storageName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]$`)
 )
 
 // misspelled describes the expected name if that of a node or its storage is invalid, which PVE would
@@ -101,7 +101,7 @@ func Fill(template string, names map[string]string) Route {
 	return At(segments...)
 }
 
-var word = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
+var word = lazyregexp.New(`^[a-z][a-z0-9_-]*$`)
 
 // IsWord reports whether text has the syntax of the API's own identifiers, such as configuration
 // keys.

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -188,7 +188,7 @@ const nodesPath = "/nodes/"
 
 // targetPattern matches the targets that can fail independently: a node, and each storage and guest on
 // it.
-var targetPattern = regexp.MustCompile(`^(` + nodesPath + `[^/]+)(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
+var targetPattern = lazyregexp.New(`^(` + nodesPath + `[^/]+)(/storage(?:/[^/]+)?|/(?:qemu|lxc)/\d+)?`)
 
 // targetsOf lists the targets that a call depends on, outermost first.
 func targetsOf(path string) []string {

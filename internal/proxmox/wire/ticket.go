@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/textfile"
@@ -22,7 +22,7 @@ const ticketTTL = 110 * time.Minute
 // ticketPath is the login endpoint.
 var ticketPath = At("access", "ticket")
 
-var userPattern = regexp.MustCompile(`^[^\s:/]+@[A-Za-z][A-Za-z0-9._-]+$`)
+var userPattern = lazyregexp.New(`^[^\s:/]+@[A-Za-z][A-Za-z0-9._-]+$`)
 
 // passwordAuth authenticates a user by password. It keeps the ticket, and the CSRF token that PVE
 // requires for writes, in memory only.

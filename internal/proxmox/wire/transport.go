@@ -9,9 +9,9 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"regexp"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -135,7 +135,7 @@ func readWhole(from io.Reader, length int64) ([]byte, error) {
 func isRead(req *http.Request) bool { return req.Method == http.MethodGet }
 
 // protectedRead matches the reads that PVE's schema marks as protected.
-var protectedRead = regexp.MustCompile(`^/(cluster/status|cluster/firewall/ipset/[^/]+/.+|access/(users|tfa).*` +
+var protectedRead = lazyregexp.New(`^/(cluster/status|cluster/firewall/ipset/[^/]+/.+|access/(users|tfa).*` +
 	`|nodes/[^/]+/(qemu|lxc|replication|storage.*|tasks/.+|firewall/log` +
 	`|(qemu|lxc)/\d+/(firewall/log|firewall/ipset/[^/]+/.+|(status|agent|snapshot|feature|migrate|interfaces).*)))$`)
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -33,10 +33,10 @@ func recordChangedRealm(_ context.Context, c *objects.Change) {
 }
 
 // syncLine matches the lines of a sync's log about a user or group.
-var syncLine = regexp.MustCompile(`^(remove|purge|adding|updating|overwriting) (user|group)s? '(.*)'(?: ACL entries)?$`)
+var syncLine = lazyregexp.New(`^(remove|purge|adding|updating|overwriting) (user|group)s? '(.*)'(?: ACL entries)?$`)
 
 // skipLine matches the lines about a user or group whose name PVE cannot store. The sync still ends with OK.
-var skipLine = regexp.MustCompile(`^(?:group name '(.*)' contains invalid|user name '(.*)' is too |value '(.*)' does not look like a valid user name)`)
+var skipLine = lazyregexp.New(`^(?:group name '(.*)' contains invalid|user name '(.*)' is too |value '(.*)' does not look like a valid user name)`)
 
 // skippedInApply has, by realm, the names that a sync has skipped whose plan could not make a dry run.
 var skippedInApply runfacts.Map[string, []string]

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -71,7 +71,7 @@ var cpuModelSettings = []settings.Setting{
 }
 
 func cpuText(pattern, form string) []validator.String {
-	return []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(`+pattern+`)$`), "must be "+form)}
+	return []validator.String{validators.RegexMatches(lazyregexp.New(`^(`+pattern+`)$`), "must be "+form)}
 }
 
 // decodeCPUModel removes the prefix that PVE returns with a name. Requests omit it, because PVE checks the

@@ -3,12 +3,10 @@ package datacenter
 import (
 	"context"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -16,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -63,8 +62,8 @@ var webhookSettings = []settings.Setting{
 	{
 		Name: "headers", Key: "header", Place: settings.Whole{}, Repeated: true, OnlyIfSet: true,
 		Form: settings.Pairs{Validators: []validator.Map{
-			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
-			mapvalidator.ValueStringsAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
+			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
+			mapvalidator.ValueStringsAre(validators.RegexMatches(lazyregexp.New(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
 		}},
 		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
 			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone.",
@@ -72,7 +71,7 @@ var webhookSettings = []settings.Setting{
 	{
 		Name: "secrets_wo", Key: "secret", Source: settings.Secret, Repeated: true,
 		Form: settings.Pairs{Validators: []validator.Map{
-			mapvalidator.KeysAre(stringvalidator.RegexMatches(regexp.MustCompile(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
+			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
 		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. " +
 			"Sending `{}` deletes all secrets of the target.",

@@ -2,7 +2,6 @@ package datacenter
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -43,7 +43,7 @@ var notificationMatcher = objects.Kind{
 var (
 	severityList = trimmedList(",", ",\n")
 	// spacedValue is the whitespace around a value of an exact match, which PVE drops.
-	spacedValue = regexp.MustCompile(`\s*,\s*`)
+	spacedValue = lazyregexp.New(`\s*,\s*`)
 )
 
 func matchFields() settings.Setting {

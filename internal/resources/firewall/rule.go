@@ -3,13 +3,13 @@ package firewall
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -141,14 +141,14 @@ func (m marker) strip(r proxmox.FirewallRule) proxmox.FirewallRule {
 type problem struct{ attribute, text string }
 
 var (
-	macroForm     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
-	serviceForm   = regexp.MustCompile(`^[a-z][a-z0-9_.+-]*$`)
-	protocolForm  = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_./-]*|[1-9][0-9]{0,2})?$`)
-	interfaceForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{1,20}([:.][0-9]+)?$`)
-	lowerName     = regexp.MustCompile(`^[a-z][a-z0-9_-]+$`)
-	nameForm      = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
-	setReference  = regexp.MustCompile(`^\+((guest/|dc/)?[a-z][a-z0-9_-]{1,63}|sdn/[A-Za-z][A-Za-z0-9_-]{1,63})$`)
-	aliasForm     = regexp.MustCompile(`^(guest/|dc/)?[A-Za-z][A-Za-z0-9_-]{1,63}$`)
+	macroForm     = lazyregexp.New(`^[A-Za-z0-9]+$`)
+	serviceForm   = lazyregexp.New(`^[a-z][a-z0-9_.+-]*$`)
+	protocolForm  = lazyregexp.New(`^([A-Za-z][A-Za-z0-9_./-]*|[1-9][0-9]{0,2})?$`)
+	interfaceForm = lazyregexp.New(`^[A-Za-z][A-Za-z0-9_]{1,20}([:.][0-9]+)?$`)
+	lowerName     = lazyregexp.New(`^[a-z][a-z0-9_-]+$`)
+	nameForm      = lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]+$`)
+	setReference  = lazyregexp.New(`^\+((guest/|dc/)?[a-z][a-z0-9_-]{1,63}|sdn/[A-Za-z][A-Za-z0-9_-]{1,63})$`)
+	aliasForm     = lazyregexp.New(`^(guest/|dc/)?[A-Za-z][A-Za-z0-9_-]{1,63}$`)
 	withPorts     = []string{"udp", "17", "udplite", "136", "tcp", "6", "dccp", "33", "sctp", "132"}
 	icmpProtocols = []string{"icmp", "1", "icmpv6", "ipv6-icmp", "58"}
 )

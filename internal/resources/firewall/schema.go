@@ -102,7 +102,7 @@ func scopeAttribute() schema.Attribute {
 				Optional: true, Validators: []validator.String{validators.NodeName()}, MarkdownDescription: "The name of a node.",
 			},
 			"vnet": schema.StringAttribute{
-				Optional: true, Validators: []validator.String{stringvalidator.RegexMatches(vnetName, "must be two to eight letters and digits, beginning with a letter")},
+				Optional: true, Validators: []validator.String{validators.RegexMatches(vnetName, "must be two to eight letters and digits, beginning with a letter")},
 				MarkdownDescription: "The name of an SDN VNet, which must be applied first. Its `forward` rules take effect only on nodes with `options.nftables`.",
 			},
 			"cluster": schema.BoolAttribute{
@@ -121,7 +121,7 @@ const maxGroupNameLength = 18
 
 // nameLike accepts lowercase names, which PVE stores unchanged.
 func nameLike(what string) validator.String {
-	return stringvalidator.RegexMatches(lowerName, "must be "+what+": two or more lower-case letters, digits, hyphens and underscores, beginning with a letter")
+	return validators.RegexMatches(lowerName, "must be "+what+": two or more lower-case letters, digits, hyphens and underscores, beginning with a letter")
 }
 
 func optionAttributes() map[string]schema.Attribute {

@@ -3,8 +3,8 @@ package firewall
 import (
 	"context"
 	"net/netip"
-	"regexp"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -29,7 +29,7 @@ func normalizeNetwork(text string) string {
 }
 
 // endpointPart matches a list item, one end of a range, or a part of a name, which is never an address.
-var endpointPart = regexp.MustCompile(`[^,-]+`)
+var endpointPart = lazyregexp.New(`[^,-]+`)
 
 // normalizeEndpoint normalizes a rule's source or destination: a list, a range or a name.
 func normalizeEndpoint(text string) string {

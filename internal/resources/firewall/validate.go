@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -108,7 +108,7 @@ func (v *validation) options() {
 }
 
 // rateLimitForm matches the property string of the log rate limit.
-var rateLimitForm = regexp.MustCompile(`^(((enable=)?(?i:[01]|on|off|yes|no|true|false)|rate=[1-9][0-9]*/(second|minute|hour|day)|burst=[0-9]+)(,|$))+$`)
+var rateLimitForm = lazyregexp.New(`^(((enable=)?(?i:[01]|on|off|yes|no|true|false)|rate=[1-9][0-9]*/(second|minute|hour|day)|burst=[0-9]+)(,|$))+$`)
 
 // optionValue returns the value of an option.
 func optionValue(m model, name string) attr.Value {

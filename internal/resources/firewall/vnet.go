@@ -3,15 +3,15 @@ package firewall
 import (
 	"context"
 	"fmt"
-	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-var vnetName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`)
+var vnetName = lazyregexp.New(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`)
 
 // vnetNotApplied explains that a VNet has a firewall only while it is in the applied SDN configuration.
 func vnetNotApplied(name string) string {

@@ -3,7 +3,6 @@ package ha
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -88,7 +88,7 @@ var groupSettings = []settings.Setting{
 var (
 	affinities = []string{"positive", "negative"}
 	// haKind matches the prefix of an HA resource id, as in "vm:110".
-	haKind = regexp.MustCompile(`\b(vm|ct):`)
+	haKind = lazyregexp.New(`\b(vm|ct):`)
 )
 
 // ruleComment is the encoding of a rule's comment, which differs from that of other objects.

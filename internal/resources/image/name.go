@@ -6,23 +6,23 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
 )
 
 // extensions maps each content type to the extensions that PVE accepts, and their list for messages.
 var extensions = map[string]struct {
-	form *regexp.Regexp
+	form *lazyregexp.Regexp
 	are  string
 }{
-	"import": {regexp.MustCompile(`\.(ova|qcow2|raw|vmdk)$`), ".qcow2, .raw, .vmdk or .ova"},
-	"iso":    {regexp.MustCompile(`\.(?i:iso|img)$`), ".iso or .img"},
-	"vztmpl": {regexp.MustCompile(`\.(?i:tar|tar\.(gz|xz|zst|bz2))$`), ".tar.gz, .tar.xz, .tar.zst, .tar.bz2 or .tar"},
+	"import": {lazyregexp.New(`\.(ova|qcow2|raw|vmdk)$`), ".qcow2, .raw, .vmdk or .ova"},
+	"iso":    {lazyregexp.New(`\.(?i:iso|img)$`), ".iso or .img"},
+	"vztmpl": {lazyregexp.New(`\.(?i:tar|tar\.(gz|xz|zst|bz2))$`), ".tar.gz, .tar.xz, .tar.zst, .tar.bz2 or .tar"},
 }
 
 // planName plans the file's name, which defaults to that of its source.
@@ -132,7 +132,7 @@ func (d *draft) checkCompression() bool {
 
 // nameForm matches the names that PVE stores unchanged. It replaces other characters with
 // underscores.
-var nameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+var nameForm = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
 // checkName rejects a name that PVE would reject or change.
 func (d *draft) checkName() {

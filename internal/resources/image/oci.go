@@ -1,11 +1,12 @@
 package image
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 const (
@@ -14,7 +15,7 @@ const (
 )
 
 // referenceForm matches the references that PVE pulls: an optional registry, a repository and a tag.
-var referenceForm = regexp.MustCompile(`^(` + registryForm + `(\.` + registryForm + `)*(:\d+)?/)?` + repositoryForm + `(/` + repositoryForm + `)*:\w[\w.-]{0,127}$`)
+var referenceForm = lazyregexp.New(`^(` + registryForm + `(\.` + registryForm + `)*(:\d+)?/)?` + repositoryForm + `(/` + repositoryForm + `)*:\w[\w.-]{0,127}$`)
 
 // ociName returns PVE's default file name for a reference: nginx_1.29.tar for library/nginx:1.29.
 func ociName(reference types.String) types.String {

@@ -91,7 +91,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"oci_reference": schema.StringAttribute{
 				Optional: true,
-				Validators: []validator.String{stringvalidator.LengthAtMost(512), stringvalidator.RegexMatches(referenceForm,
+				Validators: []validator.String{stringvalidator.LengthAtMost(512), validators.RegexMatches(referenceForm,
 					`must be an image with a tag, not a digest, such as "docker.io/library/nginx:1.29"`)},
 				MarkdownDescription: "An OCI image that the node pulls as a container template, such as `docker.io/library/nginx:1.29`. Requires Proxmox VE 9.1, and `content = \"vztmpl\"`. " +
 					"Changing this forces replacement; a tag that moves in the registry does not.",

@@ -2,12 +2,13 @@ package image
 
 import (
 	"context"
-	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-var urlForm = regexp.MustCompile(`^https?://[^/\s]+/\S+$`)
+var urlForm = lazyregexp.New(`^https?://[^/\s]+/\S+$`)
 
 // fileURL validates a URL without quoting it, since it may contain a secret.
 type fileURL struct{}

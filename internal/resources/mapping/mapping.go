@@ -1,11 +1,9 @@
 package mapping
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -13,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -92,7 +91,7 @@ func requiredProperty(name, property, doc string) settings.Setting {
 	return s
 }
 
-var hexadecimalID = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`), "must be two numbers of four hexadecimal digits, such as 10de:2204")
+var hexadecimalID = validators.RegexMatches(lazyregexp.New(`^[0-9a-fA-F]{4}:[0-9a-fA-F]{4}$`), "must be two numbers of four hexadecimal digits, such as 10de:2204")
 
 // deviceID returns a property of the form vendor:device.
 func deviceID(name, property string, isRequired bool, doc string) settings.Setting {
@@ -105,7 +104,7 @@ func deviceID(name, property string, isRequired bool, doc string) settings.Setti
 	return s
 }
 
-var capitalID = regexp.MustCompile(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
+var capitalID = lazyregexp.New(`(?m)(^|,)(subsystem-)?id=[0-9a-f:]*[A-F][0-9a-fA-F:]*`)
 
 // decodeDevices drops an id in upper case, which matches no device, so that the next apply writes it
 // in lower case.

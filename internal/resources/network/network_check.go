@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -51,8 +51,8 @@ func checkPlannedInterface(ctx context.Context, c *objects.Change) {
 
 // PVE derives most interface types from the name when it reads the file.
 var (
-	bondName = regexp.MustCompile(`^bond\d+$`)
-	cardName = regexp.MustCompile(`^(eth\d+|en.+|ib.+)$`)
+	bondName = lazyregexp.New(`^bond\d+$`)
+	cardName = lazyregexp.New(`^(eth\d+|en.+|ib.+)$`)
 )
 
 // checkInterfaceName rejects a name under which PVE would read the interface as another type.

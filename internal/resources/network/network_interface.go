@@ -3,7 +3,6 @@ package network
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -44,7 +44,7 @@ var interfaceSettings = settings.Group{
 		rows.NodeSetting,
 		{
 			Name: "name", Key: "iface", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(interfaceName, "a name of 2 to 15 letters, digits and underscores, beginning with a letter; a VLAN's may end with a dot and its number")}},
 			Doc:  "The interface's name, such as `vmbr1`. Bonds are named `bond0`, `bond1` and so on.",
 		},
 		{Name: "comment", Key: "comments", Place: settings.Whole{}, Form: settings.Text{Stored: settings.NotZero, Fold: trimLines}, Doc: "What the interface is for."},
@@ -152,7 +152,7 @@ var interfaceSettings = settings.Group{
 }
 
 // interfaceName matches the names that both Proxmox VE and Linux accept.
-var interfaceName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$`)
+var interfaceName = lazyregexp.New(`^[a-zA-Z][a-zA-Z0-9_]{1,14}(\.\d{1,4})?$`)
 
 var (
 	ovsBridge = settings.Setting{

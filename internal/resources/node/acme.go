@@ -6,17 +6,16 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -55,7 +54,7 @@ var acmeAccount = objects.Kind{
 }
 
 // configID validates a name in PVE's configid format.
-var configID = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "must consist of letters, digits, hyphens and underscores, and begin with a letter")
+var configID = validators.RegexMatches(lazyregexp.New(`^[a-zA-Z][a-zA-Z0-9_-]+$`), "must consist of letters, digits, hyphens and underscores, and begin with a letter")
 
 // addressList is the list format of email addresses, both in requests and in an authority's
 // responses.

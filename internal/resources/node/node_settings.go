@@ -4,18 +4,17 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -91,7 +90,7 @@ func encodeNode(_ context.Context, req objects.Request) error {
 }
 
 var (
-	hostLine = stringvalidator.RegexMatches(regexp.MustCompile(`^[0-9a-fA-F.:]+(\s+[A-Za-z0-9.-]+)+$`), `must be an address and its names, such as "192.0.2.10 nas.example.com nas"`)
+	hostLine = validators.RegexMatches(lazyregexp.New(`^[0-9a-fA-F.:]+(\s+[A-Za-z0-9.-]+)+$`), `must be an address and its names, such as "192.0.2.10 nas.example.com nas"`)
 	// hostLines are lines of /etc/hosts.
 	hostLines = settings.ListSpelling{
 		Stored: settings.OneLine,

@@ -2,10 +2,8 @@ package sdn
 
 import (
 	"net"
-	"regexp"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -13,6 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 const (
@@ -118,8 +118,8 @@ var (
 )
 
 var (
-	shortName      = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`), "must be two to eight letters and digits, beginning with a letter")
-	controllerName = stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z][\w-]{0,62}[a-zA-Z0-9]$`),
+	shortName      = validators.RegexMatches(lazyregexp.New(`^[a-zA-Z][a-zA-Z0-9]{1,7}$`), "must be two to eight letters and digits, beginning with a letter")
+	controllerName = validators.RegexMatches(lazyregexp.New(`^[a-zA-Z][\w-]{0,62}[a-zA-Z0-9]$`),
 		"must be 2 to 64 letters, digits, - and _, beginning with a letter and ending with a letter or a digit")
 	sdnReference   = settings.Matching(`[a-zA-Z][a-zA-Z0-9]{1,7}`, "a name of two to eight letters and digits")
 	pluginName     = settings.Matching(`[a-zA-Z][a-zA-Z0-9]+`, "at least two letters and digits, beginning with a letter")

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -19,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -35,7 +34,7 @@ const (
 )
 
 var (
-	fabricName     = stringvalidator.RegexMatches(regexp.MustCompile(`^`+fabricPattern+`$`), "must be two to eight letters, digits and -, beginning and ending with a letter or a digit")
+	fabricName     = validators.RegexMatches(lazyregexp.New(`^`+fabricPattern+`$`), "must be two to eight letters, digits and -, beginning and ending with a letter or a digit")
 	fabricVersions = objects.Versions{Since: 9, Instead: "Upgrade the cluster, or list the peers in the zone or controller."}
 	fabricTypes    = []string{"openfabric", "ospf"}
 )

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"regexp"
 	"strings"
 	"unicode"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -62,7 +62,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
 				Validators: []validator.String{
-					stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must begin with a letter, have at least two characters, and contain only letters, digits, hyphens and underscores"),
+					validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]+$`), "must begin with a letter, have at least two characters, and contain only letters, digits, hyphens and underscores"),
 					stringvalidator.LengthAtMost(maxNameLength), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
 				MarkdownDescription: "The snapshot's name, unique within the guest: the plan rejects a name that is taken. Changing this forces replacement.",

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -96,7 +96,7 @@ var backupJob = objects.Kind{
 	},
 }
 
-var notesPart = regexp.MustCompile(`\\.|\{\{[^\s{}]+\}\}`)
+var notesPart = lazyregexp.New(`\\.|\{\{[^\s{}]+\}\}`)
 
 // notesTemplate rejects variables and escape sequences that PVE does not support.
 func notesTemplate(template string) string {

@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -18,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -36,7 +35,7 @@ var replicationJob = objects.Kind{
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[1-9][0-9]{2,8}-[0-9]{1,9}$`), `must be a guest's id and a number, such as "110-0"`)}},
 		},
 		{
 			Name: "target", Key: "target", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/textfile"
@@ -101,7 +101,7 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	validateContent(config, name, diags)
 }
 
-var colonFingerprint = regexp.MustCompile(`^([0-9a-fA-F]{2}:){31}[0-9a-fA-F]{2}$`)
+var colonFingerprint = lazyregexp.New(`^([0-9a-fA-F]{2}:){31}[0-9a-fA-F]{2}$`)
 
 func validateContent(config settings.Document, name string, diags *diag.Diagnostics) {
 	content, supported := config.List("content"), strings.Fields(storageTypes[name].content)
@@ -161,7 +161,7 @@ func adoptCurrent(ctx context.Context, c *objects.Change, name string, current f
 	c.State.Values[kind] = types.ObjectValueMust(c.State.Values[kind].(types.Object).AttributeTypes(ctx), prior)
 }
 
-var directoryPath = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
+var directoryPath = lazyregexp.New(`^/[-/a-zA-Z0-9_.@]+$`)
 
 // checkStorage rejects a new storage that PVE would reject, and warns of a change that hides
 // volumes from guests.
@@ -186,7 +186,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	}
 }
 
-var blockSize = regexp.MustCompile(`^(?i)([1-9]\d{0,8})([km]?)$`)
+var blockSize = lazyregexp.New(`^(?i)([1-9]\d{0,8})([km]?)$`)
 
 // checkBlockSize rejects a block size that PVE 9 would reject. PVE 8 passes any value to ZFS.
 func checkBlockSize(ctx context.Context, c *objects.Change) {

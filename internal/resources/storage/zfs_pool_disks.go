@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -39,9 +39,9 @@ type nodeDisk struct {
 type nodeDisks []nodeDisk
 
 var (
-	partitionNumber = regexp.MustCompile(`\d+$`)
-	namespace       = regexp.MustCompile(`^/dev/nvme\d+n(\d+)`)
-	partitionLink   = regexp.MustCompile(`-part\d+$`)
+	partitionNumber = lazyregexp.New(`\d+$`)
+	namespace       = lazyregexp.New(`^/dev/nvme\d+n(\d+)`)
+	partitionLink   = lazyregexp.New(`-part\d+$`)
 )
 
 func listDisks(ctx context.Context, client *proxmox.Client, node string, isCached bool) (nodeDisks, error) {

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // State identifies the Terraform state that a note serves, which the protocol does not name. The zero value is an unknown one.
@@ -36,7 +37,7 @@ var locationVariables = map[string][]string{
 }
 
 // login matches the credentials in a URL, and in a connection string of PostgreSQL.
-var login = regexp.MustCompile(`//[^/@\s]*@|(user|password)=('[^']*'|[^\s&\\"]*)`)
+var login = lazyregexp.New(`//[^/@\s]*@|(user|password)=('[^']*'|[^\s&\\"]*)`)
 
 // FindState returns the state that the CLI uses in the working directory. stateFile is its option -state, or "".
 func (s Store) FindState(stateFile string) State {

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -23,7 +23,7 @@ import (
 // savedPrefix starts the key of a private state that carries a [destruction].
 const savedPrefix = "recreates-"
 
-var savedEntry = regexp.MustCompile(`"` + savedPrefix + `[0-9a-f]{64}":"[A-Za-z0-9+/=]*"`)
+var savedEntry = lazyregexp.New(`"` + savedPrefix + `[0-9a-f]{64}":"[A-Za-z0-9+/=]*"`)
 
 func savedKey(fact string) string {
 	return fmt.Sprintf("%s%x", savedPrefix, sha256.Sum256([]byte(fact)))

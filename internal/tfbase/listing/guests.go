@@ -5,17 +5,16 @@ import (
 	"fmt"
 	"iter"
 	"path"
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/list"
 	"github.com/hashicorp/terraform-plugin-framework/list/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -36,13 +35,13 @@ type Filter struct {
 }
 
 // namePattern matches a valid name filter.
-var namePattern = regexp.MustCompile(`^[A-Za-z0-9.*-]+$`)
+var namePattern = lazyregexp.New(`^[A-Za-z0-9.*-]+$`)
 
 // FilterAttributes returns the schema attributes of a [Filter].
 func FilterAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"name": schema.StringAttribute{
-			Optional: true, Validators: []validator.String{stringvalidator.RegexMatches(namePattern, "must be a name, optionally with * as a wildcard")},
+			Optional: true, Validators: []validator.String{validators.RegexMatches(namePattern, "must be a name, optionally with * as a wildcard")},
 			MarkdownDescription: "Only guests with this name. `*` matches any text, as in `web-*`.",
 		},
 		"node": schema.StringAttribute{

@@ -1,11 +1,12 @@
 package validators
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 const (
@@ -15,12 +16,12 @@ const (
 )
 
 var (
-	userID    = regexp.MustCompile(`^` + userPattern + `$`)
-	tokenName = regexp.MustCompile(`^` + tokenPattern + `$`)
-	groupName = regexp.MustCompile(`^` + groupPattern + `$`)
-	realmName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]+$`)
-	principal = regexp.MustCompile(`^(@` + groupPattern + `|` + userPattern + `(!` + tokenPattern + `)?)$`)
-	acPath    = regexp.MustCompile(`^/((access|mapping|nodes|pool|sdn|storage|vms)(/[^/\s]+)*)?$`)
+	userID    = lazyregexp.New(`^` + userPattern + `$`)
+	tokenName = lazyregexp.New(`^` + tokenPattern + `$`)
+	groupName = lazyregexp.New(`^` + groupPattern + `$`)
+	realmName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]+$`)
+	principal = lazyregexp.New(`^(@` + groupPattern + `|` + userPattern + `(!` + tokenPattern + `)?)$`)
+	acPath    = lazyregexp.New(`^/((access|mapping|nodes|pool|sdn|storage|vms)(/[^/\s]+)*)?$`)
 )
 
 // Time accepts an RFC 3339 timestamp, as Terraform's functions produce.

@@ -3,11 +3,11 @@ package validators
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -21,7 +21,7 @@ func Password() validator.String {
 	})
 }
 
-var cephKey = regexp.MustCompile(`^AQ[A-Za-z0-9+/]{36}==$`)
+var cephKey = lazyregexp.New(`^AQ[A-Za-z0-9+/]{36}==$`)
 
 // CephKeyring warns of a bare key where Ceph reads a keyring.
 func CephKeyring() validator.String {
@@ -43,7 +43,7 @@ func CephSecret() validator.String {
 	})
 }
 
-var assignment = regexp.MustCompile(`^(\w+=([^\s"']|$)|#|$)`)
+var assignment = lazyregexp.New(`^(\w+=([^\s"']|$)|#|$)`)
 
 // Assignments warns of a line that is not of the form KEY=value. Quotes would be part of the value.
 func Assignments() validator.String {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/textfile"
 )
@@ -130,12 +130,12 @@ func Duration() validator.String {
 }
 
 var (
-	dnsName     = regexp.MustCompile(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
-	nodeName    = regexp.MustCompile(`^` + dnsLabel + `$`)
-	storageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]$`)
-	configName  = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`)
-	poolName    = regexp.MustCompile(`^[A-Za-z0-9._-]+(/[A-Za-z0-9._-]+){0,2}$`)
-	tag         = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.+-]*$`)
+	dnsName     = lazyregexp.New(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
+	nodeName    = lazyregexp.New(`^` + dnsLabel + `$`)
+	storageName = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*[A-Za-z0-9]$`)
+	configName  = lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]+$`)
+	poolName    = lazyregexp.New(`^[A-Za-z0-9._-]+(/[A-Za-z0-9._-]+){0,2}$`)
+	tag         = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.+-]*$`)
 )
 
 const dnsLabel = `[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?`

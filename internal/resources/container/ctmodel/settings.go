@@ -1,8 +1,6 @@
 package ctmodel
 
 import (
-	"regexp"
-
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -11,11 +9,12 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // variable matches the environment variables that PVE accepts.
-var variable = regexp.MustCompile(`^\w+=[^\x00-\x08\x0a-\x1f\x7f]*$`)
+var variable = lazyregexp.New(`^\w+=[^\x00-\x08\x0a-\x1f\x7f]*$`)
 
 // UnmanagedOS is the OS type of a container whose files Proxmox VE does not modify.
 const UnmanagedOS = "unmanaged"
@@ -56,7 +55,7 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "environment", Key: "env", ByName: true, Place: settings.Whole{}, Since: "9.1", Confidential: true,
-			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(stringvalidator.RegexMatches(variable,
+			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
 				"An image's value that was replaced when the container was created or reinstalled does not return. " +

@@ -1,7 +1,6 @@
 package ctmodel
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
@@ -11,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -30,7 +30,7 @@ var NetworkGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Live: settings.Immediate, Place: settings.Prop{Name: "name"}, Kept: true, Returns: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
 			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
 		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
@@ -51,7 +51,7 @@ var NetworkGroup = &settings.Group{
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+$`), "must be a VLAN ID such as 20"))}},
+				validators.RegexMatches(lazyregexp.New(`^\d+$`), "must be a VLAN ID such as 20"))}},
 			Doc: "The VLAN IDs whose traffic reaches the container with its tags (VLAN trunks), such as `[\"10\", \"20\"]`. Ranges are not supported.",
 		},
 		{

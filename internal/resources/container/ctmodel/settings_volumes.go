@@ -1,17 +1,16 @@
 package ctmodel
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -50,7 +49,7 @@ var MountGroup = &settings.Group{
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
-			Form: settings.Text{Stored: RawLine, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/\S|[^\s/.])`), "must be a path inside the container, such as /data")}},
+			Form: settings.Text{Stored: RawLine, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(/\S|[^\s/.])`), "must be a path inside the container, such as /data")}},
 			Doc:  "The path at which the mount point appears inside the container, such as `/data`.",
 		},
 		{

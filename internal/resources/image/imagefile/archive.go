@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/klauspost/compress/flate"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
 // inspectedBytes is how much of a tar archive a plan reads to find its disk.
@@ -21,10 +22,10 @@ const inspectedBytes = 16 << 20
 
 var (
 	// sideFile matches what archivers and vendors put beside a disk.
-	sideFile = regexp.MustCompile(`(?i)(^|/)(__MACOSX/.*|\._[^/]*|\.DS_Store|Thumbs\.db|desktop\.ini|README|LICEN[CS]E|COPYING|[^/]*SUMS)$` +
+	sideFile = lazyregexp.New(`(?i)(^|/)(__MACOSX/.*|\._[^/]*|\.DS_Store|Thumbs\.db|desktop\.ini|README|LICEN[CS]E|COPYING|[^/]*SUMS)$` +
 		`|\.(txt|md|pdf|html|json|xml|ya?ml|ovf|mf|vmx|nvram|cert|sig|asc|md5|sha\d+|sh|ps1|bat|cmd|py|exe|conf|cfg|ini|log)(sum)?$`)
 	// systemFile matches a file that every root file system has.
-	systemFile = regexp.MustCompile(`^(\./|/)?([^/]+/)?etc/(passwd|os-release)$`)
+	systemFile = lazyregexp.New(`^(\./|/)?([^/]+/)?etc/(passwd|os-release)$`)
 	zipMethods = map[uint16]string{9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "zstd", 95: "xz", 98: "PPMd"}
 )
 

@@ -11,10 +11,10 @@ import (
 	"fmt"
 	"hash"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -44,19 +44,19 @@ var ErrSeveralFiles = errors.New("lists several files")
 
 var (
 	// taggedLine matches "SHA256 (file) = value", as BSD's tools and openssl print it.
-	taggedLine = regexp.MustCompile(`^(?:\w+: ?)?(?P<algorithm>[\w/-]*) ?\((?P<file>.*)\) *= *(?P<value>[[:xdigit:]]+)$`)
+	taggedLine = lazyregexp.New(`^(?:\w+: ?)?(?P<algorithm>[\w/-]*) ?\((?P<file>.*)\) *= *(?P<value>[[:xdigit:]]+)$`)
 	// plainLine matches a value with an optional algorithm before it and an optional file after it.
-	plainLine = regexp.MustCompile(`^(?:(?P<algorithm>[g-zG-Z][\w/-]*|(?i:blake)[\w-]*)(?: (?i:checksum|hash|sum))?\s*[:=\s-]\s*)?\\?(?P<value>[[:xdigit:]]{16,})(?:\s+\*?(?P<file>.+))?$`)
+	plainLine = lazyregexp.New(`^(?:(?P<algorithm>[g-zG-Z][\w/-]*|(?i:blake)[\w-]*)(?: (?i:checksum|hash|sum))?\s*[:=\s-]\s*)?\\?(?P<value>[[:xdigit:]]{16,})(?:\s+\*?(?P<file>.+))?$`)
 	// heading matches a line that names the algorithm of the lines below it, as in Gentoo's DIGESTS.
-	heading         = regexp.MustCompile(`(?i)^[#\s]*(?:checksums-)?((?:md5|sha|blake|b2|whirlpool|rmd|ripemd|sm3|streebog)[\w/-]*?)(?: ?(?:hash|checksum|sum)(?:e?s)?)?:?$`)
-	unsupportedName = regexp.MustCompile(`(?i)^(sha-?3[-_]|sha-?512[/_-]2|shake|[^ms]|sm3|streebog)`)
-	comment         = regexp.MustCompile(`\s+#.*`)
+	heading         = lazyregexp.New(`(?i)^[#\s]*(?:checksums-)?((?:md5|sha|blake|b2|whirlpool|rmd|ripemd|sm3|streebog)[\w/-]*?)(?: ?(?:hash|checksum|sum)(?:e?s)?)?:?$`)
+	unsupportedName = lazyregexp.New(`(?i)^(sha-?3[-_]|sha-?512[/_-]2|shake|[^ms]|sm3|streebog)`)
+	comment         = lazyregexp.New(`\s+#.*`)
 	// sizeColumn matches a file's size before or after its name.
-	sizeColumn = regexp.MustCompile(`^\d+\s+\*?|\s+\(?\d+( bytes)?\)?$`)
+	sizeColumn = lazyregexp.New(`^\d+\s+\*?|\s+\(?\d+( bytes)?\)?$`)
 	// algorithmNoise matches what the spellings of an algorithm add to its name: SHA-256, SHA2-256, sha256sum.
-	algorithmNoise = regexp.MustCompile(`2-|[-_]|(check)?sum$|^hash$`)
-	valueAfterText = regexp.MustCompile(`[^[:xdigit:]\s].*\s[[:xdigit:]]{32,}$`)
-	base64Value    = regexp.MustCompile(`^(?i:(md5|sha\d+)[:-])?[A-Za-z0-9+/]{22,}={0,2}$`)
+	algorithmNoise = lazyregexp.New(`2-|[-_]|(check)?sum$|^hash$`)
+	valueAfterText = lazyregexp.New(`[^[:xdigit:]\s].*\s[[:xdigit:]]{32,}$`)
+	base64Value    = lazyregexp.New(`^(?i:(md5|sha\d+)[:-])?[A-Za-z0-9+/]{22,}={0,2}$`)
 	spaces         = strings.NewReplacer("\u00a0", " ", "\u200b", "", textfile.BOM, "", "\r", "\n")
 )
 
@@ -132,7 +132,7 @@ func listedIn(text string) []listed {
 			continue
 		}
 		line = comment.ReplaceAllString(line, "")
-		for _, form := range []*regexp.Regexp{taggedLine, plainLine} {
+		for _, form := range []*lazyregexp.Regexp{taggedLine, plainLine} {
 			match := form.FindStringSubmatch(line)
 			if match == nil {
 				continue

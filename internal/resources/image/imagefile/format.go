@@ -6,11 +6,11 @@ package imagefile
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -113,10 +113,10 @@ const httpError = `(?i:(error:? )?([45]\d\d[ :-]+)?((file |page |entry )?not fou
 	`too many requests|service unavailable|internal server error)\b|error code: \d)`
 
 // pageStart matches markup, JSON or an error, without the control characters that any boot sector has.
-var pageStart = regexp.MustCompile(`^\s*(<[!?a-zA-Z]|[{\[]\s*["{]|` + httpError + `)[^\x00-\x08]*$`)
+var pageStart = lazyregexp.New(`^\s*(<[!?a-zA-Z]|[{\[]\s*["{]|` + httpError + `)[^\x00-\x08]*$`)
 
 // checksumStart matches a list of checksums, which may begin with comments.
-var checksumStart = regexp.MustCompile(`^\s*(#.*\s+)*([[:xdigit:]]{32,128}(\s|$)|[A-Z][\w-]+ ?\(.+\) ?= ?[[:xdigit:]]{32})[^\x00-\x08]*$`)
+var checksumStart = lazyregexp.New(`^\s*(#.*\s+)*([[:xdigit:]]{32,128}(\s|$)|[A-Z][\w-]+ ?\(.+\) ?= ?[[:xdigit:]]{32})[^\x00-\x08]*$`)
 
 // isTarHeader checks the checksum of a tar header. The oldest format has no magic bytes, and all begin
 // with a file's name, which may look like another format's.
@@ -168,7 +168,7 @@ func Named(name string) Format {
 	return ""
 }
 
-var packedEnding = regexp.MustCompile(`(?i)(?:(\.tar)?\.(?:gz|gzip|xz|zst|zstd|bz2|lzo)|(\.tar|\.tgz|\.txz|\.tzst|\.tbz2?)|(\.zip))$`)
+var packedEnding = lazyregexp.New(`(?i)(?:(\.tar)?\.(?:gz|gzip|xz|zst|zstd|bz2|lzo)|(\.tar|\.tgz|\.txz|\.tzst|\.tbz2?)|(\.zip))$`)
 
 // TrimPacking removes the extensions of a compression and of an archive from a file's name. It also
 // returns the archive's format, if there is one.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -150,7 +150,7 @@ func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 
 // machineBefore10 matches a machine type that is pinned to a version that cannot change the aio
 // mode of a running VM's disk.
-var machineBefore10 = regexp.MustCompile(`pc-(?:i440fx|q35)-\d\.`)
+var machineBefore10 = lazyregexp.New(`pc-(?:i440fx|q35)-\d\.`)
 
 // losesIOUring reports whether a running disk uses io_uring and moves to a storage without it.
 func losesIOUring(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, disk codec.Disk, target string) bool {

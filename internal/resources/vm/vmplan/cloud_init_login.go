@@ -3,18 +3,18 @@ package vmplan
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/seed"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-var mappingKey = regexp.MustCompile(`:(\s|$)`)
+var mappingKey = lazyregexp.New(`:(\s|$)`)
 
 // isYAMLMapping reports whether a line without quotes is a mapping in YAML, rather than a string.
 func isYAMLMapping(line string) bool {

@@ -1,15 +1,15 @@
 package vmsettings
 
 import (
-	"regexp"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // EmptyDrive is a CD-ROM drive without a medium.
@@ -33,8 +33,8 @@ func IsInsertable(volume string) bool {
 func isHostPath(volume string) bool { return strings.HasPrefix(volume, "/") }
 
 var (
-	imageForm  = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img)$`)
-	mediumForm = regexp.MustCompile(`^(none|cdrom|/[^,]+|[A-Za-z][A-Za-z0-9._-]*:[^,]+)$`)
+	imageForm  = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:iso/[^/,]+\.(?i:iso|img)$`)
+	mediumForm = lazyregexp.New(`^(none|cdrom|/[^,]+|[A-Za-z][A-Za-z0-9._-]*:[^,]+)$`)
 )
 
 // CDROMGroup contains only the configured drives, not the seed's or the template's own.
@@ -44,7 +44,7 @@ var CDROMGroup = &settings.Group{
 		"If you configure the slot of PVE's cloud-init drive, your drive replaces the cloud-init drive, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: Medium{}, Live: settings.Immediate, Root: isHostPath,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(mediumForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
+		Form: settings.Text{Validators: []validator.String{validators.RegexMatches(mediumForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
 		Doc: "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty. " +
 			"`cdrom` passes the node's optical drive through, and a path such as `/dev/sr1` another device. " +
 			"A volume that is not an ISO image can stay in the drive of an imported VM, but cannot be inserted.",

@@ -1,7 +1,6 @@
 package vmsettings
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
@@ -12,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -53,7 +53,7 @@ var NetworkGroup = &settings.Group{
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"}, Live: settings.Immediate,
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "must be a VLAN or a range such as 20-29"))}},
+				validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?$`), "must be a VLAN or a range such as 20-29"))}},
 			Doc: "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`.",
 		},
 		{
@@ -175,11 +175,11 @@ var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipco
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Live: settings.AtCloudInit, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
-		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
 	}
 }
 
-var snippetForm = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+$`)
+var snippetForm = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+$`)
 
 // The attributes of cloud_init that set the location of its drive.
 const (

@@ -1,22 +1,21 @@
 package vmsettings
 
 import (
-	"regexp"
-
 	"github.com/hashicorp/terraform-plugin-framework-validators/float64validator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // diskSource matches a volume that PVE can copy to a disk, or a file in iso/ from which another tool
 // has created one.
-var diskSource = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|iso/[^,]+|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+|pm-[0-9a-f]{8}_\d+)$`)
+var diskSource = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:(import/[^,]+\.(qcow2|raw|vmdk)|iso/[^,]+|((\d+/)?base-\d+-[^,/]+/)?(\d+/)?(vm|base)-\d+-[^,/]+|pm-[0-9a-f]{8}_\d+)$`)
 
 // DisksGroup is the attribute for disks.
 var DisksGroup = &settings.Group{
@@ -33,7 +32,7 @@ var DisksGroup = &settings.Group{
 		volumeStorageSetting, removalSetting, heldSetting, lunSetting,
 		{
 			Name: "import_from", Source: settings.Local, Kept: true,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(diskSource, "must be the volume id of a disk image, such as local:import/debian.qcow2. "+
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(diskSource, "must be the volume id of a disk image, such as local:import/debian.qcow2. "+
 				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, a disk in an OVA, such as `local:import/app.ova/disk1.vmdk`, " +
 				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guestschema.Recreates("VM") + " With `reinstall` it replaces the VM's " +
@@ -42,13 +41,13 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "attach", Source: settings.Local,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "must be the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "must be the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
 			Doc: "An unused volume of this VM to attach in a new slot instead of an empty disk, such as `local-lvm:vm-20007-disk-1`. " +
 				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute has no further effect.",
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}}, Root: IsHostDevice, Live: settings.HotplugDisk,
-			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^/dev/[^,=\s]+$`), "must be a block device, such as /dev/disk/by-id/ata-…")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^/dev/[^,=\s]+$`), "must be a block device, such as /dev/disk/by-id/ata-…")}},
 			Doc: "A block device of the node to pass through in a new slot, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data is kept when the disk is removed or the VM is destroyed. The VM cannot migrate unless the disk is `shared`.",
 		},
@@ -108,29 +107,29 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "serial", Place: settings.Prop{Name: "serial"}, Live: settings.AtRestartUnlisted,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "must have at most 60 letters, digits and -_.!~*'(), with "+
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "must have at most 60 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
 			Doc: "The serial number that the guest sees, percent-encoded.",
 		},
 		{
 			Name: "wwn", Place: settings.Prop{Name: "wwn"}, Buses: []string{"scsi", "sata", "ide"}, Live: settings.AtRestartUnlisted,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
 			Doc:  "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
 		},
 		{
 			Name: "model", Place: settings.Prop{Name: "model"}, Buses: []string{"ide"}, Live: settings.AtRestartUnlisted,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "must have at most 120 letters, digits and -_.!~*'(), with "+
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "must have at most 120 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
 			Doc: "The model that the guest sees, percent-encoded; `ide` only.",
 		},
 		{
 			Name: "vendor", Place: settings.Prop{Name: "vendor"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,8}$`), "must have at most 8 letters, digits, spaces, - and _")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,8}$`), "must have at most 8 letters, digits, spaces, - and _")}},
 			Doc:  "The vendor that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "product", Place: settings.Prop{Name: "product"}, Buses: []string{"scsi"},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9_ -]{1,16}$`), "must have at most 16 letters, digits, spaces, - and _")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,16}$`), "must have at most 16 letters, digits, spaces, - and _")}},
 			Doc:  "The product that the guest sees; `scsi` only.",
 		},
 		{
@@ -200,7 +199,7 @@ const HeldName = "volume"
 var heldSetting = settings.Setting{
 	Name: HeldName, Place: heldPlace{settings.Prop{Name: "file", Bare: true}}, Live: settings.HotplugDisk, Kept: true, AlwaysRecorded: true,
 	Form: settings.Text{Validators: []validator.String{
-		stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
+		validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
 	}},
 	Doc: "The `volume_id` of a `proxmox_volume`, which is attached before the first boot. It survives the removal of the disk and every replacement or destroy of the VM. " +
 		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
@@ -225,7 +224,7 @@ const LUNName = "lun"
 var lunSetting = settings.Setting{
 	Name: LUNName, Place: lunPlace{heldPlace{settings.Prop{Name: "file", Bare: true}}}, Live: settings.HotplugDisk, Kept: true, AlwaysRecorded: true,
 	Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{
-		stringvalidator.RegexMatches(codec.LUNPattern, "must be the volume id of a LUN as `pvesm list` prints it, such as san:0.0.1.scsi-36001405a1b2c3d4e"),
+		validators.RegexMatches(codec.LUNPattern, "must be the volume id of a LUN as `pvesm list` prints it, such as san:0.0.1.scsi-36001405a1b2c3d4e"),
 	}},
 	Doc: "The volume id of an existing [iSCSI LUN](../guides/volumes.md#iscsi-luns) to attach, such as `san:0.0.1.scsi-36001405a1b2c3d4e`. " +
 		"It keeps its data when the disk is removed, and when the VM is reinstalled, replaced or destroyed. Requires `Datastore.Allocate` on its storage.",

@@ -1,7 +1,6 @@
 package vmsettings
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -11,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -68,7 +68,7 @@ var machineGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Key: "machine", Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
-			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{stringvalidator.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
+			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
 		},
@@ -91,7 +91,7 @@ var machineGroup = &settings.Group{
 	},
 }
 
-var machineType = regexp.MustCompile(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|q35|pc-q35-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|virt(-\d+(\.\d+)+)?(\+pve\d+)?)$`)
+var machineType = lazyregexp.New(`^(pc|pc(-i440fx)?-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|q35|pc-q35-\d+(\.\d+)+(\+pve\d+)?(\.pxe)?|virt(-\d+(\.\d+)+)?(\+pve\d+)?)$`)
 
 // SMBIOSKey is PVE's key for the SMBIOS settings.
 const SMBIOSKey = "smbios1"
@@ -206,7 +206,7 @@ var SerialGroup = &settings.Group{
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket), Root: func(value string) bool { return value != SerialSocket },
-		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
 		Doc:  "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
 	}},
 }
@@ -224,7 +224,7 @@ var USBGroup = &settings.Group{
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") },
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
 			Doc:  "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
 		},
 		{
@@ -235,9 +235,9 @@ var USBGroup = &settings.Group{
 }
 
 var (
-	usbHost     = regexp.MustCompile(`^(((0x)?[0-9A-Fa-f]{4}:(0x)?[0-9A-Fa-f]{4})|(\d+-\d+(\.\d+)*)|[Ss][Pp][Ii][Cc][Ee])$`)
-	mappingName = stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be the name of a resource mapping")
-	pciID       = stringvalidator.RegexMatches(regexp.MustCompile(`^0x[0-9A-Fa-f]{4}$`), "must be a hexadecimal number such as 0x10de")
+	usbHost     = lazyregexp.New(`^(((0x)?[0-9A-Fa-f]{4}:(0x)?[0-9A-Fa-f]{4})|(\d+-\d+(\.\d+)*)|[Ss][Pp][Ii][Cc][Ee])$`)
+	mappingName = validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]+$`), "must be the name of a resource mapping")
+	pciID       = validators.RegexMatches(lazyregexp.New(`^0x[0-9A-Fa-f]{4}$`), "must be a hexadecimal number such as 0x10de")
 )
 
 // PCIGroup is the attribute for PCI passthrough devices.
@@ -252,7 +252,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
 			Doc:  "The PCI address of the host device, such as `0000:01:00.0`.",
 		},
 		{
@@ -265,7 +265,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "rom_file", Place: settings.Prop{Name: "romfile"}, Root: settings.Always,
-			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
 			Doc:  "A ROM file in the node's `/usr/share/kvm`.",
 		},
 		{
@@ -278,7 +278,7 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "mdev", Place: settings.Prop{Name: "mdev"},
-			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[^/.:,]+$`), "must be a mediated device type such as nvidia-63")}},
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^/.:,]+$`), "must be a mediated device type such as nvidia-63")}},
 			Doc:  "The type of a mediated device, such as `nvidia-63`.",
 		},
 		{
@@ -292,7 +292,7 @@ var PCIGroup = &settings.Group{
 	},
 }
 
-var pciHost = regexp.MustCompile(`^([a-f0-9]{4,}:)?[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?(;([a-f0-9]{4,}:)?[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?)*$`)
+var pciHost = lazyregexp.New(`^([a-f0-9]{4,}:)?[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?(;([a-f0-9]{4,}:)?[a-f0-9]{2}:[a-f0-9]{2}(\.[a-f0-9])?)*$`)
 
 func pciSetting(name, property, doc string) settings.Setting {
 	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Fold: strings.ToLower, Validators: []validator.String{pciID}}, Doc: doc}

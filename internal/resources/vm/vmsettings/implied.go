@@ -2,7 +2,6 @@ package vmsettings
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -57,7 +57,7 @@ func hasPrimaryGPU(vm settings.Surroundings) bool {
 }
 
 // oldMachine matches the machine versions before 2.9.
-var oldMachine = regexp.MustCompile(`pc(-i440fx|-q35)?-(1\.\d+|2\.[0-8])\b`)
+var oldMachine = lazyregexp.New(`pc(-i440fx|-q35)?-(1\.\d+|2\.[0-8])\b`)
 
 // displayBesideGPU is none, unless the key has another option.
 func displayBesideGPU(vm settings.Surroundings) attr.Value {

@@ -1,14 +1,13 @@
 package vmsettings
 
 import (
-	"regexp"
-
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // DefaultCPU is PVE's default CPU type. It is written when PVE requires a type together with
@@ -36,7 +35,7 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "type", Key: "cpu", Implied: impliedCPU, Otherwise: cpuByArchitecture, Place: CPUType, Absent: types.StringValue(DefaultCPU),
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
 			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
 				"An ARM VM gets `host` unless a type is set, or `max` without KVM. " +
 				"A custom model is named `custom-…`, which is the `cpu_type` of a `proxmox_cpu_model`. It requires `Mapping.Use` on `/mapping/cpu/…` (before PVE 9.2: `Sys.Audit` on `/nodes`).",
@@ -45,7 +44,7 @@ var cpuGroup = &settings.Group{
 		{
 			Name: "flags", Key: "cpu", Place: settings.Prop{Name: "flags", Head: &CPUType},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-				stringvalidator.RegexMatches(regexp.MustCompile(`^[+-][A-Za-z0-9_.-]+$`), "must be + or - followed by a flag, such as +aes"))}},
+				validators.RegexMatches(lazyregexp.New(`^[+-][A-Za-z0-9_.-]+$`), "must be + or - followed by a flag, such as +aes"))}},
 			Doc: "CPU flags to enable or disable, such as `[\"+aes\", \"-pcid\"]`. PVE allows only certain flags, and its error lists them.",
 		},
 		{
@@ -54,12 +53,12 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &CPUType},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[A-Za-z0-9]{1,12}$`), "must have at most 12 letters and digits")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9]{1,12}$`), "must have at most 12 letters and digits")}},
 			Doc:  "The Hyper-V vendor id that Windows sees.",
 		},
 		{
 			Name: "phys_bits", Key: "cpu", Place: settings.Prop{Name: "phys-bits", Head: &CPUType},
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "must be host or a number from 8 to 64")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "must be host or a number from 8 to 64")}},
 			Doc:  "The width of physical addresses in bits, from `8` to `64`, or `host`.",
 		},
 		{
@@ -84,7 +83,7 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "must be a list of cores such as 0,5,8-11")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "must be a list of cores such as 0,5,8-11")}},
 			Doc:  "The CPU affinity: the host cores that the VM may run on, such as `0,5,8-11`.",
 		},
 	},
@@ -125,7 +124,7 @@ var memoryGroup = &settings.Group{
 
 // coreList is a list of cores or of NUMA nodes.
 var coreList = settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
-	stringvalidator.RegexMatches(regexp.MustCompile(`^\d+(-\d+)?$`), "must be a number or a range such as 0-3"))}}
+	validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?$`), "must be a number or a range such as 0-3"))}}
 
 var numaGroup = &settings.Group{
 	Name: "numa_nodes", Slots: settings.Numbered("numa"),

@@ -1,13 +1,12 @@
 package vmsettings
 
 import (
-	"regexp"
-
-	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 // Only root can configure the groups in this file: PVE assigns none of their keys to a privilege.
@@ -18,7 +17,7 @@ var ParallelGroup = &settings.Group{
 	Doc: "Parallel ports of the node to pass through, by slot (`parallel0` to `parallel2`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Source: settings.Required, Place: settings.Whole{}, Root: settings.Always,
-		Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "must be a device such as /dev/parport0")}},
+		Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "must be a device such as /dev/parport0")}},
 		Doc:  "The node's device, such as `/dev/parport0` or `/dev/usb/lp0`.",
 	}},
 }
@@ -33,7 +32,7 @@ var sharedMemoryGroup = &settings.Group{
 		},
 		{
 			Name: "name", Key: "ivshmem", Place: settings.Prop{Name: "name"}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(regexp.MustCompile(`^[a-zA-Z0-9-]+$`), "must contain only letters, digits and -")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[a-zA-Z0-9-]+$`), "must contain only letters, digits and -")}},
 			Doc:  "The name of its file, which PVE prefixes with `pve-shm-`. Defaults to the VMID.",
 		},
 	},

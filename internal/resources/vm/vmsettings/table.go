@@ -1,7 +1,6 @@
 package vmsettings
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
@@ -11,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -79,8 +79,8 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "start_date", Key: "startdate", Place: settings.Whole{}, Absent: types.StringValue("now"),
-			Form: settings.Text{Validators: []validator.String{stringvalidator.RegexMatches(
-				regexp.MustCompile(`^(now|\d{4}-\d{1,2}-\d{1,2}(T\d{1,2}:\d{1,2}:\d{1,2})?)$`), "must be now or a date such as 2006-06-17T16:01:21")}},
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(
+				lazyregexp.New(`^(now|\d{4}-\d{1,2}-\d{1,2}(T\d{1,2}:\d{1,2}:\d{1,2})?)$`), "must be now or a date such as 2006-06-17T16:01:21")}},
 			Doc: "The initial date of the real-time clock at each start: `now`, or a date such as `2006-06-17T16:01:21`.",
 		},
 		{
