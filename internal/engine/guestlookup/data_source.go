@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/datasourcevalidator"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -31,21 +32,21 @@ import (
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *guests.Kind
-	// table contains the kind's settings that PVE stores.
-	table *settings.Group
+	// table returns the kind's settings that PVE stores. It is built on first use.
+	table func() *settings.Group
 }
 
 var _ datasource.DataSourceWithConfigValidators = (*DataSource)(nil)
 
 // NewDataSource returns the data source of a kind.
 func NewDataSource(k *guests.Kind) *DataSource {
-	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, k.Table.Effective()}
+	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, sync.OnceValue(k.Table.Effective)}
 }
 
 // Schema returns the settings of the resource's table, plus the computed attributes.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := map[string]schema.Attribute{}
-	for _, table := range []*settings.Group{d.table, guestschema.Services.Effective()} {
+	for _, table := range []*settings.Group{d.table(), guestschema.Services.Effective()} {
 		for name, attribute := range table.ComputedAttributes() {
 			attributes[name] = attribute
 		}
@@ -114,7 +115,7 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	}
 	state.Values = state.Nulls()
 	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing, IsOnARMNode: client.View.IsARMNode(ctx, listed.Node)}
-	state.Put(r.Object(d.table, "", nil))
+	state.Put(r.Object(d.table(), "", nil))
 	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, status))
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), unread)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)

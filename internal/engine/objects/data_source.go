@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -24,13 +25,13 @@ var _ datasource.DataSourceWithConfigure = (*DataSource)(nil)
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *Kind
-	// table has the settings that PVE stores.
-	table *settings.Group
+	// table returns the settings that PVE stores. It is built on first use.
+	table func() *settings.Group
 }
 
 // NewDataSource returns the data source of a kind.
 func NewDataSource(k *Kind) *DataSource {
-	return &DataSource{tfbase.DataSourceBase{Name: k.Plural}, k, k.Settings.Effective()}
+	return &DataSource{tfbase.DataSourceBase{Name: k.Plural}, k, sync.OnceValue(k.Settings.Effective)}
 }
 
 // Schema describes the data source.
@@ -50,7 +51,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 
 func (d *DataSource) attributes() map[string]schema.Attribute {
 	attributes := map[string]schema.Attribute{}
-	for name, attribute := range d.table.ComputedAttributes() {
+	for name, attribute := range d.table().ComputedAttributes() {
 		attributes[name] = attribute
 	}
 	return attributes
@@ -60,18 +61,18 @@ func (d *DataSource) attributes() map[string]schema.Attribute {
 // in the resource.
 func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
 	reader := settings.Reader{Values: found, Purpose: settings.Importing}
-	fields := settings.Fields(reader.Object(d.table, "", nil))
+	fields := settings.Fields(reader.Object(d.table(), "", nil))
 	for name, value := range fields {
 		if value.Equal(types.StringValue("")) {
 			fields[name] = types.StringNull()
 		}
 	}
-	for _, group := range d.table.Groups {
+	for _, group := range d.table().Groups {
 		if slices.Contains(d.kind.Types, group.Name) && group.Name != found["type"] {
 			fields[group.Name] = types.ObjectNull(group.ObjectType().AttrTypes)
 		}
 	}
-	return d.table.Object(fields), reader.Err()
+	return d.table().Object(fields), reader.Err()
 }
 
 // list returns the objects, each read by itself if the list of PVE lacks settings. An object that the
@@ -120,6 +121,6 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 		listed[d.kind.id(settings.Document{Values: settings.Fields(object)})] = object
 	}
 	if !resp.Diagnostics.HasError() {
-		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(d.kind.Plural), types.MapValueMust(d.table.ObjectType(), listed))...)
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(d.kind.Plural), types.MapValueMust(d.table().ObjectType(), listed))...)
 	}
 }

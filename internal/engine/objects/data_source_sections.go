@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -22,7 +23,7 @@ type SectionsDataSource struct{ DataSource }
 
 // NewSectionsDataSource returns the data source of a kind with [Kind.DataSourceDoc].
 func NewSectionsDataSource(k *Kind) *SectionsDataSource {
-	return &SectionsDataSource{DataSource{tfbase.DataSourceBase{Name: k.Name}, k, k.Settings.Effective()}}
+	return &SectionsDataSource{DataSource{tfbase.DataSourceBase{Name: k.Name}, k, sync.OnceValue(k.Settings.Effective)}}
 }
 
 // Schema describes the data source.

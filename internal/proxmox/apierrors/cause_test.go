@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
@@ -128,7 +129,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		}
 	}
 	var missing []string
-	for _, pattern := range []*regexp.Regexp{
+	for _, pattern := range []*lazyregexp.Regexp{
 		textNotFound, textNoConfig, textNoVolume, textLocked, textLockTimeout, textExists, textDigest, textRootOnly, textPermission, textNoPool, textNoNode, textNoQuorum,
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,

@@ -159,6 +159,7 @@ func (d *driver) command(b *testing.B, rounds int, floor work, args ...string) {
 	if d.beside != nil {
 		d.beside.report(b, "beside-", other, rounds)
 		b.ReportMetric(float64(other.calls)/float64(rounds*d.n), "beside-calls/"+d.unit)
+		b.ReportMetric(float64(ours.cli+ours.provider)/float64(other.cli+other.provider), "x-beside-cpu")
 	}
 }
 

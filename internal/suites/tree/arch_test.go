@@ -23,7 +23,7 @@ import (
 // arrows lists, for each layer, the layers that its code may import. A layer is a directory of
 // internal/. "main" is the plugin's own package, "pveconvert" the converter's and "cmd" the lab's. A layer that may
 // import the client may also import besideClient, but not wire, whose calls do not check ownership.
-// Every layer but the lab may import textfile and runfacts.
+// Every layer but the lab may import textfile, runfacts and lazyregexp.
 var arrows = map[string][]string{
 	"main":        {"provider"},
 	"cmd":         {"pvelab", "scripts"},
@@ -78,6 +78,7 @@ var arrows = map[string][]string{
 	"releases":    {},
 	"textfile":    {},
 	"runfacts":    {},
+	"lazyregexp":  {},
 	"pvelab":      {"scripts"},
 	"scripts":     {},
 	"acctest":     {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
@@ -90,7 +91,7 @@ var arrows = map[string][]string{
 var besideClient = []string{"apierrors", "codec", "records", "guestconfig", "gueststate", "limiter"}
 
 // withoutTerraform are the layers that must not depend on Terraform.
-var withoutTerraform = []string{"lifecycle", "failover", "predict", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "gueststate", "limiter", "seed", "textfile", "runfacts", "pvelab", "cmd"}
+var withoutTerraform = []string{"lifecycle", "failover", "predict", "rolling", "fencing", "privileges", "proxmox", "vmids", "sharedread", "wire", "apierrors", "codec", "records", "guestconfig", "gueststate", "limiter", "seed", "textfile", "runfacts", "lazyregexp", "pvelab", "cmd"}
 
 // strictInTests are the layers whose tests must obey the arrows too. If the lab's tests used the
 // client, both could share a mistake.
@@ -129,7 +130,7 @@ func checkImport(t *testing.T, file, layer, imported string, allowed []string) {
 	if slices.Contains(besideClient, target) && (layer == "proxmox" || layer == "pvetest" || slices.Contains(allowed, "proxmox")) {
 		return
 	}
-	if (target == "textfile" || target == "runfacts") && !slices.Contains(strictInTests, layer) {
+	if (target == "textfile" || target == "runfacts" || target == "lazyregexp") && !slices.Contains(strictInTests, layer) {
 		return
 	}
 	if target != layer && !slices.Contains(allowed, target) {

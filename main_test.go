@@ -1,0 +1,62 @@
+package main
+
+import (
+	"os"
+	"runtime"
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/provider"
+)
+
+// allocatedByInit is how many bytes the initialization of the plugin's packages has allocated.
+var allocatedByInit uint64
+
+func TestMain(m *testing.M) {
+	allocatedByInit = allocated()
+	os.Exit(m.Run())
+}
+
+func allocated() uint64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
+}
+
+// TestStartAllocations bounds what every process pays before its first request, and what the first of a command's three
+// processes pays for the schema. It cannot run in parallel, because it counts the allocations of the whole process.
+func TestStartAllocations(t *testing.T) {
+	check := func(step string, bytes, budgetKiB uint64) {
+		t.Logf("%s: %d KiB", step, bytes>>10)
+		if bytes>>10 > budgetKiB {
+			t.Errorf("%s allocates %d KiB, more than %d: build tables and patterns on first use", step, bytes>>10, budgetKiB)
+		}
+	}
+	check("the initialization", allocatedByInit, 2500)
+
+	before := allocated()
+	server := provider.ServeAsPlugin(t.Context(), "test")
+	check("creating the server", allocated()-before, 150)
+
+	before = allocated()
+	readSchema(t, server)
+	check("serving the schema", allocated()-before, 5000)
+}
+
+// TestPatternsAreValid compiles the patterns that a process compiles only if it needs them.
+func TestPatternsAreValid(t *testing.T) {
+	readSchema(t, provider.ServeAsPlugin(t.Context(), "test")) // Schemas declare further patterns.
+	if count, err := lazyregexp.CompileAll(); count == 0 || err != nil {
+		t.Errorf("of %d patterns, these are invalid: %v", count, err)
+	}
+}
+
+func readSchema(t *testing.T, server tfprotov6.ProviderServer) {
+	t.Helper()
+	response, err := server.GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
+	if err != nil || len(response.Diagnostics) != 0 || response.ResourceSchemas["proxmox_vm"] == nil {
+		t.Fatalf("the schema was not served: %v", err)
+	}
+}
