@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -137,7 +136,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNoCPUModel,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
-			if !matchesAny(said, regexp.MustCompile(alternative)) {
+			if !matchesAny(said, lazyregexp.New(alternative)) {
 				missing = append(missing, alternative)
 			}
 		}
