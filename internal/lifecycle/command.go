@@ -145,7 +145,7 @@ func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxm
 	judged := c.StateOf(ctx, a.Guest, status).Judge(steps)
 	switch {
 	case judged.Err() != nil:
-		return unfit("cannot take it, because " + judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, "."))
+		return unfit("is not ready for that command, because " + judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, "."))
 	case judged.Verdict == gueststate.Wait && !p.AllowUnmanaged:
 		_, _, err := AwaitState(ctx, c, a.Guest, nil, steps)
 		return err

@@ -200,8 +200,15 @@ func (v Value) or(other Value) Value {
 		return Unknown
 	case v.Volume() != "" && v.Volume() == other.Volume():
 		return v.WithUnknownOptions()
+	case IsUnnamed(v.Volume()+other.Volume()) && v.knowsOptions() && other.knowsOptions() && !v.HasOtherOptions(other):
+		return v.Without("file", "volume", "size", "format") // It may be moved or migrated.
 	}
 	return Value{Text: v.Text, Open: true}
+}
+
+// knowsOptions reports whether all of a drive or mount point is known, apart from its volume's name, size and format.
+func (v Value) knowsOptions() bool {
+	return !v.Open && !slices.ContainsFunc(v.Except, func(property string) bool { return property != "size" && property != "format" })
 }
 
 // ExistingVolume returns a drive or mount point with a volume that exists already, or with a path. volid is "" if

@@ -154,7 +154,7 @@ func (a announcement) pause() consequences.Statement {
 
 // liveMigration is silent if it would only restate an edit of node.
 func (a announcement) liveMigration() consequences.Statement {
-	if settings.IsKnown(a.Config.Values["node"]) && len(a.Decided.StorageMap) == 0 {
+	if node := a.Config.Node(); node != "" && node == a.Plan.Node() && len(a.Decided.StorageMap) == 0 {
 		return consequences.Statement{}
 	}
 	return consequences.Statement{

@@ -134,5 +134,5 @@ func TestDestroyNamesTheVolumesThatAReinstallHasKept(t *testing.T) {
 	container.Run(t, protocol.Step{Config: config.With(t, "reinstall.trigger", "b")}).Applying.Errors().Single(t, "Cannot update")
 	lab.NextRun(t)
 	container.Refresh(t) // `terraform destroy` does not show these warnings.
-	wantVerb(t, container, protocol.Step{NoRefresh: true}, protocol.Delete).Planning.WantContains(t, "deletes them with their data", "moved mp0 (local-lvm:vm-")
+	wantVerb(t, container, protocol.Step{NoRefresh: true}, protocol.Delete).Planning.WantContains(t, "deletes these with their data: mp0 (local-lvm:vm-")
 }

@@ -67,8 +67,11 @@ type Effect struct {
 	// IfStranded is [Blocked.Advice] for the users that block the deletion.
 	IfStranded string
 	// Afterwards is optional, for users that are usually removed together with the object, and that their labels are enough to
-	// restore. The plan of a removal or a rotation is then silent, and the apply lists those that were left, after this sentence.
+	// restore. The plan of a removal is then silent, and the apply lists those that were left, after this sentence.
 	Afterwards string
+	// IsReplacedAlong extends Afterwards to a replacement under the same name, such as a token's rotation, which usually
+	// replaces the users too.
+	IsReplacedAlong bool
 }
 
 // Use is one way in which an object is used.
@@ -102,8 +105,7 @@ func (u Use) WithAdvice(advice string) Use {
 // checkUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
 func (d deletionCheck) checkUsers(ctx context.Context) {
 	// The plan of `terraform destroy` has no refresh, and comes after those of the dependents.
-	// An object that a changed attribute recreates under its name, as a rotated token, is deleted after its replaced users.
-	precedesUsers := !d.Plan.Exists() && handover.PlanOf(ctx).Refreshed || d.users.Recreated && !d.isForced
+	isRemoval := !d.Plan.Exists() && handover.PlanOf(ctx).Refreshed
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			continue
@@ -111,8 +113,9 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
 		isReportable := effect.Afterwards != ""
+		precedesUsers := isRemoval || effect.IsReplacedAlong && d.users.Recreated && !d.isForced
 		// The second plan of a replacement is forced too, and the CLI drops its warnings.
-		d.users.IsReportDue = d.users.IsReportDue || isReportable && (precedesUsers || d.isForced)
+		d.users.IsReportDue = d.users.IsReportDue || isReportable && (precedesUsers || effect.IsReplacedAlong && d.isForced)
 		if isReportable && precedesUsers {
 			continue
 		}

@@ -122,7 +122,9 @@ func checkTokenDeletion(_ context.Context, c *objects.Change) {
 func aclEntriesOfToken(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	token := tokenID(c.State)
 	own := inuse.UserIDs.Encode(token)
-	return inuse.ACLEntriesOf(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
+	entries, effect := inuse.ACLEntriesOf(ctx, c, "token "+token, func(line proxmox.Object) bool { return line["principal"] == own })
+	effect.IsReplacedAlong = true
+	return entries, effect
 }
 
 // tokenSecret matches the content of a file that saveSecret wrote.

@@ -71,8 +71,8 @@ func warnOfHeld(state settings.Document, holders []ctreinstall.Holder, diags *di
 		}
 		if len(held) > 0 {
 			diags.AddWarning("A temporary container holds volumes of "+ctmodel.Kind.Describe(state),
-				fmt.Sprintf("An earlier apply has moved %s to %s, and an update moves them back. A destroy or replacement deletes them with their data.",
-					strings.Join(held, ", "), holder.Guest))
+				fmt.Sprintf("An earlier apply has moved volumes to %s, and an update moves them back. A destroy or replacement deletes these with their data: %s.",
+					holder.Guest, strings.Join(held, ", ")))
 		}
 	}
 }

@@ -146,7 +146,7 @@ func TestUnknownAllowedNodesDecideElsewhere(t *testing.T) {
 		r := create(t, lab, resource, guest)
 		for _, allowed := range [][]any{{"pve1", "pve2"}, {"pve2"}} {
 			config := guest.With(t, "node", "pve2").With(t, "allowed_nodes", allowed)
-			applyElsewhere(t, lab, r, step{Config: config, Unknown: []string{"allowed_nodes"}}).Planning.WantContains(t, "may be migrated")
+			applyElsewhere(t, lab, r, step{Config: config, Unknown: []string{"allowed_nodes"}}).Planning.Single(t, "may be migrated")
 			r.State.Want(t, object{"node": allowed[0]})
 		}
 	}

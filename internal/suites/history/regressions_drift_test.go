@@ -367,7 +367,7 @@ func TestRestoredEFIDiskNamesAnotherDisk(t *testing.T) {
 	}
 }
 
-func TestRollbackWhoseRestartFails(t *testing.T) {
+func TestRollbackInHAsErrorState(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: container("c")},
@@ -380,7 +380,7 @@ func TestRollbackWhoseRestartFails(t *testing.T) {
 			RollBack: "proxmox_container.c",
 			Want:     failed + "Cannot update container: the storage is full",
 		},
-	}})
+	}, Obstacles: []outcome{refused + "Cannot update container: its HA resource is in the error state"}})
 }
 
 func TestNewDiskTakesTheNameOfAnUnusedOne(t *testing.T) {

@@ -65,7 +65,7 @@ func TestBackupWithoutPruning(t *testing.T) {
 	wantBackups(1, config)
 	lab.PlanAction(t, "proxmox_backup", config.With(t, "keep.last", 1)).Single(t, "conflicts")
 	lab.PlanAction(t, "proxmox_backup", config).Errors().Single(t, "protected = true", "Datastore.Allocate on /storage/local")
-	lab.PlanAction(t, "proxmox_backup", config.With(t, "prune", protocol.Unknown)).Warnings().WantContains(t, "fails if it is false")
+	lab.PlanAction(t, "proxmox_backup", config.With(t, "prune", protocol.Unknown)).Single(t, "The backup prunes older backups")
 	wantBackups(2, config.With(t, "protected", true))
 	grant(t, lab, "/storage/local", "PVEDatastoreAdmin")
 	wantBackups(3, config)

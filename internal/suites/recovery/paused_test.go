@@ -36,8 +36,9 @@ func TestRestartOfAVMThatAnOperatorPaused(t *testing.T) {
 		do(t, lab, "POST", "/nodes/pve1/qemu/20010/status/suspend")
 
 		config = config.With(t, "cpu.cores", 2)
-		vm.Run(t, step{Config: config}).Applying.Errors().WantContains(t, "Resume it in Proxmox VE")
+		settle(t, vm, protocol.Update, config).Planning.Single(t, "Changes are pending", "qm resume 20010")
 		do(t, lab, "POST", "/nodes/pve1/qemu/20010/status/resume")
+		time.Sleep(time.Minute)
 		settle(t, vm, protocol.Update, config)
 		vm.State.Want(t, object{"status": "running", "reboot_required": []any{}})
 	})

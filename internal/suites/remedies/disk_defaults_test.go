@@ -51,8 +51,8 @@ func TestAStoragesDefaultIsWrittenWhereItDoesNotApply(t *testing.T) {
 		"to Btrfs":          {"dir", "io_uring", diskOn("btrfs"), "cache=none,"},
 		"on Btrfs":          {"btrfs", "threads", do(), "aio=threads,cache=none,"},
 		"moved by hand":     {"dir", "io_uring", movedByHand, "aio=io_uring,"},
-		"migrated":          {"lvmthin", "io_uring", do(migrates, isNotTold("is restarted")), ""},
-		"migrated from LVM": {"lvm", "native", do(migrates, diskOn("zfspool")), "aio=native,"},
+		"migrated":          {"lvmthin", "io_uring", do(migrates, isNotTold("is restarted")), "format=raw,"},
+		"migrated from LVM": {"lvm", "native", do(migrates, diskOn("zfspool")), "aio=native,format=raw,"},
 		"reinstalled":       {"dir", "io_uring", do(applied("reinstall.trigger", "1"), later, set("reinstall.trigger", "2")), "aio=io_uring,cache=none,"},
 		"cached on Ceph":    {"rbd", "io_uring", set(diskCache, "writeback"), "aio=io_uring,cache=writeback,"},
 		"other cache": {

@@ -7,9 +7,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-func TestSlowStorageIsNoUnreachableNode(t *testing.T) {
+func TestSlowStorageOrGuestIsNoUnreachableNode(t *testing.T) {
 	t.Parallel()
 	const slow, down, content = "the storage did not respond in time", "the node cannot be reached", "/nodes/pve1/storage/ceph/content"
+	const slowGuest, status = "the request for the guest timed out", "/nodes/pve1/qemu/100/status/current"
 	for _, test := range []struct {
 		err  error
 		want string
@@ -17,6 +18,8 @@ func TestSlowStorageIsNoUnreachableNode(t *testing.T) {
 		{&apierrors.Error{Method: http.MethodGet, Path: content, Status: 596}, slow},
 		{&apierrors.ConnectionError{Method: http.MethodGet, Path: content, Err: apierrors.ErrStorageTimedOut}, slow},
 		{&apierrors.TaskError{ExitStatus: "unable to create VM 449 - rbd error: 'storage-ceph'-locked command timed out - aborting"}, slow},
+		{&apierrors.Error{Method: http.MethodGet, Path: status, Status: 596}, slowGuest},
+		{&apierrors.ConnectionError{Method: http.MethodGet, Path: status, Err: apierrors.ErrGuestTimedOut}, slowGuest},
 		{&apierrors.Error{Method: http.MethodGet, Path: content, Status: 595}, down},
 		{&apierrors.Error{Method: http.MethodGet, Path: "/nodes/pve1/version", Status: 596}, down},
 	} {
