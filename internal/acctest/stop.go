@@ -20,6 +20,16 @@ import (
 // call.
 func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fault, stop func(*cli.Process) error, args ...string) (output string, stopped bool) {
 	t.Helper()
+	output, stopped, err := target.StopUnlessFailed(t, workspace, at, stop, args...)
+	Must(t, err)
+	return output, stopped
+}
+
+// StopUnlessFailed is like [Target.StopAt], but returns the error of a command that fails before that call.
+func (target *Target) StopUnlessFailed(
+	t *testing.T, workspace *cli.Workspace, at proxy.Fault, stop func(*cli.Process) error, args ...string,
+) (output string, stopped bool, _ error) {
+	t.Helper()
 	running, ended := make(chan *cli.Process, 1), make(chan struct{})
 	at.Drop = pvelab.DropAfter
 	at.Then = func() {
@@ -38,11 +48,9 @@ func (target *Target) StopAt(t *testing.T, workspace *cli.Workspace, at proxy.Fa
 	output, err = process.Wait()
 	close(ended)
 	if fault.Hits() == 0 {
-		Must(t, err)
-		return output, false
+		return output, false, err
 	}
-
-	return output, true
+	return output, true, nil
 }
 
 // Settle waits until PVE has finished its work on the guests in the test's VMID range. That work

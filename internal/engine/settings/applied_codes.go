@@ -22,7 +22,7 @@ var appliedPatterns string
 
 const (
 	// label tells the reader of a diff what the value is. Earlier releases take its words for paths that no setting has.
-	label = "encoded list of configured settings, safe to ignore: "
+	label = "configured settings, encoded; safe to ignore: "
 	// formerLabel is in released states.
 	formerLabel = "bookkeeping, safe to ignore: "
 	codesMark   = "2:"

@@ -67,13 +67,19 @@ func TestAccObjects_killed(t *testing.T) {
 	killed := 0
 	for _, does := range []string{"apply", "destroy"} {
 		for {
-			output, stopped := target.StopAt(t, workspace, proxy.Fault{Changes: true}, (*cli.Process).KillProvider, does, "-auto-approve", "-parallelism=1", "-lock=false")
+			output, stopped, err := target.StopUnlessFailed(t, workspace, proxy.Fault{Changes: true}, (*cli.Process).KillProvider, does, "-auto-approve", "-parallelism=1", "-lock=false")
+			if err != nil { // Only the apply reports a token or an ACL entry that exists.
+				importAsAdvised(t, workspace, output)
+				continue
+			}
 			if !stopped {
 				break
 			}
 			killed++
 			if does == "apply" {
-				importLeftovers(t, workspace)
+				if _, output, err := workspace.Plan(t.Context(), "-lock=false"); err != nil {
+					importAsAdvised(t, workspace, output)
+				}
 			}
 			if killed > 50 {
 				t.Fatalf("the run has not finished after 50 kills:\n%s", output)
@@ -89,13 +95,10 @@ func TestAccObjects_killed(t *testing.T) {
 	}
 }
 
-// importLeftovers imports what a killed run created, as the error suggests.
-func importLeftovers(t *testing.T, workspace *cli.Workspace) {
+// importAsAdvised imports what a killed run created, as the error in a command's output suggests.
+func importAsAdvised(t *testing.T, workspace *cli.Workspace, output string) {
 	t.Helper()
-	_, output, err := workspace.Plan(t.Context(), "-lock=false")
-	if output = acctest.Unwrap(output); err == nil && !refused.MatchString(output) { // A token or an ACL entry gets only a warning.
-		return
-	}
+	output = acctest.Unwrap(output)
 	address, id := refused.FindStringSubmatch(output), command.FindStringSubmatch(output)
 	if address == nil || id == nil {
 		t.Fatalf("the error does not show how to import the created object:\n%s", output)

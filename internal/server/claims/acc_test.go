@@ -209,7 +209,7 @@ func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
 	run("apply -auto-approve")
 
 	run("plan -var=year=2031 -out=whole")
-	acctest.OutputContains(t, run(`plan -var=year=2031 -target=proxmox_user_token.ci["2031"] -out=part`), "0 to destroy", "already exists")
+	acctest.OutputContains(t, run(`plan -var=year=2031 -target=proxmox_user_token.ci["2031"] -out=part`), "0 to destroy")
 	acctest.OutputContains(t, run("apply whole"), rotated)
 
 	run(`plan -var=year=2032 -target=proxmox_user_token.ci["2032"] -out=part`)

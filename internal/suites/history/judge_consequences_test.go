@@ -79,6 +79,8 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 			r.counts[c.counter("may")]++
 		case e.isNews:
 			r.fail(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
+		case c == liveMigration && e.happened: // The diff of a configured node announces it.
+			r.counts[c.counter("will")]++
 		}
 	}
 }

@@ -48,7 +48,7 @@ resource "proxmox_container" "app" {
 // TestAccPlanShowsLittleBesideTheChange checks what the CLI prints for everyday changes.
 func TestAccPlanShowsLittleBesideTheChange(t *testing.T) {
 	t.Parallel()
-	const mostLines, widestApplied = 24, 100 + len("encoded list of configured settings, safe to ignore: ")
+	const mostLines, widestApplied = 24, 100 + len("configured settings, encoded; safe to ignore: ")
 	target := acctest.OnlyLab(t, "the guests use the lab's storages and disks")
 	workspace := target.Workspace(t)
 	config := target.Provider() + fmt.Sprintf(everydayGuests, target.Template, firstKey)
