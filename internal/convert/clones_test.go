@@ -37,7 +37,8 @@ func TestDefaultsOfClones(t *testing.T) {
 		},
 		"drifted network device": {
 			vm, clone + `network_device {}`, `"network_device": [{"firewall": true, "vlan_id": 7, "model": "virtio"}]`,
-			[]string{"!firewall", "!vlan", `model = "virtio"`}, []string{"network (firewall, mtu, queues, rate_mbps, trunks, vlan)"},
+			[]string{"!firewall", "!vlan", `model = "virtio"`},
+			[]string{"network (firewall, mtu, queues, rate_mbps, trunks, vlan)"},
 		},
 		"no tag in the state":   {"proxmox_vm_qemu", `clone_id = 9000; network { bridge = "b" }`, `"network": [{"tag": -1}]`, []string{"vlan = 0"}, nil},
 		"drifted CPU":           {"proxmox_vm_qemu", `clone_id = 9000; cpu { cores = 2 }`, `"cpu": [{"sockets": 2}]`, []string{"!sockets"}, []string{"hidden, sockets)"}},

@@ -85,8 +85,8 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 			return haDone, nil
 		case err != nil:
 			return haWaiting, err
-		case ha.check(ctx, c, guest) != nil: // The guest has arrived, and only a later request needs HA.
-			return haDone, nil
+		case ha.check(ctx, c, guest) != nil:
+			return haDone, nil //nolint:nilerr // The guest has arrived, and only a later request needs HA.
 		}
 		return haActing, nil
 	}

@@ -112,9 +112,9 @@ func (s *NodeService) CPUModels(ctx context.Context, node string) ([]string, err
 	if err := s.c.get(ctx, at("nodes", node, "capabilities", "qemu", "cpu"), query, &models); err != nil {
 		return nil, err
 	}
-	names := make([]string, len(models))
-	for i, model := range models {
-		names[i] = model.Name
+	names := make([]string, 0, len(models)+1)
+	for _, model := range models {
+		names = append(names, model.Name)
 	}
 	if len(query) > 0 && !slices.Contains(names, "host") {
 		names = append(names, "host")

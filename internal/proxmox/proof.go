@@ -111,7 +111,7 @@ func getFromMajority[T any](ctx context.Context, c *Client, path wire.Route, fil
 		case attempt == wire.BalancerAttempts:
 			return none, doubt
 		case attempt == 0:
-			ctx, filter = c.withQuorum(ctx), nil // The nodes may be back by now.
+			ctx, filter = c.withQuorum(ctx), nil //nolint:fatcontext // Only once. The nodes may be back by now.
 		}
 	}
 }

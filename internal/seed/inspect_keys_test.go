@@ -11,7 +11,7 @@ func TestMistypedKeys(t *testing.T) {
 	t.Parallel()
 	for typed, meant := range map[string]string{
 		"packges": "packages", "pakcages": "packages", "packagges": "packages", "rumcmd": "runcmd", "usres": "users", "wirte-files": "write_files",
-		"ssh_authorised_keys": "ssh_authorized_keys", "packages_update": "package_update", "package_upgarde": "package_upgrade", "chpassw": "chpasswd",
+		"ssh_authorised_keys": "ssh_authorized_keys", "packages_update": "package_update", "package_upgrrade": "package_upgrade", "chpassw": "chpasswd",
 	} {
 		report := seed.InspectUserData(header + typed + ": []\n")
 		wantWarning(t, typed, report, "line 2: cloud-init does not know the key "+typed)

@@ -97,7 +97,7 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 	case mustKnow, m.NoQuorum != nil, earlier != nil:
 		found, err := takeSurvey(ctx, host, m)
 		if err != nil && m.NoQuorum != nil {
-			return m, nil //nolint:nilerr // The check's own result is all that is known.
+			return m, nil // The check's own result is all that is known.
 		}
 		if err != nil {
 			return m, err
@@ -118,10 +118,10 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 func (s *memberships) doubtAt(ctx context.Context, host, node string) *apierrors.NoQuorumError {
 	m, err := s.since(ctx, host, s.clock.Now().Add(-membershipTTL))
 	if err != nil || m.NoQuorum == nil && !m.sees(node) {
-		return nil
+		return nil //nolint:nilerr // A failed check raises no doubt.
 	}
 	if m, err = s.withDoubt(ctx, host, m, true); err != nil || m.doubt == nil || !m.sees(node) {
-		return nil
+		return nil //nolint:nilerr // A failed check raises no doubt.
 	}
 	s.setSuspect(host, true)
 	return m.doubt

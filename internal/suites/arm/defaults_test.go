@@ -54,7 +54,7 @@ func TestVMFromAnImageWithASeed(t *testing.T) {
 
 func TestClonesOfATemplateFromAnImage(t *testing.T) {
 	t.Parallel()
-	eachWay(t, func(t *testing.T, c cluster, own o) {
+	eachWay(t, func(_ *testing.T, c cluster, own o) {
 		template := c.create("proxmox_template", with(fromImage(armImage), own, o{
 			"cloud_init": o{}, "customize": o{"storage": "seeds", "user_data": "#cloud-config\npackages: [git]\n"},
 		}))

@@ -49,10 +49,10 @@ func situationsOf(row gueststate.Row, value string) []situation {
 
 func lockSituations(row gueststate.Row, value string) []situation {
 	lock := func(w *world) { w.do("PUT", w.path("config"), params{"lock": value}) }
-	switch {
-	case value == gueststate.Hibernated:
+	switch value {
+	case gueststate.Hibernated:
 		return []situation{{name: "hibernated", stops: true, enter: hibernate}}
-	case value == "mounted":
+	case "mounted":
 		return []situation{{name: value, enter: lock}}
 	}
 	ends := situation{name: "lock " + value, enter: func(w *world) {
