@@ -87,6 +87,13 @@ func (t target) isImplied(text string, values predict.Values) (holds predict.Fac
 	return predict.Known(isDefault).Unless(isOpen), inputs
 }
 
+// isReadIfOmitted reports whether a guest with these values reads as the target's text if it omits the setting.
+func (t target) isReadIfOmitted(values predict.Values) bool {
+	get := func(key string) string { return values.Get(key).Text }
+	omitted := t.row.Omitted(Surroundings{Own: get(t.key), Get: withNode(t.isOnARMNode, get)})
+	return IsKnown(omitted) && t.row.Form.Print(omitted) == t.text
+}
+
 // isMetBy tells whether a value of the target's key means what the target does, and returns the other keys which decide that.
 func (t target) isMetBy(value string, values predict.Values) (holds predict.Fact, inputs []string) {
 	text := t.row.textIn(value)
@@ -115,7 +122,7 @@ func (s *Setting) textIn(value string) string {
 
 // assign gives a setting of a guest the meaning of its target.
 func (w *Writer) assign(to target) {
-	if _, inputs := to.isMetBy(w.Desired[to.key], w.values()); len(inputs) > 0 {
+	if _, inputs := to.isMetBy(w.Desired[to.key], w.values()); len(inputs) > 0 || w.predicted != nil && to.row.Otherwise != nil {
 		w.dependents = append(w.dependents, func(predict.Values) { w.assignNow(to) })
 		return
 	}
@@ -129,8 +136,8 @@ func (w *Writer) assignNow(to target) {
 	// A row without a fixed default reads as null if it is omitted, so the result depends on how the guest spells it.
 	dependsOnSpelling := isUnread && to.row.Implied != nil && to.row.Absent == nil && (isMet != predict.No || to.text == "")
 	// The same goes for a value that an omitted setting reads as because of other settings.
-	if isUnread && to.row.Otherwise != nil && isMet != predict.No && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
-		dependsOnSpelling = true
+	if isUnread && to.row.Otherwise != nil && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
+		dependsOnSpelling = dependsOnSpelling || isMet != predict.No || to.isReadIfOmitted(values)
 	}
 	switch {
 	case dependsOnSpelling, isMet == predict.Maybe && !isUnread:

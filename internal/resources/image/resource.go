@@ -58,7 +58,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	if plan.followsURL() {
 		size, _ := plan.urlSize(ctx, client) // The download or the next refresh reports an error.
-		privateURLSizes.Set(ctx, resp.Private, urlSizes{Downloaded: size}, &resp.Diagnostics)
+		privateURLSizes.Set(ctx, resp.Private, urlSizes{Downloaded: size, Latest: size}, &resp.Diagnostics)
 	} else {
 		privateURLSizes.Drop(ctx, resp.Private, &resp.Diagnostics)
 	}

@@ -150,10 +150,12 @@ func (r *run) sourceOf(s said, g *guest) *guest {
 	return source
 }
 
-// noteReplaced notes what the lines that an update adds have replaced.
+// noteReplaced notes what the lines that an update adds have replaced. A line also counts as added if a failed update
+// has removed it, and the state still shows the setting.
 func (r *run) noteReplaced(s said, before *guest) {
 	for path := range s.settings() {
-		if get(s.Before, path) == nil && get(s.block, path) != nil {
+		wasRemoved := s.changes(path) && len(s.inForce) > 1 && get(s.inForce[len(s.inForce)-1], path) == nil
+		if (get(s.Before, path) == nil || wasRemoved) && get(s.block, path) != nil {
 			r.replaced[[2]string{before.uid(), path}] = before
 		}
 	}

@@ -1,6 +1,9 @@
 package history
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestSlotOfAVanishedMountPointIsForgotten(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
@@ -401,5 +404,38 @@ func TestNewDiskTakesTheNameOfAnUnusedOne(t *testing.T) {
 			},
 			Want: failed + "Cannot destroy VM: it has changed since the plan",
 		},
+	}})
+}
+
+func TestEmptyMapAfterAFailedUpdateOfAnUnmanagedDevice(t *testing.T) {
+	for kind, guest := range map[string]string{"container": container("a"), "VM": `{"name":"a","template":9000}`} {
+		address := "proxmox_" + strings.ToLower(kind) + ".a"
+		for _, network := range []string{`{}`, `{"net2":{"bridge":"vmbr0"}}`, ""} {
+			replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+				{Edits: []edit{{Of: address, Value: guest}, {Of: address, Path: "power", Value: `"stopped"`}}, Want: succeeded},
+				{
+					Before:   []act{{Do: "add a NIC", On: address, Slot: "net1"}},
+					Edits:    []edit{{Of: address, Path: "network.net1", Value: `{"bridge":"vmbr0"}`}, {Of: address, Path: "power", Value: `"running"`}},
+					Troubles: []trouble{{Is: "a call fails", After: 1}},
+					Want:     failed + outcome("Cannot update "+kind),
+				},
+				{Edits: []edit{{Of: address, Path: "network", Value: network}, {Of: address, Path: "power", Value: `"stopped"`}, {Of: address, Path: "cpu.cores", Value: "3"}}, Want: succeeded},
+			}})
+		}
+	}
+}
+
+func TestLineThatAFailedUpdateRemovedReplacesAnOperatorsValue(t *testing.T) {
+	cached := edit{Of: "proxmox_vm.a", Value: `{"disks":{"scsi0":{"cache":"writeback"}},"ha":{},"name":"a","reboot":"auto","template":9000}`}
+	uncached := edit{Of: "proxmox_vm.a", Path: "disks.scsi0.cache"}
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{cached}, Want: succeeded},
+		{
+			Edits:    []edit{uncached, {Of: "proxmox_vm.a", Path: "ha"}},
+			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Before: []act{{Do: "set an option", On: "proxmox_vm.a", Slot: "scsi0", To: "cache=writethrough"}}, Edits: []edit{cached}, Want: succeeded},
+		{Edits: []edit{uncached}, Want: succeeded},
 	}})
 }
