@@ -123,7 +123,7 @@ func BeginCreate(ctx context.Context, r *guests.Resource, req resource.CreateReq
 		return nil
 	}
 	a.result, a.identity = &resp.State, resp.Identity
-	a.Unprovisioned, a.Volumes.creationSlots = true, guests.CreationSlots{}.With(a.Kind.ConfiguredVolumes(a.Managed))
+	a.Unprovisioned, a.Volumes.sourceSlots = true, guests.CreationSlots{}
 	a.action = strings.TrimSuffix(fmt.Sprintf("create %s %q", r.Kind, a.Plan.Text(r.Kind.NameAttribute)), ` ""`)
 	return a.withTimeout(a.Plan.Timeouts().Create(ctx, r.Data.Timeouts.Create))
 }
@@ -152,7 +152,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.Inheritance.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
-		a.Volumes.creationSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).With(a.Kind.ConfiguredVolumes(a.Managed))
+		a.Volumes.sourceSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags)
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.createdGuest.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}

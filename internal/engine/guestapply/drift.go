@@ -38,7 +38,8 @@ func (d *drift) asPlanned(work func(context.Context) error) func(context.Context
 // before the first change. The permission that it obtains serves that change.
 func (d *drift) compareWithPlan(ctx context.Context) error {
 	// The devices of a guest that is being created or recreated still change by themselves.
-	wasConfigured := len(d.Applied) > 0 && !d.Decided.ReplacesVolumes
+	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil // One task has created all of them.
+	wasConfigured := (len(d.Applied) > 0 || isUnpacked) && !d.Decided.ReplacesVolumes
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Co
 	}
 	for _, slot := range v.Kind.Attached(config.Current) {
 		isReplaced := guests.ExistingVolumeAttribute(v.Kind.DeviceIn(v.Managed, slot)) != ""
-		if !isReplaced || v.creationSlots.Excludes(slot) || !v.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) {
+		if !isReplaced || v.creationSlots().Excludes(slot) || !v.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) {
 			continue
 		}
 		record, err := guests.CopyRecord(ctx, v.Client, config, codec.VolumeIn(config.Get(slot)))

@@ -118,6 +118,8 @@ type RolledBackError struct {
 	Cause, Err error
 	// NotBack is why the old system's turn has not ended, although the VM runs with its old disks.
 	NotBack error
+	// KeepsDisks is set if no disk was deleted, because an earlier reinstall's old disks are kept until the VM is ready.
+	KeepsDisks bool
 }
 
 func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack, e.Err).Error() }
@@ -130,9 +132,13 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
 			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. Revert the configuration and apply, which goes on from here.", cause, errors.Join(e.NotBack, e.Err)))
 	case e.NotBack != nil:
+		others := "the new ones are deleted"
+		if e.KeepsDisks {
+			others = "its other disks are kept as unused disks until it is ready"
+		}
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
-			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
-				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.NotBack))+quorumRemedy)
+			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and %s. %s.\n\n"+
+				"The old system may only need more time. Revert the configuration and apply.", cause, others, describeFailure(e.NotBack))+quorumRemedy)
 	default:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
 			cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")

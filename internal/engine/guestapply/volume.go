@@ -26,8 +26,9 @@ type Volumes struct {
 	Grown map[string]codec.Size
 
 	// areKnown is set once Known has the volumes that an unfinished guest was created with.
-	areKnown      bool
-	creationSlots guests.CreationSlots
+	areKnown bool
+	// sourceSlots are the slots in which an unfinished guest's source has volumes.
+	sourceSlots guests.CreationSlots
 	// renamed maps the IDs of the guest's volumes before its migration to those after it.
 	renamed map[string]string
 }
@@ -190,12 +191,17 @@ func (v *Volumes) CheckDeletions(config *guestconfig.Config) error {
 
 // expectFrom records that the new guest gets the volumes of a template, container or backup.
 func (v *Volumes) expectFrom(source *guestconfig.Config) {
-	v.creationSlots = v.creationSlots.With(v.Kind.Attached(guests.AllValues(source)))
+	v.sourceSlots = v.sourceSlots.With(v.Kind.Attached(guests.AllValues(source)))
+}
+
+// creationSlots omits a slot that only an earlier configuration had. The guest's destroy must not delete that volume.
+func (v *Volumes) creationSlots() guests.CreationSlots {
+	return v.sourceSlots.With(v.Kind.ConfiguredVolumes(v.Managed))
 }
 
 // fromCreation returns the slots of those volumes of an unfinished guest that come from its creation.
 func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
-	return slices.DeleteFunc(v.Kind.VolumeSlots(guests.AllValues(config)), v.creationSlots.Excludes)
+	return slices.DeleteFunc(v.Kind.VolumeSlots(guests.AllValues(config)), v.creationSlots().Excludes)
 }
 
 // recordCreated makes the volumes of a new guest known before its first start. Later ones may be an operator's.
@@ -245,11 +251,11 @@ func (v *Volumes) CurrentID(volid string) string { return cmp.Or(v.renamed[volid
 // savePrivate writes what only an unfinished guest needs.
 func (v *Volumes) savePrivate(ctx context.Context, state settings.Document) {
 	if state.Provisioned() {
-		v.areKnown, v.creationSlots = false, nil
+		v.areKnown, v.sourceSlots = false, nil
 	}
 	guests.PrivateVolumesKnown.SetOrDrop(ctx, v.Private, v.areKnown, v.Diags)
-	if v.creationSlots != nil && !v.areKnown {
-		guests.PrivateCreationSlots.Set(ctx, v.Private, v.creationSlots, v.Diags)
+	if v.sourceSlots != nil && !v.areKnown {
+		guests.PrivateCreationSlots.Set(ctx, v.Private, v.sourceSlots, v.Diags)
 	} else {
 		guests.PrivateCreationSlots.Drop(ctx, v.Private, v.Diags)
 	}

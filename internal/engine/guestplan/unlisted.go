@@ -94,7 +94,7 @@ func (d *Draft) announceForgotten() {
 	}
 	if names = append(names, d.reverts.forgotten...); len(names) > 0 {
 		d.Diags.AddWarning("The plan shows settings as removed that stay as they are",
-			fmt.Sprintf("%s keeps these in Proxmox VE, and they only leave the state: %s. They come from its import or its template, and are not configured. "+
+			fmt.Sprintf("%s keeps these in Proxmox VE, and they only leave the state: %s. They come from its import, its template or an unfinished apply, and are not configured. "+
 				"To remove one from the guest, add it to the configuration and apply first.", d.Kind.Describe(d.State), strings.Join(names, ", ")))
 	}
 }

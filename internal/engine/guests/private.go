@@ -39,8 +39,8 @@ const (
 	// PrivateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
 	// The apply writes it, and [KnowsVolumes] reads it.
 	PrivateVolumesKnown tfbase.PrivateKey[bool] = "volumes_known"
-	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source and
-	// configuration have volumes. The apply writes it for the steps that follow an unfinished creation.
+	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source has volumes.
+	// Earlier releases included the configured slots. The apply writes it for the steps that follow an unfinished creation.
 	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
 	// PrivateReturns tells the plan that the last apply had the [settings.Setting.Returns] settings in its
 	// configuration. Early releases planned nothing for the removal of one, so their states may list a bridge as

@@ -53,7 +53,8 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
 		RestoresMarker: RestoresMarker(state),
 		Known:          known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
-		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags), CreationSlots: PrivateCreationSlots.Get(ctx, private, diags),
+		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags),
+		CreationSlots: PrivateCreationSlots.Get(ctx, private, diags).With(k.ConfiguredVolumes(state)),
 	}
 }
 

@@ -25,7 +25,10 @@ var errProtectedMove = errors.New("the source or target container is protected, 
 
 // misplacedError reports that a slot is filled in both containers or in neither. This is based on
 // two reads, and PVE may have moved the volume between them.
-type misplacedError struct{ text string }
+type misplacedError struct {
+	text     string
+	isInBoth bool
+}
 
 func (e *misplacedError) Error() string { return e.text }
 
@@ -79,9 +82,9 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	case here == "" && there != "":
 		return nil
 	case here == "":
-		return &misplacedError{fmt.Sprintf("%s is in neither %s nor %s", slot, from, to)}
+		return &misplacedError{text: fmt.Sprintf("%s is in neither %s nor %s", slot, from, to)}
 	case there != "":
-		return &misplacedError{fmt.Sprintf("%s is in %s, but %s already has another volume in that slot", slot, from, to)}
+		return &misplacedError{text: fmt.Sprintf("%s is in %s, but %s already has another volume in that slot", slot, from, to), isInBoth: true}
 	}
 	volume, err := c.Gate.OwnVolume(ctx, source, slot)
 	if err != nil {

@@ -419,6 +419,10 @@ func (r *reinstallation) mountForeign(ctx context.Context) error {
 // again.
 func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
 	err := moveVolume(ctx, r.c, from, to, slot)
+	if misplaced, ok := errors.AsType[*misplacedError](err); ok && misplaced.isInBoth {
+		return fmt.Errorf("%w. That slot of %s has changed since the reinstall started: "+
+			"remove the new disk in slot %s in Proxmox VE, or reassign it to another container, and apply again", err, r.guest, slot)
+	}
 	if !apierrors.IsRunning(err) {
 		return err
 	}

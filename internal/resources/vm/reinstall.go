@@ -310,26 +310,46 @@ func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause
 		return cause
 	}
 	r.Turn.HaltGroup("it did not become ready, and was rolled back")
-	notBack, err := r.rollBack(ctx)
-	return &guestapply.RolledBackError{Cause: cause, NotBack: notBack, Err: err}
+	result := &guestapply.RolledBackError{Cause: cause}
+	result.Err = r.rollBack(ctx, result)
+	return result
 }
 
 // rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
 // apply has timed out, and the wait may time out too, so each part gets a timeout of its own.
-func (r *reinstallWork) rollBack(expired context.Context) (notBack, _ error) {
+func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.RolledBackError) error {
 	ctx, cancel := r.Afterwards(expired)
 	defer cancel()
 	if err := r.DiskSwap.RollBack(ctx, r.listedDisks()); err != nil {
-		return nil, err
+		return err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
 	patience, cancel := context.WithTimeout(ctx, r.Turn.RollbackTimeout())
 	defer cancel()
-	waited := r.wait(patience)
-	if waited == nil {
-		waited = r.Turn.AwaitReady(patience)
+	if result.NotBack = r.wait(patience); result.NotBack == nil {
+		result.NotBack = r.Turn.AwaitReady(patience)
 	}
 	ctx, cancel = r.Afterwards(expired)
 	defer cancel()
-	return waited, errors.Join(r.finishSwap(ctx), r.Turn.TagReady(ctx, r.Decided.SourceDigest))
+	if result.NotBack != nil && r.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
+		config, err := r.Permission.Obtain(ctx)
+		if err != nil {
+			return err
+		}
+		if result.KeepsDisks = r.hasEarlierOldDisks(config); result.KeepsDisks {
+			return r.Turn.TagReady(ctx, r.Decided.SourceDigest)
+		}
+	}
+	return errors.Join(r.finishSwap(ctx), r.Turn.TagReady(ctx, r.Decided.SourceDigest))
+}
+
+// hasEarlierOldDisks reports whether a rollback has left a disk unused that an earlier, unfinished reinstall had replaced.
+// That happens if another such disk is missing. The plan deletes it only once the VM is ready.
+func (r *reinstallWork) hasEarlierOldDisks(config *guestconfig.Config) bool {
+	for slot, volid := range guests.DevicesIn(r.State) {
+		if guests.IsDetached(slot) && r.Decided.Deletes.Has(volid) && len(lifecycle.UnusedSlotsOf(volid)(config)) > 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -174,6 +174,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 				w.toReplace = ""
 			}
 			w.config = w.config.edited([]edit{{Of: address, Path: "disks.scsi3", Value: `{"size_gib":` + m[1] + `}`}})
+			if backup := w.config[address]["restore_from"]; backup != nil && backup != w.state.values(address)["restore_from"] {
+				w.postponed = append(w.postponed, set(address, "restore_from", backup)) // It would replace the VM.
+				w.config = w.config.edited([]edit{set(address, "restore_from", w.state.values(address)["restore_from"])})
+			}
 		}
 		if strings.Contains(errors, "reassign the disk to a new, stopped VM") && w.config[address] == nil {
 			do(g, "take scsi3 from", func(o operator) error { return o.deleteDisk("scsi3") })

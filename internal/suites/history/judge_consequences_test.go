@@ -95,7 +95,11 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		}
 	}
 	system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[before.kind]
-	isReinstalled := r.before.in(before, system).Contents.Disk != r.now.in(after, system).Contents.Disk && before.config[system] != ""
+	isSwapped := func(slot string) bool {
+		return before.config[slot] != "" && r.before.in(before, slot).Contents.Disk != r.now.in(after, slot).Contents.Disk
+	}
+	// The undo of a reinstall keeps the system disk if an operator has deleted the old one.
+	isReinstalled := isSwapped(system) || s.isMidReinstall && s.warns(reinstallation.will) && slices.ContainsFunc(before.disks(), isSwapped)
 	cameBack := before.running && after.running && !wentDown.IsZero()
 	isLive := before.running && !moved.IsZero() && before.kind == "qemu" && (wentDown.IsZero() || wentDown.After(moved))
 	isCold := cameBack && !moved.IsZero() && !isLive

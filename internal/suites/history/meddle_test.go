@@ -79,6 +79,8 @@ func (m *meddler) backdate(before *truth) *truth {
 			g.config[key], g.current[key] = to.config[key], to.current[key]
 			if v := m.to.in(to, key); v.ID != "" {
 				t.volumes = append([]pvelab.Volume{v}, t.volumes...)
+			} else if v := find(m.to.volumes, to.node, volumeIn(to.current[key])); v.ID != "" { // It leaves at the next start.
+				t.volumes = append([]pvelab.Volume{v}, t.volumes...)
 			}
 		}
 	}

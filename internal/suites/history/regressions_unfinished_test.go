@@ -2,36 +2,146 @@ package history
 
 import "testing"
 
-func TestDiskThatAnOperatorAddsToAnUnfinishedGuestIsKept(t *testing.T) {
-	for noun, guest := range map[outcome]struct{ address, block, slot string }{
-		"VM":        {"proxmox_vm.a", `{"name":"a","template":9000,"network":{"net1":{"bridge":"vmbr0"}}}`, "scsi2"},
-		"container": {"proxmox_container.c", container("c"), "mp1"},
-	} {
-		isKept := refused + "Cannot destroy " + noun + ": it has disks that are not configured"
-		adds := act{Do: "add a disk", On: guest.address, Slot: guest.slot}
-		for name, next := range map[string]step{
-			"before the plan":  {Before: []act{adds}, Want: succeeded},
-			"during the apply": {During: adds, Want: succeeded},
-			"before a destroy": {Before: []act{adds}, Edits: []edit{{Of: guest.address}}, Want: isKept},
-		} {
-			t.Run(string(noun)+"/"+name, func(t *testing.T) {
-				replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
-					{Edits: []edit{{Of: guest.address, Value: guest.block}}, Troubles: []trouble{{Is: "a task outlasts the timeout"}}, Want: succeeded},
-					next,
-				}, Obstacles: []outcome{isKept}})
-			})
-		}
-	}
+func TestMountPointThatOnlyAnUnfinishedCreationListedIsNotDestroyed(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Value: container("c")},
+				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+			},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     succeeded,
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
 
-func TestPlanListsTheSlotsOfAnUnfinishedVMThatLosesADisk(t *testing.T) {
-	const vm = "proxmox_vm.a"
-	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+func TestDiskThatOnlyAnUnfinishedCreationListedIsNotDestroyed(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{
-			Edits:       []edit{{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","disks":{"scsi1":{"on_removal":"destroy","size_gib":1}}}`}},
+			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi1":{"size_gib":1}}}`}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
+			Want:     succeeded,
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
+
+func TestMountPointsOfAnUnfinishedContainerAreComparedWithThePlan(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Value: container("c")},
+				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
+			},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     succeeded,
+		},
+		{During: act{Do: "swap", On: "proxmox_container.c", Slot: "mp1", To: "mp0", After: 1}, Want: failed + "Cannot update container: it has changed since the plan"},
+	}, Obstacles: []outcome{refused + "mp0 cannot shrink: it is larger than configured"}})
+}
+
+func TestNewDiskInTheSlotOfAHeldVolume(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Pool: "terraform", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+			{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v7"`}},
+			Troubles: []trouble{{Is: "a call fails", After: 4}},
+			Want:     failed + "Cannot update container",
+		},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: failed + "Cannot update container"},
+	}, Obstacles: []outcome{failed + "Cannot update container"}})
+}
+
+func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":2}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+		}, Want: succeeded},
+		{
+			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
 			SilentAgent: true,
 			Want:        succeeded,
 		},
-		{Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, Want: succeeded},
+		{
+			Before: []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused3"}},
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.rollback", Value: "true"},
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v2"`},
+			},
+			SilentAgent: true,
+			Want:        failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready",
+		},
+	}})
+}
+
+func TestUndoOfAReinstallWithoutItsOldSystemDisk(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`},
+		}, Want: succeeded},
+		{
+			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{Between: []act{
+			{Do: "back up", On: "proxmox_vm.a"},
+			{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused3"},
+		}, Want: failed + "Cannot update VM: it has changed since the plan"},
+		{Between: []act{{Do: "restore in place", On: "proxmox_vm.a"}}, Want: failed + "Cannot update VM: it has changed since the plan"},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}}, Want: succeeded},
+	}})
+}
+
+func TestRecoveryOfAVMWhoseVolumeWasRestoredIntoIt(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+			{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"ceph"}`},
+		}, Want: succeeded},
+		{
+			SilentAgent: true,
+			Between:     []act{{Do: "set memory", On: "proxmox_vm.a", To: "999"}},
+			Want:        succeeded,
+		},
+		{Between: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20002-2000_01_01-00_03_10.vma"`}},
+			Between: []act{{Do: "restore", On: "proxmox_vm.a"}},
+			Want:    failed + "Cannot destroy VM",
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM"}})
+}
+
+func TestMountPointIsReplacedAfterItHasGrown(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+		}, Want: succeeded},
+		{
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0.size_gib", Value: "4"}},
+			During: act{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0", After: 3},
+			Want:   succeeded,
+		},
+	}, Obstacles: []outcome{
+		refused + "mp0 cannot be resized: its new volume is pending",
+		refused + "mp0 cannot shrink: it is larger than configured",
+		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }
