@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -207,7 +208,13 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 	if len(errors) == 0 || isExcused {
 		return
 	}
-	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool { return !slices.Contains(harmless, e.Path) })
+	hotplugsMemory := slices.ContainsFunc(w.history.Source.Values, func(value string) bool {
+		return strings.HasPrefix(value, "hotplug=") && strings.Contains(value, "memory")
+	})
+	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool {
+		mib, _ := strconv.Atoi(e.Value)
+		return !slices.Contains(harmless, e.Path) || e.Path == "memory.mib" && hotplugsMemory && mib < 1024 // PVE would not start it.
+	})
 	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
 		w.fail("a harmless change is refused", "%s", errors)
 	}
