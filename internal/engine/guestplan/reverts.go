@@ -72,6 +72,7 @@ func (d *Draft) PlanReverts(ctx context.Context) {
 		return
 	}
 	p := reverter{Draft: d, omitted: d.Kind.Table.Omissions(d.Applied, d.Config, d.State)}
+	p.omitted.Settings = slices.DeleteFunc(p.omitted.Settings, p.isOfUnmanagedDevice)
 	p.planUnlistedNames()
 	if len(p.omitted.Settings)+len(p.omitted.Devices) > 0 {
 		d.LoadARMNodes(ctx)
@@ -82,6 +83,18 @@ func (d *Draft) PlanReverts(ctx context.Context) {
 		d.reverts.isOpen = p.origins.lookedUp != nil && p.origins.lookedUp.isOpen
 	}
 	d.Plan.Values[guestschema.RevertedName] = p.reverted()
+}
+
+// isOfUnmanagedDevice reports whether a failed update has set an option of a device that the guest already had, and
+// that the configuration no longer lists. The apply leaves such a device as it is.
+func (p reverter) isOfUnmanagedDevice(o settings.Omission) bool {
+	return slices.ContainsFunc(p.Kind.Table.Groups, func(g *settings.Group) bool {
+		if g.Slots == nil || !g.Has(o.Key) {
+			return false
+		}
+		device := g.PathOf(o.Key)
+		return strings.HasPrefix(o.At.String(), device.String()) && !p.Applied.Has(device) && settings.IsNull(p.Config.At(device))
+	})
 }
 
 // planUnlistedNames finds the names that leave a set such as environment. Those that the state only reports stay.

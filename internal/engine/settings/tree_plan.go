@@ -105,8 +105,6 @@ func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Va
 			changes, removes = true, true
 		case p.Whole:
 			elements[slot] = prior[slot]
-		case p.Applied.HasBelow(at.AtMapKey(slot)): // A failed update has set options of a device that stays unmanaged.
-			changes, removes = true, true
 		default:
 			dropsUnlisted = true
 		}

@@ -20,6 +20,9 @@ func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
 			{Edits: []edit{{Of: vm, Path: "disks.scsi0.ssd", Value: "true"}}, Want: succeeded},
 		}})
 		diary := strings.Join(r.diary, "\n")
+		if !isReset && strings.Contains(diary, "reverted: <nil> -> map[disks.scsi0.cache") {
+			t.Errorf("a plan shows a revert that its apply does not make:\n%s", diary)
+		}
 		if !strings.Contains(diary, "that option returns to") || strings.Contains(diary, "disks.scsi0.cache: writeback -> <nil>") != isReset {
 			t.Errorf("want a warning, and a plan that resets the option = %v:\n%s", isReset, diary)
 		}

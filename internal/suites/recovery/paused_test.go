@@ -34,6 +34,7 @@ func TestRestartOfAVMThatAnOperatorPaused(t *testing.T) {
 		vm := create(t, lab, "vm", config)
 		time.Sleep(time.Minute)
 		do(t, lab, "POST", "/nodes/pve1/qemu/20010/status/suspend")
+		time.Sleep(time.Minute) // The cluster's list shows the pause only after some seconds.
 
 		config = config.With(t, "cpu.cores", 2)
 		settle(t, vm, protocol.Update, config).Planning.Single(t, "Changes are pending", "qm resume 20010")
