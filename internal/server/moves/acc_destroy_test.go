@@ -55,13 +55,14 @@ func TestAccMoveDestroysNoGuest(t *testing.T) {
 	write(`["a"]`)
 	wantRejected(101)
 	write(`["a", "b"]`)
-	ofTainted := "Cannot destroy VM 101"
-	if acctest.IsOpenTofu(t, workspace) { // There a tainted guest looks like one with a removed block, so the plan warns.
-		ofTainted = `VM 101 "web-b" cannot be destroyed: it is not adopted yet`
+	output, tainted, adopted := wantRejected(100, `-replace=proxmox_vm.web["a"]`), `proxmox_virtual_environment_vm.web["b"]`, "2 changed"
+	if acctest.IsOpenTofu(t, workspace) { // There a tainted guest looks like one with a removed block, so only the apply can reject it.
+		output, _ = workspace.Run(t.Context(), "apply", "-auto-approve")
+		tainted, adopted = `proxmox_vm.web["b"]`, "1 changed"
 	}
-	acctest.OutputContains(t, wantRejected(100, `-replace=proxmox_vm.web["a"]`), ofTainted)
+	acctest.OutputContains(t, output, "Cannot destroy VM 101")
 
-	acctest.MustRun(t, workspace, "untaint", `proxmox_virtual_environment_vm.web["b"]`)
-	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 2 changed, 0 destroyed")
+	acctest.MustRun(t, workspace, "untaint", tainted)
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, "+adopted+", 0 destroyed")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "destroy", "-auto-approve"), "3 destroyed")
 }
