@@ -23,4 +23,6 @@ else
 fi
 ls -l dist/release/files
 
-scripts/with-cli.sh scripts/install-release.sh dist/release/files
+for cli in terraform tofu; do
+	TF_CLI=$cli scripts/with-cli.sh scripts/install-release.sh dist/release/files
+done
