@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/failover"
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -30,7 +32,14 @@ func NewDataSource() datasource.DataSource {
 func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
 	var state model
 	d.ReadModel(ctx, req, resp, "read replication jobs", &state, state.read)
+	if !state.Job.IsNull() && !jobID.MatchString(state.Job.ValueString()) {
+		resp.Diagnostics.AddAttributeWarning(path.Root("job"), "No replication job can have this id",
+			fmt.Sprintf(`%q is not the id of a replication job, so no job is listed and ready is false. `+
+				`Set job to the guest's VMID and the job's number, such as "101-0", or set vmid to list all jobs of a guest.`, state.Job.ValueString()))
+	}
 }
+
+var jobID = lazyregexp.New(`^[1-9][0-9]*-[0-9]+$`)
 
 // read lists the matching jobs, each with the state from its node.
 func (m *model) read(ctx context.Context, client *proxmox.Client) error {

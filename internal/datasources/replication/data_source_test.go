@@ -78,6 +78,18 @@ func TestReplicationReady(t *testing.T) {
 	})
 }
 
+func TestMalformedJobCausesAWarning(t *testing.T) {
+	t.Parallel()
+
+	lab := newLab(t, "9.2")
+	state, diagnostics := lab.ReadDataSource(t, "proxmox_replication", protocol.Object{"job": "101"})
+	diagnostics.Warnings().Single(t, `"101" is not the id of a replication job`, "set vmid")
+	state.Want(t, protocol.Object{"ready": false})
+	if _, diagnostics := lab.ReadDataSource(t, "proxmox_replication", protocol.Object{"job": "101-7"}); len(diagnostics) != 0 {
+		t.Errorf("got %s for a job that does not exist yet, want no warning", diagnostics)
+	}
+}
+
 // TestFailingReplicationIsNotReady checks that a job that failed since its last success is not ready,
 // regardless of its lag.
 func TestFailingReplicationIsNotReady(t *testing.T) {
