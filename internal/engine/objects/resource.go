@@ -282,12 +282,17 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 			values[name] = tfbase.IdentityText(ctx, req.Identity, name, &resp.Diagnostics)
 		}
 	}
+	summary := "Invalid import id for proxmox_" + r.Kind.Name
 	if !ok {
-		resp.Diagnostics.AddError("Invalid import id for proxmox_"+r.Kind.Name, fmt.Sprintf("%q is not of the form %s.", req.ID, r.Kind.ID))
+		resp.Diagnostics.AddError(summary, fmt.Sprintf("%q is not of the form %s.", req.ID, r.Kind.ID))
 		return
 	}
-	for name, text := range values {
-		r.Kind.setting(name).Check(ctx, path.Root(name), text, &resp.Diagnostics)
+	var problems diag.Diagnostics
+	for _, name := range r.Kind.IDNames() {
+		r.Kind.setting(name).Check(ctx, path.Root(name), values[name], &problems)
+	}
+	for _, problem := range problems.Errors() {
+		resp.Diagnostics.AddError(summary, fmt.Sprintf("The import id has the form %s. %s", r.Kind.ID, problem.Detail()))
 	}
 	if resp.Diagnostics.HasError() {
 		return // PVE would report missing privileges for an invalid id.

@@ -101,6 +101,15 @@ func TestStrangersCanBeListedAndImported(t *testing.T) {
 	}
 }
 
+func TestAnInvalidImportIDIsNamedAsSuch(t *testing.T) {
+	t.Parallel()
+	server := protocol.New(t, provider.New("test")())
+	for name, id := range map[string]string{"proxmox_pool": "no pool", "proxmox_user": "alice", "proxmox_pool_storage": "web"} {
+		_, diagnostics := server.Import(t, name, id, nil)
+		diagnostics.Errors().Single(t, "Invalid import id for "+name, id)
+	}
+}
+
 func wantImportable(t *testing.T, lab *protocol.Lab, name string, listed protocol.Listed) {
 	t.Helper()
 	lab.NextRun(t)
