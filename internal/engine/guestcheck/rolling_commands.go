@@ -102,9 +102,10 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	here := settings.At(guestschema.RollingName).AtName("hook_vmid")
+	planned := c.Data.Run().Guest(hooks.VMID)
 	// A VM that this apply is still cloning may not be in the token's pool yet.
-	isNew := len(c.Data.Run().Guest(hooks.VMID).Created) > 0 || c.Client.IDs.IsOurs(hooks.VMID)
-	if hooks.VMID != 0 && !c.Data.Run().Guest(hooks.VMID).LosesSystem() && !isNew {
+	isNew := len(planned.Created) > 0 || c.Client.IDs.IsOurs(hooks.VMID)
+	if hooks.VMID != 0 && !planned.LosesSystem() && !isNew {
 		switch _, err := agent.FindVM(ctx, c.Client, hooks.VMID, ""); {
 		case err == nil:
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}

@@ -80,7 +80,7 @@ func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {
 			SilentAgent: true,
 			Want:        failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready",
 		},
-	}})
+	}}).mustTell(t, "its other disks are kept as unused disks until it is ready")
 }
 
 func TestUndoOfAReinstallWithoutItsOldSystemDisk(t *testing.T) {

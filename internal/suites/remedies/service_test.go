@@ -6,8 +6,10 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -51,6 +53,25 @@ func TestReadiness(t *testing.T) {
 var awaited = set("agent.enabled", true, "wait_for", "agent", "timeouts", object{"create": "30s", "update": "30s"})
 
 func muted(vmid int) action { return func(u *user) { u.lab.Faults().MuteAgent(vmid, true) } }
+
+func TestAHookVMThatIsStillBeingClonedIsNotRejected(t *testing.T) {
+	t.Parallel()
+	story(t, container, set("vmid", 20050, "rolling_update.group", "web", "rolling_update.before_command", list{"true"}, "rolling_update.hook_vmid", 20000), func(u *user) {
+		hook := &user{t: u.t, subject: vm, lab: u.lab, managed: u.lab.Manage(u.t, vm.resource)}
+		awaited(hook)
+		saved := hook.plan()
+		u.lab.Restart(u.t)
+		var creation sync.WaitGroup
+		creation.Go(func() { saved.Apply(u.t) })
+		for u.lab.Hand.Call(u.t.Context(), http.MethodGet, vm.path+"/config", nil, nil) != nil {
+			time.Sleep(time.Millisecond)
+		}
+		planned := u.managed.Save(u.t, protocol.Step{Config: u.config})
+		creation.Wait()
+		u.must(planned.Planning)
+		u.must(saved.Diagnostics())
+	}, ends)
+}
 
 func TestAnUnrelatedNewGuestIsLeftOutWithTarget(t *testing.T) {
 	t.Parallel()
