@@ -156,18 +156,23 @@ func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.
 	}
 }
 
-// SnapshottedRemovals rejects deleting a volume that a snapshot refers to. PVE fails for a VM,
-// and silently keeps the volume of a container.
+// SnapshottedRemovals rejects deleting the volume of a removed device if a snapshot refers to it.
 func SnapshottedRemovals(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if len(c.Decided.DeletedSlots) == 0 {
+	RejectSnapshottedDeletions(ctx, c, f, c.Decided.DeletedSlots, `To keep the volume instead, apply on_removal = "detach" for it first.`)
+}
+
+// RejectSnapshottedDeletions rejects deleting the volumes in the slots if a snapshot refers to them. PVE fails for a VM,
+// and silently keeps the volume of a container. The error ends with the note.
+func RejectSnapshottedDeletions(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string, note string) {
+	if len(slots) == 0 {
 		return
 	}
 	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
 	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
-	for _, slot := range c.Decided.DeletedSlots {
+	for _, slot := range slots {
 		if names := snapshots[c.OwnVolume(slot)]; len(names) > 0 {
 			f.AddError(fmt.Sprintf("Cannot delete %s of %s: a snapshot refers to the volume", slot, c.Kind.Describe(c.State)),
-				fmt.Sprintf(`Delete these snapshots first, in an apply of their own: %s. To keep the volume instead, apply on_removal = "detach" for it first.`, strings.Join(names, ", ")))
+				fmt.Sprintf("Delete these snapshots first, in an apply of their own: %s. %s", strings.Join(names, ", "), note))
 		}
 	}
 }

@@ -145,3 +145,19 @@ func TestMountPointIsReplacedAfterItHasGrown(t *testing.T) {
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }
+
+func TestPlanRejectsTheCleanupOfAReinstallWhoseNewDiskIsInASnapshot(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","reinstall":{"trigger":"first"}}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{
+			Before: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "other"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}},
+			Want:   refused + "Cannot delete sata5 of VM: a snapshot refers to the volume",
+		},
+	}, Obstacles: []outcome{refused + "Cannot reinstall VM: it has snapshots"}})
+}

@@ -200,6 +200,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	checkRevertedRemovals(c, f)
 	checkRevertedSizes(ctx, c, f)
 	if v.reinstalled == nil || c.Decided.RestoresOldDisks {
+		v.checkDiscardedDisks(ctx, c, f) // A new reinstall is rejected for any snapshot.
 		return
 	}
 	warnBlindRollback(c, f)

@@ -1,11 +1,13 @@
 package vmplan
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -69,6 +71,18 @@ func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
 	return resumes && replacesDisk(c, vmreinstall.StagedFor(c.Device(spare)))
 }
 
+// discardedSlots returns the spare slots with a new disk of an unfinished reinstall that the update deletes.
+func (v *vmFacts) discardedSlots(c *guestplan.Change) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.State.Devices())), func(slot string) bool {
+		return !c.RunsReinstall || !vmreinstall.IsStaged(c.Device(slot)) || v.usesStagedDisk(c, slot)
+	})
+}
+
+// checkDiscardedDisks rejects the cleanup of an unfinished reinstall if a snapshot refers to one of its new disks.
+func (v *vmFacts) checkDiscardedDisks(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	guestcheck.RejectSnapshottedDeletions(ctx, c, f, v.discardedSlots(c), "The disk is a copy for an unfinished reinstall, which the VM no longer needs.")
+}
+
 // checkRevertedRemovals rejects the removal of a disk whose slot gets its old disk back. The plan shows the new
 // disk there, but the apply would remove the old one.
 func checkRevertedRemovals(c *guestplan.Change, f *guestplan.Findings) {
@@ -98,10 +112,8 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
-	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
-		if vmreinstall.IsStaged(d.Device(slot)) && !d.usesStagedDisk(d.Change, slot) {
-			d.PlanDeletion(slot, "a copy for an unfinished reinstall")
-		}
+	for _, slot := range d.discardedSlots(d.Change) {
+		d.PlanDeletion(slot, "a copy for an unfinished reinstall")
 	}
 	if d.Decided.OldDisks == guests.KeepOldDisks {
 		return
