@@ -132,7 +132,8 @@ func outstanding(writes proxmox.Writes, config *guestconfig.Config) map[string]s
 	for _, w := range writes {
 		maps.Copy(values, w.Update.Set)
 		maps.DeleteFunc(values, func(key, _ string) bool {
-			hasArrived := config.Wanted(key) != w.Before.Wanted(key)
+			isStillMissing := w.Op == proxmox.OpCreate && config.Wanted(key) == "" // Before is the container that it replaces.
+			hasArrived := config.Wanted(key) != w.Before.Wanted(key) && !isStillMissing
 			return hasArrived || slices.Contains(w.Update.Delete, key) || slices.Contains(w.Update.Revert, key)
 		})
 	}
@@ -251,8 +252,8 @@ func (f *failedState) hasDeleted(key string) bool {
 }
 
 // savePassword records a written password of cloud-init. No refresh can, because PVE masks it. That also
-// hides whether a change has arrived, so its version is dropped, and either configuration writes it again.
-// So is that of a removed password.
+// hides whether a change has arrived, so it gets a version that neither configuration has, and either writes it again.
+// So does a removed password.
 func (f *failedState) savePassword() {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
 	at := settings.At(object).AtName("password_wo")
@@ -272,8 +273,17 @@ func (f *failedState) savePassword() {
 		f.applied.Take(f.Decided.Applied, at.String())
 		setVersion(settings.Fields(f.Plan.Values[object])[version])
 	case isWritten, isRemoved && f.hasDeleted(key) && !settings.IsNull(f.saved.Values[object]):
-		setVersion(types.Int64Null())
+		setVersion(otherVersion(settings.Fields(f.State.Values[object])[version], settings.Fields(f.Plan.Values[object])[version]))
 	}
+}
+
+// otherVersion returns null, or a negative number if one of the versions is null.
+func otherVersion(versions ...attr.Value) attr.Value {
+	other := types.Int64Null()
+	for n := int64(-1); slices.ContainsFunc(versions, func(v attr.Value) bool { return settings.IsSame(v, other) }); n-- {
+		other = types.Int64Value(n)
+	}
+	return other
 }
 
 // saveGroups adds the groups that the update has tagged the guest with.

@@ -182,6 +182,8 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isConfiguredOff := name == "protection" && s.block[name] != nil || strings.HasPrefix(name, "tag ") && s.block["tags"] != nil
 		isRestored := is == was && (was != "" || len(o.written[name]) > 0 || isConfiguredOff || o.resetsTag(s, name))
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
+		// A password that is no longer configured stays only until the next change of cloud_init.
+		isRestored = isRestored || name == "cipassword" && is == "" && get(s.block, "cloud_init.password_wo") == nil
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
 		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name)

@@ -126,3 +126,45 @@ func TestUnknownMountPointOfAContainerInTheErrorStateOfHA(t *testing.T) {
 		{Edits: []edit{set(ct, "root_volume.storage", "local-lvm")}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
+
+func TestReinstallThatTimesOutNamesTheUnmanagedDeviceThatItChanges(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reinstall.trigger", "first"), set(ct, "power", "stopped")}, Want: succeeded},
+		{Before: []act{{Do: "add a NIC", On: ct, Slot: "net1"}}, Edits: []edit{set(ct, "tags", []string{"one"})}, Want: succeeded},
+		{
+			Edits:    []edit{set(ct, "network.net1.bridge", "vmbr0"), set(ct, "reinstall.trigger", "second")},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+		{Edits: []edit{{Of: ct, Path: "network.net1"}, set(ct, "reinstall.trigger", "first")}, Want: succeeded},
+	}}).mustTell(t, "A changed device stays unmanaged")
+}
+
+func TestRevertDoesNotRestoreAPasswordThatIsNoLongerConfigured(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"password_wo":"never-print-this-passwordv0"}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "cloud_init.password_wo"}, set(vm, "disks.scsi0.storage", "shared-nfs")}, Want: succeeded},
+		{
+			Edits:    []edit{set(vm, "cloud_init.password_wo_version", 4), set(vm, "disks.scsi0.storage", "local-lvm")},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{{Of: vm, Path: "cloud_init.password_wo_version"}, set(vm, "disks.scsi0.storage", "shared-nfs")}, Want: succeeded},
+	}})
+}
+
+func TestRevertRestoresAPasswordWithoutAVersion(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	const first = `{"name":"a","template":9000,"power":"stopped","cloud_init":{"password_wo":"never-print-this-passwordv0"}}`
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: first}}, Want: succeeded},
+		{
+			Edits:    []edit{set(vm, "cloud_init.password_wo", "never-print-this-passwordv4"), set(vm, "cloud_init.password_wo_version", 4)},
+			Troubles: []trouble{{Is: "all calls fail after one"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{{Of: vm, Value: first}}, Want: succeeded},
+	}}).mustTell(t, "cloud_init.password_wo_version: -1 -> <nil>")
+}

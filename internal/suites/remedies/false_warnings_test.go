@@ -35,6 +35,12 @@ func TestOnlyAPasswordThatIsWrittenIsPending(t *testing.T) {
 	}
 }
 
+func TestALaterApplyRebootsForAPendingPassword(t *testing.T) {
+	t.Parallel()
+	story(t, vm, apply, applied("cloud_init.password_wo", "correct horse"), has("reboot_required", "cipassword"),
+		set("reboot", "auto-cloud-init"), planSays("is restarted by this apply"), apply, has("reboot_required", "[]"), isSettled)
+}
+
 func TestACloudInitDriveThatStaysBehindIsNamedOnce(t *testing.T) {
 	t.Parallel()
 	const warning = "its cloud-init drive ide2 on local-lvm"

@@ -121,7 +121,7 @@ func (v *vmFacts) describeOwnDrive(c *guestplan.Change, boot *seedconfig.NextBoo
 	if settings.IsNull(snippets["user"]) {
 		boot.Before, boot.After = loginIn(before), loginIn(after)
 		boot.NewPassword = v.changesPassword(c) && !settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"])
-		changes = changes || c.Differs("name") || v.changesPassword(c) || differ(before, after, "user", "ssh_keys", "upgrade") ||
+		changes = changes || c.Differs("name") || v.getsOtherPassword(c) || differ(before, after, "user", "ssh_keys", "upgrade") ||
 			differ(settings.Fields(before["dns"]), settings.Fields(after["dns"]), "domain")
 	}
 	if settings.IsNull(snippets["network"]) {

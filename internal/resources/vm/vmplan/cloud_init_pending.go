@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -20,7 +21,7 @@ func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f
 	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() && !v.undoesCloudInitChanges(c, c.Before()) {
 		before, after := c.Before(), c.After()
 		changes := len(c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtCloudInit)) > 0 || before.CloudInitDrive() != after.CloudInitDrive()
-		if c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan) || v.changesPassword(c) {
+		if c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan) || v.getsOtherPassword(c) {
 			names = append(names, name)
 		}
 		if c.Differs("name") && before.CloudInitDrive() != "" {
@@ -53,6 +54,12 @@ func (v *vmFacts) changesPassword(c *guestplan.Change) bool {
 		return c.Differs(name) // Only then is it deleted.
 	}
 	return !settings.IsSame(given["password_wo_version"], prior["password_wo_version"])
+}
+
+// getsOtherPassword is [vmFacts.changesPassword] for warnings, which omit the deletion of a password that is already gone.
+func (v *vmFacts) getsOtherPassword(c *guestplan.Change) bool {
+	isConfigured := !settings.IsNull(settings.Fields(c.Config.Values[vmsettings.CloudInitGroup.Name])["password_wo"])
+	return v.changesPassword(c) && (isConfigured || c.Before().Wanted.Get(vmmodel.PasswordKey).Exists() != predict.No)
 }
 
 // changesSeed reports whether the VM gets a seed with other contents, rather than the same one again.

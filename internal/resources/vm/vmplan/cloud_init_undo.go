@@ -17,7 +17,8 @@ import (
 // Nothing is pending then, and the next boot finds an instance ID whose user data has already run.
 func (v *vmFacts) undoesCloudInitChanges(c *guestplan.Change, before predict.Guest) bool {
 	pending := slices.DeleteFunc(c.PendingCloudInit.SortedKeys(), func(key string) bool { return !c.Kind.IsCloudInitKey(key) })
-	if len(pending) == 0 || c.RunsReinstall || v.changesPassword(c) || changesSharedSeed(c) || c.MACsChange() {
+	hasOtherPassword := v.changesPassword(c) || slices.Contains(pending, vmmodel.PasswordKey) // No state has a password to compare.
+	if len(pending) == 0 || c.RunsReinstall || hasOtherPassword || changesSharedSeed(c) || c.MACsChange() {
 		return false
 	}
 	if vmmodel.HasSeedImage(c.Plan) {
