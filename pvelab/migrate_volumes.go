@@ -134,6 +134,11 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 	slices.SortStableFunc(locals, func(a, b localVolume) int { return strings.Compare(a.mirroredSlot, b.mirroredSlot) })
 	var copies []*volume
 	err := func() error {
+		if !slices.ContainsFunc(locals, func(v localVolume) bool { return v.replicated }) {
+			if err := t.step(m.replicateToTarget); err != nil { // The job still runs, and deletes old replicas.
+				return err
+			}
+		}
 		for _, v := range locals {
 			m.logf(t, "copying local disk image '%s'", v.volid)
 			if err := t.sleep(copyTime(v.size)); err != nil {

@@ -109,15 +109,20 @@ func (l *Lab) removeReplication(id string, j *replication) {
 	}
 }
 
-// replicaOnTarget runs the guest's job to the migration's target, and returns the replica of a volume.
-func (m *migration) replicaOnTarget(v *volume) (*volume, error) {
+// replicateToTarget runs the guest's job to the migration's target, if it has one.
+func (m *migration) replicateToTarget() error {
 	for id, j := range m.lab.replications {
-		if j.guest != m.vmid || j.conf["target"] != m.to {
-			continue
+		if j.guest == m.vmid && j.conf["target"] == m.to {
+			return m.lab.sendReplicas(id, j)
 		}
-		if err := m.lab.sendReplicas(id, j); err != nil {
-			return nil, err
-		}
+	}
+	return nil
+}
+
+// replicaOnTarget brings the replica of a volume on the migration's target up to date, and returns it.
+func (m *migration) replicaOnTarget(v *volume) (*volume, error) {
+	if err := m.replicateToTarget(); err != nil {
+		return nil, err
 	}
 	return m.lab.volume(m.to, v.volid)
 }

@@ -169,6 +169,10 @@ func (r *run) checkLeftovers() {
 		case r.tellsItStays(output, v):
 			r.accounted[at] = true
 			r.counts["volumes left and named"]++
+			if word, isGiven := r.given[v.Contents.Disk]; isGiven { // A migration gives an unused volume another place.
+				word.removed = false
+				r.given[v.Contents.Disk] = word
+			}
 		case !r.plan.succeeded() || r.drifted:
 		case output.Contains(strconv.Itoa(v.VMID) + " is not fully provisioned: timed out"): // The next run has to name it.
 		case r.excusable[at] != "":

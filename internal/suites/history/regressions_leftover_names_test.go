@@ -123,3 +123,20 @@ func TestPendingDiskThatAFailedWriteDetachedIsDeleted(t *testing.T) {
 		},
 	}})
 }
+
+func TestNamedLeftoverStaysExcusedAfterAMigration(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","memory":{"mib":1024},"mount_points":{"mp0":{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1,"storage":"local-dir"},"mp1":{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}},"password_wo":"never-print-this-password","power":"running","root_volume":{"size_gib":1,"storage":"local-dir"},"tags":["one","v0"],"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{
+			Before: []act{{Do: "stop", On: "proxmox_container.c"}},
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp1"},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+			Want:     failed + "Cannot update container: volumes are left on the storage",
+		},
+		{Want: succeeded},
+		{Before: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve3"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}

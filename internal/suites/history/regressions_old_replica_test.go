@@ -56,3 +56,20 @@ func TestReplicatedGuestReturnsToTheCopyThatAMigrationLeft(t *testing.T) {
 		{Edits: []edit{set(ct, "node", "pve3")}, Want: succeeded},
 	}})
 }
+
+func TestMigrationDeletesTheReplicaOfAMovedDisk(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
+		}, Want: succeeded},
+		{
+			Before: []act{
+				{Do: "replicate", On: "proxmox_vm.a", To: "pve1"},
+				{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "ceph"},
+			},
+			Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`}},
+			Want:  succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}})
+}

@@ -316,3 +316,11 @@ func TestLaterDiskInTheSlotOfAPendingRemovalIsUnknown(t *testing.T) {
 		}, Obstacles: []outcome{refused + outcome("Cannot destroy "+kind+": it has disks that are not configured")}})
 	}
 }
+
+func TestRemovingCloudInitLeavesItsNewDrivePending(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Source: source{Type: "proxmox_vm", Values: []string{"delete=ide2"}}, Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9002}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "cloud_init", Value: `{"user":"v4"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "cloud_init"}}, Want: succeeded},
+	}})
+}

@@ -28,6 +28,9 @@ func (v *vmFacts) undoesCloudInitChanges(c *guestplan.Change, before predict.Gue
 	if !settings.IsFullyKnown(c.Config.Values[vmsettings.CloudInitGroup.Name]) || c.HasUnknown("name") {
 		return false
 	}
+	if slot := before.CloudInitDrive(); slot != "" && before.Pending[slot] == predict.Yes && (predict.Guest{Wanted: before.Current}).CloudInitDrive() == "" {
+		return false // The VM has booted without a drive, and the pending one stays.
+	}
 	after := before.Wanted.Clone()
 	c.WriteSettings(&after, nil)
 	return !slices.ContainsFunc(slices.Concat(pending, after.Changed(before.Wanted)), func(key string) bool {
