@@ -99,7 +99,7 @@ var causes = []cause{
 	because(`a volume of an earlier guest has its VMID`, func(c complaint) bool { return len(c.before.orphans())+len(c.now.orphans()) > 0 }),
 	because(`No common base snapshot`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["replication"] != "" }),
 	because(`may still contain the snapshot`, func(c complaint) bool { return c.isDisturbed }),
-	because(`does not support snapshots: This run creates the guest with (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
+	because(`does not support snapshots: (?:This run creates the guest with|After this apply it has) (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
 	because(`does not support snapshots`, func(c complaint) bool {
 		return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
 	}),
@@ -143,7 +143,7 @@ func lacksSnapshots(v pvelab.Volume) bool {
 	return slices.Contains([]string{"local-thick", "local-dir", "shared-nfs", "only-pve1", "only-pve2"}, storageOf(v)) && !strings.HasSuffix(v.ID, ".qcow2")
 }
 
-// plansVolumeWithoutSnapshots reports whether the run creates a snapshot's guest, and its configuration puts
+// plansVolumeWithoutSnapshots reports whether the run creates or changes a snapshot's guest, and its configuration puts
 // the named slot on the named storage, in a format that has no snapshots there.
 func (c complaint) plansVolumeWithoutSnapshots() bool {
 	slot, storage := c.match[1], c.match[2]
@@ -152,8 +152,7 @@ func (c complaint) plansVolumeWithoutSnapshots() bool {
 		volume := members(s.block, s.attributeOf(slot))
 		defaults := []string{text(s.block, "storage"), text(s.block, "root_volume.storage"), c.history.Storage}
 		isThere := volume["storage"] == storage || volume["storage"] == nil && slices.Contains(defaults, storage)
-		isNew := s.Verb == protocol.Create || s.Verb == protocol.Replace
-		return isNew && isThere && lacksSnapshots(pvelab.Volume{ID: storage + ":new." + text(volume, "format")})
+		return s.Verb != protocol.NoOp && isThere && lacksSnapshots(pvelab.Volume{ID: storage + ":new." + text(volume, "format")})
 	})
 }
 

@@ -92,6 +92,27 @@ func (r *run) noteConsent() {
 	}
 }
 
+// noteSwaps notes which disks the run has displaced. Reverting a reinstall gives up each new disk whose slot gets
+// its old one back, also if the earlier configuration does not list the slot.
+func (r *run) noteSwaps() {
+	for address := range r.plan.changes {
+		s := r.plan.said(address)
+		before, after := r.before.guestOf(s.Before), r.now.guestOf(s.Before)
+		if before == nil || after == nil {
+			continue
+		}
+		for _, slot := range before.disks() {
+			switch was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk; {
+			case was == is, is == 0:
+			case r.displaced[was] == is && s.isMidReinstall:
+				r.consent[was] = true
+			case !r.before.has(is) && r.now.has(was):
+				r.displaced[is] = was
+			}
+		}
+	}
+}
+
 // noteBlocks notes which blocks are in force after the run.
 func (r *run) noteBlocks() {
 	for address, block := range r.config {
@@ -133,9 +154,10 @@ func (r *run) checkWayBack(s said, before *guest) {
 	disk, hasWayBack := r.wayBack[after.uid()]
 	canBeSeenReady := (isChecked || s.block["rolling_update"] != nil) && after.running && (!isChecked || !r.step.SilentAgent)
 	isGivenUp := !isChecked && s.isEdited("reinstall.trigger") && after.running // The user reinstalls again, without checks.
+	isDataDisk := disk != old.Contents.Disk && hasAttached(r.before, disk)      // An operator has attached it, so its slot decides.
 	switch {
 	case !hasWayBack:
-	case canBeSeenReady, isGivenUp, !r.before.has(disk), hasAttached(r.now, disk):
+	case canBeSeenReady, isGivenUp, isDataDisk, !r.before.has(disk), hasAttached(r.now, disk):
 		delete(r.wayBack, after.uid())
 	case !r.now.has(disk):
 		r.fail("the old disk is deleted before the new system was seen ready", "%s", s.address)

@@ -122,3 +122,16 @@ func TestCloneOfAnUnfinishedTemplateIsCheckedInTheApply(t *testing.T) {
 		Want:     failed + "Cannot use VM as a template",
 	}}, Obstacles: []outcome{failed + "Cannot replicate the guest: there is nothing to replicate"}})
 }
+
+func TestSnapshotAfterAMoveToAStorageWithoutSnapshots(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-dir"`},
+			{Of: "proxmox_snapshot.c", Value: `{"name":"before","vmid":"${proxmox_container.c.vmid}"}`},
+		}, Want: refused + "Cannot create a snapshot of container on pve1: its storage does not support snapshots"},
+	}})
+}

@@ -152,3 +152,59 @@ func TestContainerThatWasStartedDuringAReinstallRunsAfterwards(t *testing.T) {
 		})
 	}
 }
+
+func TestOldDiskThatAnOperatorHasAttachedGoesWithItsSlot(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+			},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{
+			Before:      []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused1", To: "scsi2"}},
+			Edits:       []edit{{Of: "proxmox_vm.a", Path: "disks"}},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}
+
+func TestRevertGivesAnUnlistedSlotItsOldDiskBack(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_vm.a", Path: "vmid", Value: "20100"},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
+			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 1}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Before: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused1", To: "scsi2"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"description":"v0","disks":{"scsi0":{"ssd":true}},"name":"a","power":"stopped","reinstall":{"trigger":"first"},"tags":["one"],"template":9000,"vmid":20100}`}}, Want: succeeded},
+		{
+			Before: []act{{Do: "tag", On: "proxmox_vm.a", To: "late6"}},
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+			},
+			Troubles: []trouble{{Is: "a call is denied", After: 1}},
+			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
+		},
+		{
+			Edits:     []edit{{Of: "proxmox_vm.a", Value: `{"description":"v0","disks":{"scsi0":{"ssd":true}},"name":"a","power":"stopped","reinstall":{"trigger":"first"},"tags":["one"],"template":9000,"vmid":20100}`}},
+			NoRefresh: true,
+			Want:      succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}

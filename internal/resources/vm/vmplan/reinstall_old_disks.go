@@ -143,7 +143,7 @@ func (d *vmDraft) announceUnfinished() {
 		return
 	}
 	old, keepable := strings.Join(d.oldDisks(d.Change), ", "), strings.Join(d.keepableDisks(d.Change), ", ")
-	summary, effect := "An unfinished reinstall is cleaned up by this apply", "deletes no disk that the VM has used"
+	summary, effect := "An unfinished reinstall is cleaned up by this apply", "cleans it up, which deletes no disk that the VM has used"
 	switch {
 	case d.Decided.OldDisks == guests.KeepOldDisks:
 		summary = "The old disks of an unfinished reinstall are kept"
