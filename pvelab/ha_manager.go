@@ -379,7 +379,7 @@ func (s *haService) nextMigrate(wanted string) {
 // moveWorker migrates a guest as the HA agent does: with its local disks. A container arrives
 // stopped, and the target's agent starts it in a later round.
 func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
-	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil, withDisks: true}
+	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil && g.kind != kindLXC, withDisks: true}
 	if g.kind == kindLXC {
 		return (&ctMigration{migration: m, shutdownTimeout: migrateShutdown, leavesStopped: true}).work
 	}

@@ -46,14 +46,19 @@ func (s Stale) After(before, after map[string]string, standardBridges []string) 
 	return next
 }
 
-// ForgetMatching drops the entries in which a configuration has the value that the container works with.
-func (s Stale) ForgetMatching(config map[string]string) {
-	values := ValuesOf(config)
+// ForgetMatching drops the entries in which a configuration has the value that the container works with. lastKnown has
+// the devices of the last state, because an interface that somebody has replaced since has lost its former values.
+func (s Stale) ForgetMatching(config, lastKnown map[string]string) {
+	values, former := ValuesOf(config), ValuesOf(lastKnown)
 	for _, f := range families {
 		s.writeRoute(&routeChange{family: f, before: values, after: values})
 	}
 	for _, key := range s.Keys() {
-		s.write(key, values.Get(key), values.Get(key), nil)
+		change := interfaceChange{before: former.Get(key), after: values.Get(key)}
+		if lastKnown[key] == "" || !change.changes("name", "hwaddr") {
+			change.before = change.after
+		}
+		s.write(key, change.before, change.after, nil)
 	}
 }
 

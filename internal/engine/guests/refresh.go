@@ -197,7 +197,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		cloudInit.Observe(f.Inspection.Node, f.Inspection.Status)
 		cloudInit.observeAddresses(addresses, f.State)
 		addresses.Booted = cloudInit.IsEmpty()
-		cloudInit.Stale.ForgetMatching(config.Current)
+		cloudInit.Stale.ForgetMatching(config.Current, DevicesIn(f.State))
 		cloudInit.Save(ctx, f.Private, f.Diags)
 	}
 	f.kind.Report(state, config, cloudInit.SortedKeys(), false)

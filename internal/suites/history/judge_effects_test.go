@@ -95,6 +95,9 @@ func (r *run) checkEffects(s said, g *guest) {
 // of a killed one, as the manual says.
 func (r *run) noteAdditions(s said, before, after *guest) {
 	if r.network.isKilled() {
+		r.additions[after.uid()] = slices.DeleteFunc(r.additions[after.uid()], func(path string) bool { // It was removed, and is added again.
+			return s.settings()[path].in(before) == "" && s.settings()[path].in(after) != ""
+		})
 		return
 	}
 	if s.Verb == protocol.Update && !r.plan.failed[s.address] {

@@ -49,7 +49,8 @@ func (r *run) checkContents() {
 	}
 	for disk, word := range approved {
 		// Only a disk that this apply has detached is one that it was to delete.
-		word.removed = word.removed && hasAttached(r.before, disk) && !hasAttached(r.now, disk)
+		hadUnusedTwin := slices.ContainsFunc(r.before.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && r.before.isUnused(v) })
+		word.removed = word.removed && hasAttached(r.before, disk) && !hasAttached(r.now, disk) && !hadUnusedTwin
 		r.given[disk] = word
 	}
 }
@@ -86,6 +87,12 @@ func (r *run) checkIdleSizes() {
 			r.fail("a volume grows that is in no slot", "%s", was.ID)
 		}
 	}
+}
+
+// isUnused reports whether a volume is in an unused slot of its guest, as the original of a restored disk may be.
+func (t *truth) isUnused(v pvelab.Volume) bool {
+	g := t.guests[v.VMID]
+	return g != nil && slices.ContainsFunc(g.unused(), func(slot string) bool { return t.in(g, slot) == v })
 }
 
 func hasAttached(t *truth, disk int) bool {

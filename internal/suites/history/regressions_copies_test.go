@@ -56,3 +56,28 @@ func TestTemplateIsReplacedBeforeItsLinkedCloneIsReinstalled(t *testing.T) {
 		}, Want: failed + "Cannot destroy VM"},
 	}, Obstacles: []outcome{failed + "Cannot destroy VM"}})
 }
+
+func TestUnusedOriginalOfARestoredDiskStays(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v4"`}},
+			Between: []act{{Do: "back up", On: "proxmox_vm.a"}},
+			Want:    succeeded,
+		},
+		{
+			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`}},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}},
+			Between: []act{{Do: "restore in place", On: "proxmox_vm.a"}},
+			Want:    failed + "Cannot update VM: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}

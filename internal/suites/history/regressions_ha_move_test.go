@@ -16,3 +16,12 @@ func TestMigrationWaitsUntilHAHasEndedTheLastOne(t *testing.T) {
 		{Before: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve2"}}, Want: succeeded},
 	}})
 }
+
+func TestMountPointChangesAfterAnHAMigration(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, {Of: ct, Path: "ha", Value: "{}"}, set(ct, "reboot", "auto")}, Want: succeeded},
+		{Before: []act{{Do: "add a disk", On: ct, Slot: "mp0"}, {Do: "migrate", On: ct, To: "pve2"}}, Want: succeeded},
+		{Edits: []edit{{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":22}`}}, Want: succeeded},
+	}})
+}

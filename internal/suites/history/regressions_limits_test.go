@@ -175,3 +175,17 @@ func TestVolumeOfAKilledCreateIsNotAttachedTwice(t *testing.T) {
 		{Want: failed + "Cannot create VM"},
 	}}).mustTell(t, "is in use by VM 20002")
 }
+
+func TestMountPointThatAKilledUpdateAddsAgainStays(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}},
+			Troubles: []trouble{{Is: "killed after a call"}},
+			Want:     killed,
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured", refused + "Cannot destroy container: it has disks that are not configured"}})
+}

@@ -107,3 +107,19 @@ func TestOldDiskReturnsOnItsOwnStorage(t *testing.T) {
 		}, Want: succeeded},
 	}})
 }
+
+func TestReplacedInterfaceHasLostItsStaleMTU(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`},
+			{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1300"}}, Want: succeeded},
+		{
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}},
+			During: act{Do: "add a NIC", On: "proxmox_container.c", Slot: "net1", After: 1},
+			Want:   failed + "Cannot update container: it has changed since the plan",
+		},
+	}})
+}
