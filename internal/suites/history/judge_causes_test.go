@@ -39,6 +39,9 @@ func because(message string, holds func(complaint) bool) cause {
 // causes has the errors that an apply may end in without a trouble or drift, and those of a plan that
 // can be verified. The first one whose message matches decides.
 var causes = []cause{
+	because(changedSincePlan+`:\s+- it is protected now[^\n]*\n\n`, func(c complaint) bool { // No state has an unconfigured protection.
+		return c.step.NoRefresh && c.guest != nil && c.guest.config["protection"] == "1" && c.Before["protection"] == nil
+	}),
 	because(changedSincePlan, complaint.namesOnlyReleasedVolumes),
 	because(`disks that are not configured`, complaint.namesTheUnknownDisks),
 	because(`(is|would be) protected`, func(c complaint) bool {

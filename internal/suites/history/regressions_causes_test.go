@@ -135,3 +135,12 @@ func TestSnapshotAfterAMoveToAStorageWithoutSnapshots(t *testing.T) {
 		}, Want: refused + "Cannot create a snapshot of container on pve1: its storage does not support snapshots"},
 	}})
 }
+
+func TestPlanWithoutARefreshMissesAnUnconfiguredProtection(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"power":"stopped","disks":{"scsi1":{"on_removal":"destroy","size_gib":1}}}`}}, Want: succeeded},
+		{Before: []act{{Do: "protect", On: vm}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Path: "disks"}}, NoRefresh: true, Want: failed + "Cannot update VM: it has changed since the plan"},
+	}, Obstacles: []outcome{refused + "scsi1 cannot be removed: the VM is protected"}})
+}
