@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -33,7 +34,7 @@ func configure(
 	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
-		if err != nil || IsEmptyUpdate(update) {
+		if update = withStillPending(update, tried, own.Config()); err != nil || IsEmptyUpdate(update) {
 			return err
 		}
 		tried = update
@@ -43,6 +44,22 @@ func configure(
 		err = nil
 	}
 	return before, t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
+}
+
+// withStillPending adds to a retry what its failed attempt has left pending. PVE applies to a running guest only the
+// keys that a request names.
+func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Config) proxmox.ConfigUpdate {
+	for _, key := range config.PendingKeys() {
+		switch {
+		case retry.Set[key] != "", slices.Contains(retry.Delete, key), slices.Contains(retry.Revert, key):
+		case slices.Contains(tried.Delete, key) && slices.Contains(config.PendingDelete, key):
+			retry.Delete = append(slices.Clone(retry.Delete), key)
+		case tried.Set[key] != "" && config.Pending[key] != "" && key != "cipassword": // PVE masks the password, and applies it unasked.
+			retry.Set = maps.Collect(maps.All(retry.Set)) // It may be nil.
+			retry.Set[key] = config.Pending[key]
+		}
+	}
+	return retry
 }
 
 // RevertRejected reverts what a rejected change left pending, and returns the change's error.

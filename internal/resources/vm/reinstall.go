@@ -346,10 +346,7 @@ func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.Rol
 // hasEarlierOldDisks reports whether a rollback has left a disk unused that an earlier, unfinished reinstall had replaced.
 // That happens if another such disk is missing. The plan deletes it only once the VM is ready.
 func (r *reinstallWork) hasEarlierOldDisks(config *guestconfig.Config) bool {
-	for slot, volid := range guests.DevicesIn(r.State) {
-		if guests.IsDetached(slot) && r.Decided.Deletes.Has(volid) && len(lifecycle.UnusedSlotsOf(volid)(config)) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Decided.Deletes, func(d proxmox.Deletion) bool {
+		return d.Slot == "" && len(lifecycle.UnusedSlotsOf(d.Volume)(config)) > 0
+	})
 }

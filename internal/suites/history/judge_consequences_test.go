@@ -109,7 +109,10 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	hasOtherInstance := after.instance != "" && after.instance != before.instance && !getsLostSeedBack
 	isNewToGuest := hasOtherInstance && after.instance != before.booted // A change may be taken back before a boot.
 	keepsRunning := before.running && after.running && wentDown.IsZero()
-	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return after.config[key] != before.config[key] })
+	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool {
+		recordsSize := after.kind == "lxc" && sizeOption.ReplaceAllString(after.config[key], "") == sizeOption.ReplaceAllString(after.current[key], "")
+		return after.config[key] != before.config[key] && !recordsSize // The volume has that size already.
+	})
 	// Proxmox VE does not list these as pending: some changes of a container are only stored, and cloud-init reads its drive at boot.
 	awaiting := r.lab.AwaitingStart(after.vmid)
 	if s.block["boot_order"] != nil && after.config["boot"] != after.current["boot"] {
@@ -181,7 +184,10 @@ func (g *guest) pendingKeys() []string {
 	return slices.DeleteFunc(slices.Concat(keys(g.config), keys(g.current)), func(key string) bool { return g.config[key] == g.current[key] || key == "boot" })
 }
 
-var instanceID = regexp.MustCompile(`instance-id"?: *"?([\w.-]+)`)
+var (
+	instanceID = regexp.MustCompile(`instance-id"?: *"?([\w.-]+)`)
+	sizeOption = regexp.MustCompile(`,size=[^,]*`)
+)
 
 // instanceOf returns the instance id that cloud-init reads at a VM's next boot, or "" if it has no drive.
 func (w *world) instanceOf(g *guest) (id string) {

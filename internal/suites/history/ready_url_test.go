@@ -94,8 +94,9 @@ func (r *run) membersWithURL() map[int]object {
 	for address, change := range r.plan.changes {
 		hasURL := get(change.Before, "rolling_update.ready_url") != nil && get(change.After, "rolling_update.ready_url") != nil
 		g := r.before.guestOf(change.Before)
-		hasLeft := g != nil && r.drifted && !strings.Contains(g.config["tags"], "tf-rolling.")
-		if hasURL && !hasLeft && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
+		mayLackTag := r.drifted || change.Before["provisioned"] == false // It has left the group, or has not joined it yet.
+		isOutside := g != nil && mayLackTag && !strings.Contains(g.config["tags"], "tf-rolling.")
+		if hasURL && !isOutside && g != nil && g.running && !r.plan.destroys(address) && r.plan.said(address).isMeantToRun() {
 			all[g.vmid] = members(change.After, "rolling_update")
 		}
 	}
@@ -159,4 +160,28 @@ func TestKillsInAGroupWithAReadyURL(t *testing.T) {
 			return // The rollout has fewer calls.
 		}
 	}
+}
+
+func TestUnfinishedVMThatAnOperatorHasStartedIsNoMember(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+				{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
+				{Of: "proxmox_container.c", Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`},
+				{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`},
+				{Of: "proxmox_vm.b", Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`},
+			},
+			Troubles: []trouble{
+				{Is: "a guest's lock times out"},
+				{Is: "a task outlasts the timeout"},
+			},
+			Want: succeeded,
+		},
+		{
+			Before: []act{{Do: "start", On: "proxmox_vm.b"}},
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr1"`}},
+			Want:   succeeded,
+		},
+	}})
 }

@@ -324,3 +324,15 @@ func TestRemovingCloudInitLeavesItsNewDrivePending(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "cloud_init"}}, Want: succeeded},
 	}})
 }
+
+func TestRetryAppliesWhatItsFirstAttemptLeftPending(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"reboot":"auto","on_boot":true}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: vm, Path: "on_boot"}, set(vm, "network.net1.bridge", "vmbr1"), set(vm, "disks.scsi1.size_gib", 1)},
+			Troubles: []trouble{{Is: "a storage's lock times out"}},
+			Want:     succeeded,
+		},
+	}})
+}

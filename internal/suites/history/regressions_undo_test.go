@@ -208,3 +208,33 @@ func TestRevertGivesAnUnlistedSlotItsOldDiskBack(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.rollback"},
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
+			},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.rollback", Value: "true"},
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v2"`},
+			},
+			SilentAgent: true,
+			NoRefresh:   true,
+			Between:     []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused5"}},
+			Want:        failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready",
+		},
+	}})
+}
