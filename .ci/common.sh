@@ -37,7 +37,7 @@ report() {
 	shift
 	mkdir -p bin/tests
 	go tool -modfile=tools/go.mod gotestsum --format pkgname --format-icons text --format-hide-empty-pkg \
-		--hide-summary skipped --jsonfile "$events" --raw-command -- "$@"
+		--hide-summary skipped --jsonfile "$events" --raw-command -- "$@" || return
 	grep -q '"Action":"pass".*"Test":' "$events" || fail "$name ran no test."
 	if grep -F '[no tests to run]' "$events"; then
 		fail "$name ran no test in these packages."
