@@ -83,7 +83,7 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 		f.disownDeleted()
 		f.releaseUnseenDeletions()
 	}
-	guests.SavePending(ctx, f.Private, f.after, f.Diags)
+	f.Kind.SavePending(ctx, f.Private, f.after, f.Diags)
 	f.savePassword()
 	f.saveGroups()
 	f.saveServices(ctx)
@@ -115,7 +115,7 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 		if !isRead && w.Before == latest {
 			maps.Copy(f.after.Current, w.Update.Set)
 		}
-		for _, key := range slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set)) {
+		for _, key := range slices.AppendSeq(slices.Concat(w.Update.Delete, w.Update.Revert), maps.Keys(w.Update.Set)) {
 			f.before.Current[key] = w.Before.Wanted(key)
 		}
 	}

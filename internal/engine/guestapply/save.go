@@ -32,7 +32,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	a.readErr = r.Err()
 	if a.Latest != nil {
 		a.Kind.Report(state, a.Latest, a.cloudInit.SortedKeys(), true)
-		guests.SavePending(ctx, a.Private, a.Latest, a.Diags)
+		a.Kind.SavePending(ctx, a.Private, a.Latest, a.Diags)
 		a.saveAddresses(ctx, state)
 	} else {
 		a.saveUnread(state)

@@ -198,13 +198,16 @@ func (p startingPoint) lastKnown() predict.Guest {
 	g.Current = g.Wanted.Clone()
 	for _, key := range pending {
 		g.Pending[key] = predict.Yes
+		current, hasCurrent := p.hotplugInputs[key]
 		switch wanted := g.Wanted.Get(key); {
 		case p.isStale(key) && wanted.Exists() != predict.No:
 			continue // The configuration has no other value.
 		case isRecorded(key):
-			g.Current.Set(key, predict.Value{Text: p.hotplugInputs[key]})
+			g.Current.Set(key, predict.Value{Text: current})
 		case slices.Contains(p.pending.Incoming, key):
 			g.Current.Set(key, predict.Value{})
+		case hasCurrent:
+			g.Current.Set(key, predict.Value{Text: current})
 		case guestconfig.IsDrive(key) && wanted.Exists() == predict.Yes:
 			g.Current.Set(key, wanted.WithUnknownOptions())
 		default:

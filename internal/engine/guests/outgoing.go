@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -31,8 +32,9 @@ type PendingVolumes struct {
 	Foreign []string `json:"foreign,omitempty"`
 }
 
-// PrivateHotplugInputs contains the current values of the [HotplugInputs] that the guest has. With them, the plan that
-// an apply repeats without a refresh decides on a restart like the first one, also if the values are inherited.
+// PrivateHotplugInputs contains the current values of the [HotplugInputs] that the guest has, and those of its pending keys
+// unless they are confidential. With them, the plan that an apply repeats without a refresh decides on a restart like the
+// first one, also if the values are inherited, or the update takes a pending change back.
 const PrivateHotplugInputs tfbase.PrivateKey[map[string]string] = "hotplug_inputs"
 
 // HotplugInputs are the keys whose old values most often decide whether a change stays pending.
@@ -43,11 +45,16 @@ var HotplugInputs = []string{"agent", "balloon", "boot", "cores", "features", "h
 const PrivateArchitecture tfbase.PrivateKey[string] = "architecture"
 
 // SavePending writes [PrivateHotplugInputs], [PrivateArchitecture] and [PrivatePendingVolumes].
-func SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
+func (k *Kind) SavePending(ctx context.Context, to tfbase.PrivateWriter, config *guestconfig.Config, diags *diag.Diagnostics) {
 	inputs := map[string]string{}
 	for _, key := range HotplugInputs {
 		if value := config.Get(key); value != "" {
 			inputs[key] = value
+		}
+	}
+	for _, key := range config.PendingKeys() {
+		if !k.IsCloudInitKey(key) && !slices.ContainsFunc(k.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.Confidential }) {
+			inputs[key] = config.Get(key)
 		}
 	}
 	PrivateHotplugInputs.Set(ctx, to, inputs, diags)

@@ -201,7 +201,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		cloudInit.Save(ctx, f.Private, f.Diags)
 	}
 	f.kind.Report(state, config, cloudInit.SortedKeys(), false)
-	SavePending(ctx, f.Private, config, f.Diags)
+	f.kind.SavePending(ctx, f.Private, config, f.Diags)
 	f.kind.ReportAddresses(state, config, cloudInit.Withhold(addresses), f.State.Values["addresses"], false)
 	f.kind.ReportDeprecated(state, nil)
 	return state

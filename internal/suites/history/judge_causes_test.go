@@ -227,7 +227,7 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 			kind := "an error has no cause: " + identity.ReplaceAllString(each.Summary, "")
 			switch holds, isListed := c.hasCause(); {
 			case holds:
-			case isListed:
+			case isListed && !strings.Contains(each.Summary, changedSincePlan): // The apply's own steps may have caused that.
 				w.fail(kind, "%s: %s", address, each.Detail)
 			case w.leavesGuestDown(p, before):
 				w.fail(kind+", and a guest is down", "%s: %s", address, each.Detail)

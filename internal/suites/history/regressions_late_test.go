@@ -66,3 +66,24 @@ func TestDiskThatTakesTheSlotOfAVanishedOneIsKept(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestRevertOfAPendingChangeRestartsNothingAfterAManualRestart(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "console.tty_count", Value: "1"},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "console.tty_count", Value: "3"}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`},
+				{Of: "proxmox_container.c", Path: "console.tty_count", Value: "1"},
+			},
+			Between: []act{
+				{Do: "stop", On: "proxmox_container.c"},
+				{Do: "start", On: "proxmox_container.c"},
+			},
+			Want: succeeded,
+		},
+	}})
+}

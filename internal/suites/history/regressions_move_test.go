@@ -56,3 +56,21 @@ func TestVMIsNotRebootedIntoADeletedVolume(t *testing.T) {
 		step{Edits: []edit{set("proxmox_vm.a", "disks.scsi0.storage", nil), allowReboot}, Want: refused + refusal},
 	), Obstacles: []outcome{refused + refusal, refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestFailedMoveStillRemovesAPendingOptionLater(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.ssd", Value: "true"},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.ssd"},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-btrfs"`},
+			},
+			Troubles: []trouble{{Is: "reads fail", After: 2}},
+			Want:     failed + "Cannot update VM",
+		},
+	}})
+}

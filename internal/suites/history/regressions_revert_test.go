@@ -124,3 +124,15 @@ func TestPendingOptionKeepsTheSizeFromBeforeAFailedResize(t *testing.T) {
 		step{Edits: []edit{set("proxmox_vm.a", "disks.scsi0.size_gib", nil), set("proxmox_vm.a", "disks.scsi0.backup", false)}, Want: succeeded},
 	)})
 }
+
+func TestMemberThatAFailedUpdateHasStoppedStaysOutOfItsGroup(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}},
+			Troubles: []trouble{{Is: "a call is denied", After: 1}},
+			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":23},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
+	}})
+}
