@@ -102,10 +102,11 @@ var causes = []cause{
 	because(`a volume of an earlier guest has its VMID`, func(c complaint) bool { return len(c.before.orphans())+len(c.now.orphans()) > 0 }),
 	because(`No common base snapshot`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["replication"] != "" }),
 	because(`may still contain the snapshot`, func(c complaint) bool { return c.isDisturbed }),
-	because(`does not support snapshots: (?:This run creates the guest with|After this apply it has) (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
-	because(`does not support snapshots`, func(c complaint) bool {
-		return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
+	because(`does not support snapshots: This run creates the guest with (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
+	because(`does not support snapshots: After this apply it has (\w+) on storage (\S+),`, func(c complaint) bool {
+		return c.plansVolumeWithoutSnapshots() || c.hasVolumeWithoutSnapshots()
 	}),
+	because(`does not support snapshots`, complaint.hasVolumeWithoutSnapshots),
 	because(`^Cannot create (a|the) snapshot`, func(c complaint) bool {
 		return c.anyGuest(func(g *guest) bool { return g.snapshots[text(c.block, "name")] != nil })
 	}),
@@ -144,6 +145,10 @@ func isUnavailableMember(g *guest) bool {
 
 func lacksSnapshots(v pvelab.Volume) bool {
 	return slices.Contains([]string{"local-thick", "local-dir", "shared-nfs", "only-pve1", "only-pve2"}, storageOf(v)) && !strings.HasSuffix(v.ID, ".qcow2")
+}
+
+func (c complaint) hasVolumeWithoutSnapshots() bool {
+	return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
 }
 
 // plansVolumeWithoutSnapshots reports whether the run creates or changes a snapshot's guest, and its configuration puts

@@ -121,7 +121,7 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 func (r *run) isUnlisted(s said, slot string, g *guest) bool {
 	path := s.attributeOf(slot)
 	isOnlyInFailed := len(s.inForce) > 1 && get(s.inForce[0], path) == nil
-	return get(s.Before, path) == nil || isOnlyInFailed && !slices.Contains(r.additions[g.uid()], path)
+	return get(s.Before, path) == nil || !s.had(path, nil) || isOnlyInFailed && !slices.Contains(r.additions[g.uid()], path)
 }
 
 // resetsLeftOption reports whether an update does what a failed one has warned of: it lists the device

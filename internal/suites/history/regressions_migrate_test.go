@@ -253,3 +253,21 @@ func TestMigrationDoesNotRunAJobThatFails(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot migrate the VM from pve2 to pve3", refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestVMFollowsItsNewLocalVolume(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+				{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"local-zfs"}`},
+				{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`},
+			},
+			Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}},
+			Want:    failed + "Cannot migrate the VM from pve2 to pve1",
+		},
+	}, Obstacles: []outcome{refused + "Cannot migrate the VM from pve2 to pve1", refused + "Cannot use a volume on a local storage with node pve2"}})
+}

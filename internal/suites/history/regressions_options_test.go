@@ -41,3 +41,28 @@ func TestLostResponseLeavesTheSeedOutOfTheBootOrder(t *testing.T) {
 		}})
 	}
 }
+
+func TestDeviceStaysUnmanagedAfterTwoFailedUpdates(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v4\n"}`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.discard", Value: "true"},
+			},
+			Troubles: []trouble{{Is: "a call fails", After: 4}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","power":"stopped","reboot":"auto","tags":["one"],"template":9000,"tpm":{"on_removal":"destroy"},"wait_for":"agent"}`}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.cache", Value: `"writeback"`},
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v6\n"}`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
+			},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","power":"stopped","reboot":"auto","tags":["one"],"template":9000,"tpm":{"on_removal":"destroy"},"wait_for":"agent"}`}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}

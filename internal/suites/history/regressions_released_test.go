@@ -21,3 +21,18 @@ func TestDestroyFindsTheVolumeOfADeletedSnapshot(t *testing.T) {
 		refused + "Cannot destroy container: it has disks that are not configured",
 	}})
 }
+
+func TestVolumeThatADeletedSnapshotLeftAsUnusedCanBeDeleted(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+			{Of: "proxmox_volume.a", Value: `{"format":"qcow2","name":"a","size_gib":1,"storage":"local-dir"}`},
+			{Of: "proxmox_snapshot.a", Value: `{"name":"before","vmid":"${proxmox_vm.a.vmid}"}`},
+			{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
+			{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi3"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_volume.a"}}, Want: failed + "Cannot delete volume: it is in use"},
+	}, Obstacles: []outcome{failed + "Cannot delete volume: it is in use", refused + "Cannot delete volume local-dir:20001/vm-20001-disk-0.qcow2: it is in use"}})
+}

@@ -80,6 +80,12 @@ var remedies = []struct {
 	}},
 	{regexp.MustCompile(`Cannot change (\w+) of (\w+) while attaching`), func(r refusal) { r.edit("disks."+r.match[2]+"."+r.match[1], nil) }},
 	{regexp.MustCompile(`migration is not possible.* configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
+	{regexp.MustCompile(`Keep the VM on (\w+), without the ha and replication attributes`), func(r refusal) {
+		r.edit("node", r.match[1])
+		r.edit("ha", nil)
+		r.edit("replication", nil)
+	}},
+	{regexp.MustCompile(`Remove (unused\d+) from the VM in Proxmox VE`), func(r refusal) { r.inPVE("PUT", "/config", params{"delete": r.match[1]}) }},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},

@@ -47,9 +47,12 @@ func checkHeldInRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	for slot := range c.State.Devices() {
 		if volid := codec.VolumeIn(c.Device(slot)); codec.IsForeign(volid, c.State.VMID()) && c.Data.Volumes().Keep(volid) {
-			f.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid),
-				fmt.Sprintf("%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume "+
-					"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too.", vmmodel.Kind.Describe(c.State), slot))
+			detail := "%s has the volume in %s, and Terraform would delete the volume before it updates the VM. Detach the volume " +
+				"in a separate apply first, by removing it from the VM's disks attribute, or destroy the VM too."
+			if guests.IsDetached(slot) { // Proxmox VE lists the volumes of a deleted snapshot there.
+				detail = "%s still lists the volume as an unused disk. Remove %s from the VM in Proxmox VE, which does not delete the volume, or destroy the VM too."
+			}
+			f.AddError(fmt.Sprintf("Cannot delete volume %s: it is in use", volid), fmt.Sprintf(detail, vmmodel.Kind.Describe(c.State), slot))
 		}
 	}
 	for slot, volid := range vmmodel.HeldVolumes(c.Config) {
