@@ -25,3 +25,24 @@ func TestMountPointChangesAfterAnHAMigration(t *testing.T) {
 		{Edits: []edit{{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":22}`}}, Want: succeeded},
 	}})
 }
+
+func TestHAStartsTheContainerThatAnOperatorHasMigrated(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Path: "ha", Value: "{}"},
+			{Of: "proxmox_container.c", Path: "power", Value: `"running"`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+		}, Want: succeeded},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: refused + "mp0 cannot be resized: its new volume is pending"},
+		{Before: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve2"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -304,11 +305,20 @@ func formOf(req *http.Request) url.Values {
 func (w *world) settle() {
 	for range 60 {
 		time.Sleep(41 * time.Second)
-		if !w.isBusy() {
+		if !w.isBusy() && !w.mayAwaitHAStart() {
 			return
 		}
 	}
 	w.t.Fatal("the lab's tasks do not end")
+}
+
+// mayAwaitHAStart reports whether HA has just migrated a container, which it starts in a later round and without a task until then.
+func (w *world) mayAwaitHAStart() bool {
+	const twoRounds = 20 * time.Second
+	return slices.ContainsFunc(w.lab.NodeChanges(), func(move pvelab.NodeChange) bool {
+		isItsResource := func(resource map[string]string) bool { return resource["sid"] == fmt.Sprint("ct:", move.VMID) }
+		return w.lab.Clock().Now().Sub(move.Time) < twoRounds && slices.ContainsFunc(w.readList("/cluster/ha/resources", nil), isItsResource)
+	})
 }
 
 func (w *world) isBusy() bool {
