@@ -49,16 +49,24 @@ func configure(
 // withStillPending adds to a retry what its failed attempt has left pending. PVE applies to a running guest only the
 // keys that a request names.
 func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Config) proxmox.ConfigUpdate {
+	set, deleted := map[string]string{}, slices.Clone(retry.Delete)
 	for _, key := range config.PendingKeys() {
+		isDeleted := slices.Contains(config.PendingDelete, key)
 		switch {
 		case retry.Set[key] != "", slices.Contains(retry.Delete, key), slices.Contains(retry.Revert, key):
-		case slices.Contains(tried.Delete, key) && slices.Contains(config.PendingDelete, key):
-			retry.Delete = append(slices.Clone(retry.Delete), key)
+		case IsProtected(config) && (guestconfig.IsMount(key) || guestconfig.IsDrive(key) && isDeleted): // PVE would reject the request.
+		case slices.Contains(tried.Delete, key) && isDeleted:
+			deleted = append(deleted, key)
 		case tried.Set[key] != "" && config.Pending[key] != "" && key != "cipassword": // PVE masks the password, and applies it unasked.
-			retry.Set = maps.Collect(maps.All(retry.Set)) // It may be nil.
-			retry.Set[key] = config.Pending[key]
+			set[key] = config.Pending[key]
 		}
 	}
+	// For a deleted device, PVE derives the pending boot order from the current one again.
+	if order := config.Pending["boot"]; order != "" && len(deleted) > len(retry.Delete) && !slices.Contains(deleted, "boot") {
+		set["boot"] = order
+	}
+	maps.Copy(set, retry.Set)
+	retry.Set, retry.Delete = set, deleted
 	return retry
 }
 

@@ -277,10 +277,10 @@ func (f *failedState) savePassword() {
 	}
 }
 
-// otherVersion returns null, or a negative number if one of the versions is null.
+// otherVersion returns a negative number that is none of the versions. Null would pass for that of a password without a version.
 func otherVersion(versions ...attr.Value) attr.Value {
-	other := types.Int64Null()
-	for n := int64(-1); slices.ContainsFunc(versions, func(v attr.Value) bool { return settings.IsSame(v, other) }); n-- {
+	other := types.Int64Value(-1)
+	for n := int64(-2); slices.ContainsFunc(versions, func(v attr.Value) bool { return settings.IsSame(v, other) }); n-- {
 		other = types.Int64Value(n)
 	}
 	return other

@@ -167,8 +167,8 @@ func TestRevertAfterAFailedLastStep(t *testing.T) {
 		})}).Applying.WantContains(t, "disk full", "has changed scsi1 from", "has changed net0 from")
 		wantStatus(t, lab, 20000, "stopped")
 
-		if version := vm.State.Get(t, "cloud_init.password_wo_version"); version != nil {
-			t.Errorf("the state has the password's version %v, so one of the two configurations would not write it", version)
+		if version := vm.State.Get(t, "cloud_init.password_wo_version"); version != -1.0 {
+			t.Errorf("the state has the password's version %v, want -1, which neither configuration has", version)
 		}
 		converge(t, vm, first)
 		wantStatus(t, lab, 20000, "running")

@@ -102,9 +102,11 @@ var causes = []cause{
 	because(`a volume of an earlier guest has its VMID`, func(c complaint) bool { return len(c.before.orphans())+len(c.now.orphans()) > 0 }),
 	because(`No common base snapshot`, func(c complaint) bool { return c.isDisturbed && c.guest != nil && c.guest.facts["replication"] != "" }),
 	because(`may still contain the snapshot`, func(c complaint) bool { return c.isDisturbed }),
-	because(`does not support snapshots: This run creates the guest with (\w+) on storage (\S+),`, complaint.plansVolumeWithoutSnapshots),
+	because(`does not support snapshots: This run creates the guest with (\w+) on storage (\S+),`, func(c complaint) bool {
+		return c.plansVolumeWithoutSnapshots(protocol.Create, protocol.Replace)
+	}),
 	because(`does not support snapshots: After this apply it has (\w+) on storage (\S+),`, func(c complaint) bool {
-		return c.plansVolumeWithoutSnapshots() || c.hasVolumeWithoutSnapshots()
+		return c.plansVolumeWithoutSnapshots(protocol.Update) || c.hasVolumeWithoutSnapshots()
 	}),
 	because(`does not support snapshots`, complaint.hasVolumeWithoutSnapshots),
 	because(`^Cannot create (a|the) snapshot`, func(c complaint) bool {
@@ -151,16 +153,16 @@ func (c complaint) hasVolumeWithoutSnapshots() bool {
 	return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
 }
 
-// plansVolumeWithoutSnapshots reports whether the run creates or changes a snapshot's guest, and its configuration puts
+// plansVolumeWithoutSnapshots reports whether the run does one of the verbs with a snapshot's guest, and its configuration puts
 // the named slot on the named storage, in a format that has no snapshots there.
-func (c complaint) plansVolumeWithoutSnapshots() bool {
+func (c complaint) plansVolumeWithoutSnapshots(verbs ...protocol.Verb) bool {
 	slot, storage := c.match[1], c.match[2]
 	return slices.ContainsFunc(c.plan.config.dependencies(c.address), func(address string) bool {
 		s := c.plan.said(address)
 		volume := members(s.block, s.attributeOf(slot))
 		defaults := []string{text(s.block, "storage"), text(s.block, "root_volume.storage"), c.history.Storage}
 		isThere := volume["storage"] == storage || volume["storage"] == nil && slices.Contains(defaults, storage)
-		return s.Verb != protocol.NoOp && isThere && lacksSnapshots(pvelab.Volume{ID: storage + ":new." + text(volume, "format")})
+		return slices.Contains(verbs, s.Verb) && isThere && lacksSnapshots(pvelab.Volume{ID: storage + ":new." + text(volume, "format")})
 	})
 }
 
@@ -232,7 +234,7 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 			kind := "an error has no cause: " + identity.ReplaceAllString(each.Summary, "")
 			switch holds, isListed := c.hasCause(); {
 			case holds:
-			case isListed && !strings.Contains(each.Summary, changedSincePlan): // The apply's own steps may have caused that.
+			case isListed && !c.followsOwnRestart():
 				w.fail(kind, "%s: %s", address, each.Detail)
 			case w.leavesGuestDown(p, before):
 				w.fail(kind+", and a guest is down", "%s: %s", address, each.Detail)
@@ -241,6 +243,12 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 			}
 		}
 	}
+}
+
+// followsOwnRestart reports whether an apply finds a change since the plan after it has stopped the guest, which applies pending changes.
+func (c complaint) followsOwnRestart() bool {
+	return strings.Contains(c.text, changedSincePlan) && c.guest != nil && len(c.guest.pendingKeys()) > 0 &&
+		slices.ContainsFunc(c.lab.PowerChanges()[c.before.powerChanges:], func(p pvelab.PowerChange) bool { return p.VMID == c.guest.vmid && !p.Running })
 }
 
 // leavesGuestDown reports whether a failed apply leaves a resource without a running guest that had one, and was to keep it.

@@ -92,6 +92,17 @@ func (r *run) noteConsent() {
 	}
 }
 
+// displacedDisk is a disk that a reinstall has taken out of its slot, and the block that was in force before.
+type displacedDisk struct {
+	disk  int
+	block object
+}
+
+// returnsTo reports whether the block has the source and the trigger of an earlier one.
+func (s said) returnsTo(earlier object) bool {
+	return same(s.block["template"], earlier["template"]) && same(get(s.block, "reinstall.trigger"), get(earlier, "reinstall.trigger"))
+}
+
 // noteSwaps notes which disks the run has displaced. Reverting a reinstall gives up each new disk whose slot gets
 // its old one back, also if the earlier configuration does not list the slot.
 func (r *run) noteSwaps() {
@@ -104,10 +115,10 @@ func (r *run) noteSwaps() {
 		for _, slot := range before.disks() {
 			switch was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk; {
 			case was == is, is == 0:
-			case r.displaced[was] == is && s.isMidReinstall:
+			case r.displaced[was].disk == is && s.isMidReinstall && s.returnsTo(r.displaced[was].block):
 				r.consent[was] = true
-			case !r.before.has(is) && r.now.has(was):
-				r.displaced[is] = was
+			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
+				r.displaced[is] = displacedDisk{was, s.inForce[0]}
 			}
 		}
 	}

@@ -184,7 +184,7 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isRestored := is == was && (was != "" || len(o.written[name]) > 0 || isConfiguredOff || o.resetsTag(s, name))
 		isRestored = isRestored || name == "cipassword" && was != "" && is != "" && !slices.Contains(o.written[name], is)
 		// A password that is no longer configured stays only until the next change of cloud_init.
-		isRestored = isRestored || name == "cipassword" && is == "" && get(s.block, "cloud_init.password_wo") == nil
+		isRestored = isRestored || name == "cipassword" && is == "" && get(s.block, "cloud_init.password_wo") == nil && r.hadPassword(s.address)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
 		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name)
@@ -206,6 +206,15 @@ func (o *origin) resetsTag(s said, name string) bool {
 		return strings.HasPrefix(fact, "tag ") && !strings.HasPrefix(fact, "tag tf-")
 	})
 	return isTag && isWritten && slices.Contains(list(s.Before, "tags"), any(tag)) && s.After["tags"] == nil
+}
+
+// hadPassword reports whether a step of the history has configured a password for a guest.
+func (w *world) hadPassword(address string) bool {
+	return slices.ContainsFunc(w.history.Steps, func(s step) bool {
+		return slices.ContainsFunc(s.Edits, func(e edit) bool {
+			return e.Of == address && (e.Path == "cloud_init.password_wo" && e.Value != "" || strings.Contains(e.Value, `"password_wo"`))
+		})
+	})
 }
 
 // noteClaims notes which slots a failed update has made the configuration's own. That is not every slot that it

@@ -165,6 +165,7 @@ func TestRevertRestoresAPasswordWithoutAVersion(t *testing.T) {
 			Troubles: []trouble{{Is: "all calls fail after one"}},
 			Want:     failed + "Cannot update VM",
 		},
+		{Troubles: []trouble{{Is: "all calls fail after one"}}, Want: failed + "Cannot update VM"},
 		{Edits: []edit{{Of: vm, Value: first}}, Want: succeeded},
-	}}).mustTell(t, "cloud_init.password_wo_version: -1 -> <nil>")
+	}}).mustTell(t, "cloud_init.password_wo_version: -2 -> <nil>")
 }

@@ -336,3 +336,21 @@ func TestRetryAppliesWhatItsFirstAttemptLeftPending(t *testing.T) {
 		},
 	}})
 }
+
+func TestRetryRepeatsNoMountPointOfAContainerThatItHasProtected(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, {Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Want: succeeded},
+		{Edits: []edit{set(ct, "protection", true), set(ct, "mount_points.mp0.path", "/other")}, Troubles: []trouble{{Is: lostResponse}}, Want: succeeded},
+		{Edits: []edit{set(ct, "protection", false)}, Want: succeeded},
+	}})
+}
+
+func TestRetryRepeatsNoRemovalOfADiskOfAVMThatItHasProtected(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"disks":{"sata1":{"size_gib":1}}}`}}, Want: succeeded},
+		{Edits: []edit{set(vm, "protection", true), {Of: vm, Path: "disks"}}, Troubles: []trouble{{Is: lostResponse}}, Want: succeeded},
+		{Edits: []edit{set(vm, "protection", false)}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+}

@@ -82,7 +82,7 @@ type memory struct {
 	inForce map[string][]object
 	consent map[int]bool
 	// displaced has, for each disk that an apply has swapped in, the disk that it has left unused.
-	displaced map[int]int
+	displaced map[int]displacedDisk
 	// wayBack has, by uid, the old system disk of each VM whose new one has not been ready.
 	wayBack map[string]int
 	// additions has, by uid, the paths of the settings that updates have added since an operator's last act.
@@ -196,7 +196,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
 			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
-			inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]int{}, wayBack: map[string]int{},
+			inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 			additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
 			freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},

@@ -127,7 +127,7 @@ var CloudInitGroup = &settings.Group{
 		},
 		{
 			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{}, Imported: types.Int64Value(0),
-			Doc: "Change it to set `password_wo` again. It is 0 after an import. If an update of the password fails, the state gets a version that differs from the old and the new one, such as -1, so that the next apply writes the password.",
+			Doc: "Change it to set `password_wo` again. It is 0 after an import. If an update fails after it has tried to replace or delete a password, the state gets a negative version, so that the next apply writes the password again.",
 		},
 	},
 	Groups: []*settings.Group{
