@@ -134,10 +134,8 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 	slices.SortStableFunc(locals, func(a, b localVolume) int { return strings.Compare(a.mirroredSlot, b.mirroredSlot) })
 	var copies []*volume
 	err := func() error {
-		if !slices.ContainsFunc(locals, func(v localVolume) bool { return v.replicated }) {
-			if err := t.step(m.replicateToTarget); err != nil { // The job still runs, and deletes old replicas.
-				return err
-			}
+		if err := t.step(m.replicateToTarget); err != nil { // Without a volume to send, the job still deletes old replicas.
+			return err
 		}
 		for _, v := range locals {
 			m.logf(t, "copying local disk image '%s'", v.volid)
@@ -178,7 +176,7 @@ func (m *migration) transfer(t *task, locals []localVolume) error {
 // copyVolume creates a copy on the target node, with the same name if that is free.
 func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	if v.replicated {
-		return m.replicaOnTarget(v.volume)
+		return m.lab.volume(m.to, v.volid)
 	}
 	s, err := m.lab.storage(m.to, m.storages.of(v.storageID))
 	if err != nil {

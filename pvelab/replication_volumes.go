@@ -118,11 +118,3 @@ func (m *migration) replicateToTarget() error {
 	}
 	return nil
 }
-
-// replicaOnTarget brings the replica of a volume on the migration's target up to date, and returns it.
-func (m *migration) replicaOnTarget(v *volume) (*volume, error) {
-	if err := m.replicateToTarget(); err != nil {
-		return nil, err
-	}
-	return m.lab.volume(m.to, v.volid)
-}
