@@ -55,6 +55,22 @@ func TestConfigure(t *testing.T) {
 	}
 }
 
+// Proxmox VE derives the boot order anew from the current one when a request deletes a device.
+func TestRetryOfADeletionRepeatsThePendingBootOrder(t *testing.T) {
+	t.Parallel()
+
+	config := guestconfig.New(guestconfig.KindVM, "pve1", 10000)
+	config.Current["boot"], config.Current["sata1"] = "order=scsi0;sata1;net0", "local-lvm:vm-10000-disk-1"
+	config.Pending["boot"], config.PendingDelete = "order=net0;scsi0", []string{"sata1"}
+	retry := withStillPending(proxmox.ConfigUpdate{}, proxmox.ConfigUpdate{Delete: []string{"sata1"}}, config)
+	if retry.Set["boot"] != "order=net0;scsi0" || !slices.Equal(retry.Delete, []string{"sata1"}) {
+		t.Errorf("the retry is %+v, want the deletion of sata1 with the pending boot order", retry)
+	}
+	if first := withStillPending(proxmox.ConfigUpdate{}, proxmox.ConfigUpdate{}, config); !IsEmptyUpdate(first) {
+		t.Errorf("a first attempt is %+v, want none of the pending changes", first)
+	}
+}
+
 func TestConfigureUsesGivenPermission(t *testing.T) {
 	t.Parallel()
 

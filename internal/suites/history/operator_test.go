@@ -42,6 +42,7 @@ var operations = map[string]func(operator) error{
 	"migrate":        operator.migrate,
 	"replicate":      operator.replicate,
 	"snapshot":       func(o operator) error { return o.do("POST", "/snapshot", params{"snapname": o.To}) },
+	"drop snapshot":  func(o operator) error { return o.do("DELETE", "/snapshot/"+o.To, nil) },
 	"roll back":      func(o operator) error { return o.do("POST", "/snapshot/"+o.guest.config["parent"]+"/rollback", nil) },
 	"back up":        operator.backUp,
 	"restore":        operator.restore,

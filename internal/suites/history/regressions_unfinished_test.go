@@ -159,5 +159,10 @@ func TestPlanRejectsTheCleanupOfAReinstallWhoseNewDiskIsInASnapshot(t *testing.T
 			Edits:  []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}},
 			Want:   refused + "Cannot delete sata5 of VM: a snapshot refers to the volume",
 		},
-	}, Obstacles: []outcome{refused + "Cannot reinstall VM: it has snapshots"}})
+		{
+			Before: []act{{Do: "drop snapshot", On: "proxmox_vm.a", To: "other"}},
+			Edits:  []edit{set("proxmox_vm.a", "reinstall.trigger", "first")},
+			Want:   succeeded,
+		},
+	}})
 }

@@ -73,8 +73,11 @@ func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
 
 // discardedSlots returns the spare slots with a new disk of an unfinished reinstall that the update deletes.
 func (v *vmFacts) discardedSlots(c *guestplan.Change) []string {
+	if !c.RunsReinstall {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.State.Devices())), func(slot string) bool {
-		return !c.RunsReinstall || !vmreinstall.IsStaged(c.Device(slot)) || v.usesStagedDisk(c, slot)
+		return !vmreinstall.IsStaged(c.Device(slot)) || v.usesStagedDisk(c, slot)
 	})
 }
 
