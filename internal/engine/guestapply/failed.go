@@ -176,8 +176,8 @@ func (f *failedState) savePower() {
 	isOpen := (f.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall) && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
 	switch {
-	case f.Plan.Power() == "", !f.changesOnly():
-	case f.Power.reached == f.Plan.Power() && !f.Decided.RunsReinstall:
+	case !f.changesOnly():
+	case f.Plan.Power() != "" && f.Power.reached == f.Plan.Power() && !f.Decided.RunsReinstall:
 		f.saved.Values["power"] = f.Plan.Values["power"]
 		f.saved.SetStatus(f.Power.reached)
 	case f.Plan.Power() != f.State.Power() && (isOpen || hasJoined):

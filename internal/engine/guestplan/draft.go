@@ -101,11 +101,7 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
 	d.PlanLocation(ctx)
-	if config := d.Config.Values["power"]; !settings.IsNull(config) {
-		d.Plan.Values["power"] = config
-	} else if d.Creates() {
-		d.Plan.Values["power"] = types.StringNull()
-	}
+	d.planPower(d.Imported)
 	d.planTable(d.Imported)
 	d.planGroups()
 	if d.writesMarker() {
@@ -119,8 +115,9 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	}
 }
 
-// PlanSettings plans the settings of the table.
+// PlanSettings plans the settings of the table and the power state, without the values that only an import has set.
 func (d *Draft) PlanSettings() {
+	d.planPower(false)
 	d.planTable(false)
 	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() { // An update has to record such a removal.
 		d.Plan.SetUnknown(settings.AppliedName)

@@ -131,8 +131,7 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 		o.swapped[name] = o.swapped[name] || after.facts[name] == ""
 		// These are the exceptions of the manual.
 		staysUnmanaged := option != "" && s.Applying.Contains("has changed "+slot+" from") && get(o.block, s.attributeOf(slot)) == nil
-		hasLeftGroup := strings.HasPrefix(name, "tag tf-rolling") && after.facts[name] == "" && s.asks("stopped") && !after.running
-		staysDown := name == "power" && mayStayDown || (name == "power" || hasLeftGroup) && o.block["power"] == nil
+		staysDown := name == "power" && (mayStayDown || o.block["power"] == nil)
 		isLost := s.losesPendingOption(name, before, after) || o.block["tags"] == nil && s.removesOperatorsTag(name, after)
 		if staysUnmanaged || staysDown || isLost || addsCloudInitDrive(name, before, after) {
 			o.excused[name] = append(o.excused[name], after.facts[name])

@@ -125,7 +125,7 @@ func TestPendingOptionKeepsTheSizeFromBeforeAFailedResize(t *testing.T) {
 	)})
 }
 
-func TestMemberThatAFailedUpdateHasStoppedStaysOutOfItsGroup(t *testing.T) {
+func TestMemberThatAFailedUpdateHasStoppedRejoinsItsGroup(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
 		{
