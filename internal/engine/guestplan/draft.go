@@ -166,7 +166,7 @@ func (c *Change) OnlyImported() bool {
 
 // needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait
 // for the next change. The CLI accepts the state's value in place of a configured attribute only if it is
-// not null. And a destroy has no configuration, so it reads from the state what it may do.
+// not null. And a destroy or a refresh has no configuration, so it reads from the state what it may do.
 func (c *Change) needsRecording() bool {
 	isMissing := func(name string) bool {
 		return !settings.IsNull(c.Config.Values[name]) && settings.IsNull(c.State.Values[name])
@@ -182,7 +182,8 @@ func (c *Change) needsRecording() bool {
 		}
 	}
 	forbidsForce := settings.IsFalse(settings.Field(c.Config.Values["stop"], "force"))
-	return forbidsForce || isMissing(linkedClone) || isMissing("reinstall")
+	skipsFailoverCheck := settings.IsFalse(settings.Field(c.Config.Values[guestschema.HA.Name], guestschema.CheckFailoverName))
+	return forbidsForce || skipsFailoverCheck || isMissing(linkedClone) || isMissing("reinstall")
 }
 
 // LacksSource reports whether the state of an imported guest lacks a configured template or image. The first apply

@@ -36,6 +36,8 @@ func TestAdviceWorksRightAfterAnImport(t *testing.T) {
 			set("on_destroy.unknown_disks", "refuse", "stop.force", true), ends,
 			replace, planSays("unknown_disks"), applied("on_destroy.unknown_disks", "destroy"), destroy)
 		story(t, g.subject, apply, reimported, applied("stop.force", false), has("stop.force", "false"), isSettled)
+		story(t, g.subject, applied("ha", object{}, g.disk, g.data), reimported, apply, planSays("ha.check_failover = false"),
+			applied("ha.check_failover", false), isNotTold("check_failover"), isSettled)
 		story(t, g.subject, apply, reimported, refreshOnly, unmarked, planSays("restore_marker"), applied("restore_marker", true), has("marked", "true"), isSettled)
 	})
 }
