@@ -47,7 +47,7 @@ func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move 
 			return move, refusal, err
 		}
 	}
-	power := []string{c.Plan.Power(), guests.HAPower(c.Plan)}
+	power := []string{c.Config.Power(), guests.HAPower(c.Plan)}
 	keepsRunning := status.Running() && !slices.Contains(power, guests.PowerStopped)
 	started := slices.Contains(power, guests.PowerRunning) || keepsRunning
 	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)

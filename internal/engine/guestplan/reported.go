@@ -139,7 +139,7 @@ func (d *Draft) planReinstalled() {
 func (c *Change) reinstallChangesPower() bool {
 	status := c.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
-	endsInOther := status == guests.PowerPaused || differs(c.Plan.Power()) || differs(guests.HAPower(c.Plan))
+	endsInOther := status == guests.PowerPaused || differs(c.Config.Power()) || differs(guests.HAPower(c.Plan))
 	return c.RunsReinstall && endsInOther
 }
 

@@ -240,8 +240,7 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	}
 }
 
-// power returns the guest's own power state, ignoring the effect of a running backup. A pause is
-// reported only if power is "paused".
+// power returns the guest's own power state, ignoring the effect of a running backup.
 func (f *Refresh) power(ctx context.Context) string {
 	last := f.State.Status()
 	if last != "" && last != PowerStopped {
@@ -250,10 +249,15 @@ func (f *Refresh) power(ctx context.Context) string {
 	if f.Client.OwnPower(ctx, f.Inspection.Config, f.Inspection.Status, last) == PowerStopped {
 		return PowerStopped
 	}
-	if f.State.Power() != PowerPaused || f.runsUnpaused {
+	if !f.reportsPause() || f.runsUnpaused {
 		return PowerRunning
 	}
 	return PowerPaused
+}
+
+// reportsPause reports whether the status shows a pause: if power is "paused", or was when the pause began.
+func (f *Refresh) reportsPause() bool {
+	return f.State.Power() == PowerPaused || f.State.Status() == PowerPaused
 }
 
 // findPool reads the guest's pool on import, or if the state has one. PVE reports the pool only to

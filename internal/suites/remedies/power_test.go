@@ -54,3 +54,18 @@ func TestRemovedPowerHasNoEffect(t *testing.T) {
 		}
 	})
 }
+
+func TestAVMIsReportedAsPausedAfterPowerIsRemoved(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("power", "paused"), omit("power"), apply, has("status", "paused"), isSettled,
+		inPVE(http.MethodPost, "status/resume", nil), has("status", "running"), isSettled)
+}
+
+func TestAReinstallKeepsAGuestStoppedAfterPowerIsRemoved(t *testing.T) {
+	t.Parallel()
+	plansStopped := func(u *user) { u.plan().After.Want(u.t, object{"status": "stopped"}) }
+	story(t, vm, applied("power", "running", "reinstall.trigger", "1"), stoppedByHand,
+		omit("power"), set("reinstall.trigger", "2"), plansStopped, apply, has("status", "stopped"), isSettled)
+	story(t, container, applied("power", "running", "reinstall.trigger", "1"), stoppedByHand,
+		omit("power"), applied("reinstall.trigger", "2"), has("status", "stopped"), isSettled)
+}
