@@ -163,6 +163,10 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"The requested HA state is the guest's power state, which an import shows in both attributes.",
 	},
 	{
+		`(vm|container)/power/(removed|unknown, then null)`, `^the plan showed a removal that has not happened: \[power\]$`,
+		"Without power, the provider leaves the power state alone. An import shows that state as power.",
+	},
+	{
 		`container/as_template/.*unknown.*`, `^the plan refuses.*must be known in the plan`,
 		"It decides from which range the VMID comes, and so with which permissions the plan is checked.",
 	},
