@@ -29,7 +29,7 @@ var has = map[string]string{
 // finished returns the state of a fully created, stopped guest.
 func finished(changes o) o {
 	state := o{
-		"name": "web", "node": "pve1", "vmid": 20001, "uid": uid, "template": 9000, "power": "stopped",
+		"name": "web", "node": "pve1", "vmid": 20001, "uid": uid, "template": 9000,
 		"provisioned": true, "status": "stopped", "reboot_required": []string{}, "marked": true,
 		"addresses":    o{"net0": o{"mac": "BC:24:11:00:00:01", "ipv4": []string{"10.0.0.5"}, "ipv6": []string{}}},
 		"ipv4_address": "10.0.0.5", "addresses_stale": false,
@@ -123,14 +123,14 @@ func TestDraftChanges(t *testing.T) {
 		"only name and template": {config: o{"name": "web", "template": 9000}, want: o{}},
 		"the configuration matches the state": {
 			config: o{"name": "web", "cpu": o{"cores": 1}, "disks": o{"scsi0": o{"size_gib": 4}}, "power": "stopped"},
-			state:  finished(o{"cpu": o{"cores": 1}, "disks": o{"scsi0": o{"size_gib": 4}}}), want: o{},
+			state:  finished(o{"cpu": o{"cores": 1}, "disks": o{"scsi0": o{"size_gib": 4}}, "power": "stopped"}), want: o{},
 		},
 		"cores": {
 			config: o{"name": "web", "cpu": o{"cores": 2}},
 			want:   o{"cpu": o{"cores": num("2")}},
 		},
 		"cores of a running guest": {
-			config: o{"name": "web", "cpu": o{"cores": 2}}, state: finished(o{"status": "running", "power": nil}),
+			config: o{"name": "web", "cpu": o{"cores": 2}}, state: finished(o{"status": "running"}),
 			want: o{"cpu": o{"cores": num("2")}, "reboot_required": "?"},
 		},
 		"a bridge keeps the addresses": {
@@ -166,7 +166,8 @@ func TestDraftChanges(t *testing.T) {
 		},
 		"an unknown template":            {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}}, want: o{}},
 		"an unknown node":                {config: o{"name": "web", "node": unknown{}}, want: o{"node": "?", "devices": devicesBut("scsi0", "scsi5"), "status": "?"}},
-		"power omitted":                  {config: o{"name": "web"}, want: o{}},
+		"power running is removed":       {config: o{"name": "web"}, state: finished(o{"power": "running"}), want: o{}},
+		"power stopped is removed":       {config: o{"name": "web"}, state: finished(o{"power": "stopped"}), want: o{"power": nil}},
 		"a moved guest is migrated back": {config: o{"name": "web", "node": "pve2"}, want: o{"node": "pve2", "devices": devicesBut("scsi0", "scsi5"), "status": "?"}},
 		"a moved guest stays on allowed nodes": {
 			config: o{"name": "web", "node": "pve2", "allowed_nodes": []string{"pve1", "pve2"}}, state: finished(o{"allowed_nodes": []string{"pve1", "pve2"}}), want: o{},
@@ -310,7 +311,7 @@ func TestDraftRejectsInvalidConfig(t *testing.T) {
 func TestDraftAnnouncesRestarts(t *testing.T) {
 	t.Parallel()
 	running := func(changes o) o {
-		state := finished(o{"status": "running", "power": nil, "reboot": "auto"})
+		state := finished(o{"status": "running", "reboot": "auto"})
 		for name, each := range changes {
 			state[name] = each
 		}

@@ -140,7 +140,7 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "if f.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-the-power", edits: []edit{
-		{"engine/guestapply/failed.go", "case f.Power.reached == f.Plan.Power()", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "f.Power.reached == f.Plan.Power()", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-forgets-a-begun-change-of-power", edits: []edit{
 		{"engine/guestapply/failed.go", "(isOpen || hasJoined)", "OLD && !PLANTED"},
