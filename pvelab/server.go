@@ -28,6 +28,8 @@ type server struct {
 	ctx       context.Context //nolint:containedctx // ends when the lab closes.
 	stop      context.CancelFunc
 	wg        sync.WaitGroup
+	// closing keeps an in-process request from adding to wg once close waits for it.
+	closing sync.Mutex
 	// idle hands a job to a goroutine that has finished its last one.
 	idle chan func()
 }
@@ -96,7 +98,9 @@ func (s *server) startDaemons() {
 }
 
 func (s *server) close() error {
+	s.closing.Lock()
 	s.stop()
+	s.closing.Unlock()
 	err := s.admin.close()
 	for _, e := range s.endpoints {
 		if e.listener != nil {

@@ -3,6 +3,7 @@ package pvelab
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -109,13 +110,16 @@ func (p inProcess) deliver(e *endpoint, req, received *http.Request) (*http.Resp
 	}
 	// As over a connection, the call goes on if its client gives up.
 	responded := make(chan *response, 1)
-	p.server.work(func() {
+	err := p.server.work(func() {
 		resp := e.respond(received)
 		if resp.delay > 0 && p.server.lab.clock.Sleep(p.server.ctx, resp.delay) != nil {
 			resp = &response{fate: fateDrop}
 		}
 		responded <- resp
 	})
+	if err != nil {
+		return nil, err
+	}
 	select {
 	case resp := <-responded:
 		return resp.to(req, p.server.lab.clock)
@@ -125,7 +129,12 @@ func (p inProcess) deliver(e *endpoint, req, received *http.Request) (*http.Resp
 }
 
 // work runs a job in the background. It reuses goroutines, because growing a new one's stack costs as much as a simple call.
-func (s *server) work(job func()) {
+func (s *server) work(job func()) error {
+	s.closing.Lock()
+	defer s.closing.Unlock()
+	if s.ctx.Err() != nil {
+		return errors.New("the lab is closed")
+	}
 	select {
 	case s.idle <- job:
 	default:
@@ -140,6 +149,7 @@ func (s *server) work(job func()) {
 			}
 		})
 	}
+	return nil
 }
 
 // to returns the response as the client of a request would read it.

@@ -56,3 +56,24 @@ func TestShortcutLeavesToTheNetworkWhatDependsOnIt(t *testing.T) {
 		})
 	}
 }
+
+// A client's background requests may outlast its test. If one started a worker, Close could panic while it waits.
+func TestClosedLabRejectsInProcessRequests(t *testing.T) {
+	t.Parallel()
+	l, err := New(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	transport := l.StartInProcess()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://pve1:8006/api2/json/version", nil)
+	if err = errors.Join(err, l.Close()); err != nil {
+		t.Fatal(err)
+	}
+	resp, err := transport.RoundTrip(req)
+	if err == nil {
+		_ = resp.Body.Close()
+	}
+	if calls := l.Counters().Snapshot().Total; err == nil || calls != 0 {
+		t.Errorf("the error is %v after %d calls, want an error and no call", err, calls)
+	}
+}
