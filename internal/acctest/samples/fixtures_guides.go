@@ -39,7 +39,7 @@ func guideFixtures(t *testing.T) map[string]Fixture {
 		"guides/importing.md":         {Requests: runningVM("pve1", "105", "name=erp&boot=order%3Dscsi0")},
 		"guides/networks.md":          {Requests: spareCards},
 		"guides/rolling-out-a-new-image.md": {
-			variables: fmt.Sprintf(`{"etcd_pem": {"ca": %[1]q, "client": %[1]q}, "etcd_key": %q, "kubectl_vmid": 20000}`, certificate, key),
+			variables: fmt.Sprintf(`{"etcd_pem": {"ca": %[1]q, "client": %[1]q}, "etcd_key": %q}`, certificate, key),
 			names:     []string{`"2m"`, `"0s"`},
 			lateNames: func(t *testing.T, _ *acctest.Target) []string {
 				return []string{"https://{address}:2379", serveHealth(t, certificate, key) + "/{address}"}

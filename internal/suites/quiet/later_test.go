@@ -74,7 +74,7 @@ func liveLater(t *testing.T, shown samples.Configuration, createsFirst bool) {
 	if createsFirst {
 		g.edit(t, createFirst, withCreateBeforeDestroy)
 	}
-	// A rolling update group allows one replacement. The fixtures refer to the lowest VMID, so the highest one is chosen.
+	// A rolling update group allows one replacement, so only the instance with the highest VMID is replaced.
 	replaced, created := map[string]string{}, u.command(t, create, arguments[create]...).applied
 	for _, id := range slices.Sorted(maps.Keys(created)) {
 		for _, address := range created[id] {
