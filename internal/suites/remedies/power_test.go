@@ -47,6 +47,8 @@ func TestRemovedPowerHasNoEffect(t *testing.T) {
 			"running causes no diff":            do(applied("power", "running"), omit("power"), isSettled, stoppedByHand),
 			"an ignored value stays":            do(member, stopped, apply, omit("power"), ignore("power"), isSettled, isInGroup(false)),
 			"enforce_power is unknown":          do(applied("power", "running"), omit("power"), unknownEnforcement(true), unknownEnforcement(false)),
+			"a backup runs": do(member, stopped, applied("vmid", 20000), omit("power"), appliesDuringBackup(20000),
+				has("status", "stopped"), isInGroup(true)),
 			"a failed update is reverted": do(member, stopped, apply, omit("power"), failingHA, isTold("refused"), isInGroup(true),
 				stopped, omit("ha"), apply, isInGroup(false)),
 		} {
