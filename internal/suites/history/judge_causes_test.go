@@ -42,6 +42,10 @@ var causes = []cause{
 	because(changedSincePlan+`:\s+- it is protected now[^\n]*\n\n`, func(c complaint) bool { // No state has an unconfigured protection.
 		return c.step.NoRefresh && c.guest != nil && c.guest.config["protection"] == "1" && c.Before["protection"] == nil
 	}),
+	// The CLI requires the planned node in the state of an unfinished create, also if the clone is still on its template's node.
+	because(changedSincePlan+`:\s+- it is no longer on (\S+)\n\n`, func(c complaint) bool {
+		return c.step.NoRefresh && c.Before["provisioned"] == false && c.guest != nil && c.guest.node != c.match[1]
+	}),
 	because(changedSincePlan, complaint.namesOnlyReleasedVolumes),
 	because(`disks that are not configured`, complaint.namesTheUnknownDisks),
 	because(`(is|would be) protected`, func(c complaint) bool {

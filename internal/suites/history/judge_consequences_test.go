@@ -111,7 +111,10 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	keepsRunning := before.running && after.running && wentDown.IsZero()
 	hasNewPending := slices.ContainsFunc(after.pendingKeys(), func(key string) bool {
 		recordsSize := after.kind == "lxc" && sizeOption.ReplaceAllString(after.config[key], "") == sizeOption.ReplaceAllString(after.current[key], "")
-		return after.config[key] != before.config[key] && !recordsSize // The volume has that size already.
+		// A migration also renames a volume in a change that was pending before.
+		isOnlyRenamed := !moved.IsZero() && isDisk(key, before.config[key]) && slices.Contains(before.pendingKeys(), key) && !isSwapped(key) &&
+			after.config[key] == strings.Replace(before.config[key], volumeIn(before.config[key]), volumeIn(after.config[key]), 1)
+		return after.config[key] != before.config[key] && !isOnlyRenamed && !recordsSize // The volume has that size already.
 	})
 	// Proxmox VE does not list these as pending: some changes of a container are only stored, and cloud-init reads its drive at boot.
 	awaiting := r.lab.AwaitingStart(after.vmid)

@@ -354,3 +354,14 @@ func TestRetryRepeatsNoRemovalOfADiskOfAVMThatItHasProtected(t *testing.T) {
 		{Edits: []edit{set(vm, "protection", false)}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestAMigrationRenamesADiskWithAPendingChange(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.discard", Value: "true"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, Want: succeeded},
+	}})
+}
