@@ -20,6 +20,17 @@ func MissingVolumesOn(ctx context.Context, c *proxmox.Client, config *guestconfi
 	}))
 }
 
+// MissingVolumeError is the failure of a change to a volume that its storage does not list.
+type MissingVolumeError struct {
+	Slot, Volume string
+	Err          error
+}
+
+func (e *MissingVolumeError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *MissingVolumeError) Unwrap() error { return e.Err }
+
 // Listing is what a storage's list proves of a volume. It is zero if the token cannot see the list.
 type Listing struct {
 	IsMissing bool

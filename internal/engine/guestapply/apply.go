@@ -290,7 +290,7 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	var interrupted *apierrors.InterruptedError
 	switch {
-	case errors.As(err, &interrupted):
+	case errors.As(err, &interrupted) && created.Guest.VMID != 0: // Without a guest, the task deletes what a failed creation has left.
 		a.task = interrupted.UPID
 	case err == nil:
 		a.task, a.created = codec.UPID{}, true

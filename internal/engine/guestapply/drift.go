@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // drift finds what has changed in a guest since its plan.
@@ -25,7 +26,7 @@ type drift struct {
 func (d *drift) asPlanned(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if len(d.Decided.Missing) > 0 {
-			return fmt.Errorf("%s. Nothing was changed. First %s", guests.DescribeMissing(d.Decided.Missing), guests.MissingRemedy)
+			return fmt.Errorf("%s. Nothing was changed. First %s", guests.DescribeMissing(d.Decided.Missing), explain.MissingVolumeRemedy("the new volumes"))
 		}
 		if err := d.compareWithPlan(ctx); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -48,11 +49,28 @@ func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes ma
 			err = v.checkSize(ctx, before, slot, size)
 		}
 		if err != nil {
-			return fmt.Errorf("grow %s: %w", slot, err)
+			return fmt.Errorf("grow %s: %w", slot, v.explainIfMissing(ctx, slot, err))
 		}
 		v.Grown[slot] = size
 	}
 	return nil
+}
+
+// explainIfMissing wraps the error of a resize or a move if the storage does not list the slot's volume. The error's
+// text cannot decide that, because it differs for each type of storage.
+func (v *Volumes) explainIfMissing(ctx context.Context, slot string, failure error) error {
+	if ctx.Err() != nil || apierrors.IsUnavailable(failure) {
+		return failure
+	}
+	config, err := v.Client.Pending(ctx, v.Kind.Kind, v.Guest.Node, v.Guest.VMID) // A move that failed late has changed the slot.
+	if err != nil {
+		return failure
+	}
+	disk := codec.Disk{Volume: codec.VolumeIn(config.Get(slot))}
+	if !slices.Contains(lifecycle.MissingVolumesOn(ctx, v.Client, config, []string{disk.Storage()}), disk.Volume) {
+		return failure
+	}
+	return &lifecycle.MissingVolumeError{Slot: slot, Volume: disk.Volume, Err: failure}
 }
 
 // tooSmall returns the sorted slots whose volumes are smaller than configured.
@@ -157,7 +175,7 @@ func (v *Volumes) checkSize(ctx context.Context, before *guestconfig.Config, slo
 // result. An empty storage or format stays as it is.
 func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error {
 	if _, err := lifecycle.Move(ctx, v.Client, v.Guest, v.Permission.Take(), slot, storage, format, progress(ctx)); err != nil {
-		return fmt.Errorf("move %s: %w", slot, err)
+		return fmt.Errorf("move %s: %w", slot, v.explainIfMissing(ctx, slot, err))
 	}
 	config, err := v.Permission.Obtain(ctx)
 	if err != nil {

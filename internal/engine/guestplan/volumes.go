@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // WithPriorDrives returns a configuration in which each slot has the drive of the prior state. The plan
@@ -90,7 +91,7 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, slices.Collect(maps.Keys(storages)))
 	if len(d.Decided.Missing) > 0 {
 		d.Diags.AddWarning("The guest refers to a volume that does not exist",
-			fmt.Sprintf("%s: %s. The apply fails unless you %s.", d.Kind.Describe(d.State), guests.DescribeMissing(d.Decided.Missing), guests.MissingRemedy))
+			fmt.Sprintf("%s: %s. The apply fails unless you %s.", d.Kind.Describe(d.State), guests.DescribeMissing(d.Decided.Missing), explain.MissingVolumeRemedy("the new volumes")))
 	}
 }
 

@@ -16,10 +16,6 @@ func MustGrow(actual codec.Size, configured attr.Value) bool {
 	return settings.IsKnown(configured) && actual != 0 && actual < size && !actual.Satisfies(size) && !actual.MayCover(size)
 }
 
-// MissingRemedy is the way out after [DescribeMissing].
-const MissingRemedy = "replace the guest with -replace, or restore what is missing, or detach it in Proxmox VE and remove its unused disk. " +
-	"If the replacement is refused until another change is applied, apply that change without the new volumes first"
-
 // DescribeMissing says why a guest with missing volumes cannot get a new one.
 func DescribeMissing(volids []string) string {
 	return fmt.Sprintf("it refers to %s, which the storage does not have, and a new volume could get that name and be in two slots", strings.Join(volids, ", "))

@@ -31,7 +31,7 @@ func (w *world) end() {
 		return
 	}
 	for _, g := range w.strays() {
-		if !w.forgotten[g.uid()] {
+		if !w.forgotten[g.uid()] && !w.holdsLeftoversOfRemovedGuest(g) {
 			w.fail("the destroy leaves a guest", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}

@@ -44,7 +44,9 @@ var causes = []cause{
 	}),
 	// The CLI requires the planned node in the state of an unfinished create, also if the clone is still on its template's node.
 	because(changedSincePlan+`:\s+- it is no longer on (\S+)\n\n`, func(c complaint) bool {
-		return c.step.NoRefresh && c.Before["provisioned"] == false && c.guest != nil && c.guest.node != c.match[1]
+		source := c.before.guests[max(number(c.Before, "clone_from"), number(c.Before, "template"))]
+		isBesideSource := c.guest != nil && source != nil && c.guest.node == source.node
+		return c.step.NoRefresh && c.Before["provisioned"] == false && isBesideSource && c.guest.node != c.match[1]
 	}),
 	because(changedSincePlan, complaint.namesOnlyReleasedVolumes),
 	because(`disks that are not configured`, complaint.namesTheUnknownDisks),
@@ -99,7 +101,7 @@ var causes = []cause{
 	because(`the data of the proxmox_volume in (\w+) was moved`, func(c complaint) bool {
 		return c.guest == nil || c.before.in(c.guest, c.match[1]).VMID == c.guest.vmid
 	}),
-	because(`the storage does not have|volume '\S+' does not exist|HA state is now "error"|startup for container`, func(c complaint) bool {
+	because(`the storage does not have|its storage does not list|volume '\S+' does not exist|HA state is now "error"|startup for container`, func(c complaint) bool {
 		hasLentDisk := c.guest != nil && slices.ContainsFunc(c.guest.disks(), func(slot string) bool { return c.before.in(c.guest, slot).VMID == namesake })
 		return c.guest == nil && c.Verb == protocol.Refused || hasLentDisk || c.guest != nil && c.before.obstacleToStart(c.guest) != ""
 	}),

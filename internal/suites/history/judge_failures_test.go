@@ -21,7 +21,7 @@ const (
 )
 
 // facts is all that a guest has, by name: settings, devices and their options such as scsi1.discard, single
-// tags, power, HA and replication. What is missing or off is "".
+// tags, power, HA and replication. What is missing or off is "", but an option that defaults to on is "" or "off".
 type facts map[string]string
 
 var (
@@ -49,6 +49,9 @@ func (w *world) factsOf(g *guest, services []map[string]string) facts {
 			all[key] = "attached"
 			for option := range strings.SplitSeq(value, ",") {
 				name, setting, _ := strings.Cut(option, "=")
+				if defaultsToOn := name == "replicate" || name == "backup" && g.kind == "qemu"; defaultsToOn {
+					setting = map[string]string{"0": "off"}[setting]
+				}
 				all[key+"."+name] = setting
 			}
 		case diskSlot.MatchString(key):

@@ -284,6 +284,9 @@ func (r *run) checkGuests() {
 	for address, change := range r.plan.changes {
 		was, is := r.before.guestOf(change.Before), r.now.guestOf(change.Before)
 		isHalfway := r.plan.failed[address] || change.Applying.Contains("not fully provisioned: timed out")
+		if _, isSaved := r.state[address]; !isSaved && !r.network.isKilled() && change.Applying.Contains("was created and is kept") {
+			r.fail("an error says that a guest is kept, and the state lacks it", "%s", address)
+		}
 		rebuilding := typeOf(address) == containerType && isHalfway && r.plan.said(address).touchesReinstall()
 		if isGuest(address) && was != nil && is == nil && !r.plan.destroys(address) && !rebuilding {
 			r.fail("a "+typeOf(address)+" is destroyed unannounced", "%s", address)
@@ -302,10 +305,19 @@ func (r *run) checkGuests() {
 		return
 	}
 	for _, g := range r.strays() {
-		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] {
+		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] && !r.holdsLeftoversOfRemovedGuest(g) {
 			r.fail("a guest is in no state", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}
+}
+
+// holdsLeftoversOfRemovedGuest reports whether a temporary VM is left by the failed creation of a guest that is
+// no longer configured. templates/resources/storage.details.md tells the user to destroy it.
+func (w *world) holdsLeftoversOfRemovedGuest(g *guest) bool {
+	isOfCreation := strings.Contains(g.config["description"], " creating leftovers:") && !strings.HasPrefix(g.name(), "leftovers-")
+	return isOfCreation && !slices.ContainsFunc(keys(w.config), func(address string) bool {
+		return w.config[address]["name"] == g.name() || w.config[address]["hostname"] == g.name()
+	})
 }
 
 // strays returns the guests that the provider created and the state lacks.

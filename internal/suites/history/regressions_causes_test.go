@@ -169,3 +169,18 @@ func TestAnUnfinishedCloneOnAnotherNodeNeedsARefresh(t *testing.T) {
 		},
 	}})
 }
+
+func TestAHalfDestroyedContainerIsGrown(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+		}, Want: succeeded},
+		{
+			Replace:  "proxmox_container.c",
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock", After: 1}},
+			Want:     failed + "Cannot destroy container: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.size_gib", Value: "6"}}, Want: failed + "Cannot update container: its storage does not list the volume in rootfs"},
+	}, Obstacles: []outcome{failed + "Cannot update container: its storage does not list the volume in rootfs"}})
+}

@@ -303,3 +303,20 @@ func TestFailedCloneGetsNoTemporaryVM(t *testing.T) {
 		Want:     failed + "Cannot create VM: volumes are left on the storage",
 	}}})
 }
+
+func TestAGuestIsRemovedAfterItsCreationLeftVolumes(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+			},
+			Troubles: []trouble{
+				{Is: "a storage's lock times out", After: 1},
+				{Is: "deletions time out on the storage's lock"},
+			},
+			Want: failed + "Cannot create container: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c"}}, Want: succeeded},
+	}})
+}

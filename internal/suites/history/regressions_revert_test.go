@@ -136,3 +136,16 @@ func TestMemberThatAFailedUpdateHasStoppedRejoinsItsGroup(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":23},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
 	}})
 }
+
+func TestARevertTurnsTheBackupOfADiskOnAgain(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","disks":{"scsi2":{"size_gib":2}}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.backup", Value: "true"}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.backup", Value: "false"}, {Of: "proxmox_vm.a", Path: "on_boot", Value: "true"}},
+			Troubles: []trouble{{Is: "a write fails after it has taken effect"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.backup", Value: "true"}, {Of: "proxmox_vm.a", Path: "on_boot"}}, Want: succeeded},
+	}})
+}

@@ -71,3 +71,18 @@ func TestAReinstallKeepsAGuestStoppedAfterPowerIsRemoved(t *testing.T) {
 	story(t, container, applied("power", "running", "reinstall.trigger", "1"), stoppedByHand,
 		omit("power"), applied("reinstall.trigger", "2"), has("status", "stopped"), isSettled)
 }
+
+// The guest was started outside Terraform, so a reinstall that succeeds at once starts it again.
+func TestFinishingAReinstallLeavesAGuestStoppedAsConfigured(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		begins := do(stopped, applied(g.disk, g.data, "enforce_power", false, "reinstall.trigger", "1", "reinstall.keep", []any{g.slot}),
+			startedByHand, set("reinstall.trigger", "2"))
+		staysStopped := do(has("status", "stopped"), apply, has("status", "stopped"), isSettled)
+		story(t, g.subject, begins, apply, has("status", "running"), isSettled)
+		story(t, g.subject, begins, failsOnce(http.MethodPost, ".*/status/start"), staysStopped)
+		if g.resource == container.resource {
+			story(t, g.subject, begins, failsOnce(http.MethodDelete, ".*/lxc/20000"), staysStopped)
+		}
+	})
+}

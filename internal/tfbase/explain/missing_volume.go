@@ -1,0 +1,28 @@
+package explain
+
+import (
+	"errors"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+)
+
+// MissingVolumeRemedy is the way out for a guest that refers to a volume that does not exist. blocked names the
+// changes that cannot be applied until then.
+func MissingVolumeRemedy(blocked string) string {
+	return "replace the guest with -replace, or restore what is missing, or detach it in Proxmox VE and remove its unused disk. " +
+		"If the replacement is refused until another change is applied, apply that change without " + blocked + " first"
+}
+
+// missingVolume explains a failed change of a volume that its storage does not list. A storage of files
+// also omits a volume that it cannot read.
+func missingVolume(err error) (explanation, bool) {
+	var lost *lifecycle.MissingVolumeError
+	if !errors.As(err, &lost) {
+		return explanation{}, false
+	}
+	return explanation{
+		cause: "its storage does not list the volume in " + lost.Slot,
+		remedy: "Check that the storage is mounted and readable. If " + lost.Volume + " is lost, " +
+			MissingVolumeRemedy("the changes to "+lost.Slot) + ".",
+	}, true
+}
