@@ -25,13 +25,14 @@ func (w *world) end() {
 	if w.t.Failed() {
 		return
 	}
+	lastConfig := w.config
 	w.config = configuration{}
 	w.converge("the destroy fails")
 	if w.t.Failed() {
 		return
 	}
 	for _, g := range w.strays() {
-		if !w.forgotten[g.uid()] && !w.holdsLeftoversOfRemovedGuest(g) {
+		if !w.forgotten[g.uid()] && !g.holdsLeftoversOfRemovedGuest(lastConfig) {
 			w.fail("the destroy leaves a guest", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}

@@ -305,7 +305,7 @@ func (r *run) checkGuests() {
 		return
 	}
 	for _, g := range r.strays() {
-		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] && !r.holdsLeftoversOfRemovedGuest(g) {
+		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] && !g.holdsLeftoversOfRemovedGuest(r.config) {
 			r.fail("a guest is in no state", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}
@@ -313,10 +313,10 @@ func (r *run) checkGuests() {
 
 // holdsLeftoversOfRemovedGuest reports whether a temporary VM is left by the failed creation of a guest that is
 // no longer configured. templates/resources/storage.details.md tells the user to destroy it.
-func (w *world) holdsLeftoversOfRemovedGuest(g *guest) bool {
+func (g *guest) holdsLeftoversOfRemovedGuest(config configuration) bool {
 	isOfCreation := strings.Contains(g.config["description"], " creating leftovers:") && !strings.HasPrefix(g.name(), "leftovers-")
-	return isOfCreation && !slices.ContainsFunc(keys(w.config), func(address string) bool {
-		return w.config[address]["name"] == g.name() || w.config[address]["hostname"] == g.name()
+	return isOfCreation && !slices.ContainsFunc(keys(config), func(address string) bool {
+		return config[address]["name"] == g.name() || config[address]["hostname"] == g.name()
 	})
 }
 

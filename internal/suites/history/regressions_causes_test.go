@@ -126,7 +126,7 @@ func TestCloneOfAnUnfinishedTemplateIsCheckedInTheApply(t *testing.T) {
 func TestSnapshotAfterAMoveToAStorageWithoutSnapshots(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
 		}, Want: succeeded},
 		{Edits: []edit{
@@ -148,7 +148,7 @@ func TestPlanWithoutARefreshMissesAnUnconfiguredProtection(t *testing.T) {
 func TestAnUnfinishedCloneOnAnotherNodeNeedsARefresh(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "template"},
 			{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
 			{Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
@@ -173,7 +173,7 @@ func TestAnUnfinishedCloneOnAnotherNodeNeedsARefresh(t *testing.T) {
 func TestAHalfDestroyedContainerIsGrown(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
 		}, Want: succeeded},
 		{

@@ -324,7 +324,7 @@ func TestTriggerOfAnUnfinishedGuestIsNotSwallowed(t *testing.T) {
 
 func TestSnapshotOfANewCloneOnADirectoryHasAWayOut(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{{Edits: []edit{
-		{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+		{Of: "proxmox_container.c", Value: container("c")},
 		{Of: "proxmox_container.c", Path: "vmid", Value: "20100"},
 		{Of: "proxmox_container.c", Path: "template"},
 		{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},

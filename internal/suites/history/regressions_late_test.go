@@ -70,7 +70,7 @@ func TestDiskThatTakesTheSlotOfAVanishedOneIsKept(t *testing.T) {
 func TestRevertOfAPendingChangeRestartsNothingAfterAManualRestart(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "console.tty_count", Value: "1"},
 		}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "console.tty_count", Value: "3"}}, Want: succeeded},

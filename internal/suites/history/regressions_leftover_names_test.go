@@ -4,7 +4,7 @@ import "testing"
 
 func TestNewVolumeWithTheNameOfAMovesSourceIsKeptWithoutARefresh(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}}, Want: succeeded},
 		{
 			Edits: []edit{
 				{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
@@ -22,7 +22,7 @@ func TestNewVolumeWithTheNameOfAMovesSourceIsKeptWithoutARefresh(t *testing.T) {
 
 func TestNewVolumeWithTheNameOfAMovesSourceIsKept(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}}, Want: succeeded},
 		{
 			Edits: []edit{
 				{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},

@@ -308,7 +308,7 @@ func TestAGuestIsRemovedAfterItsCreationLeftVolumes(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{
 			Edits: []edit{
-				{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+				{Of: "proxmox_container.c", Value: container("c")},
 				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
 			},
 			Troubles: []trouble{

@@ -178,7 +178,7 @@ func TestVolumeOfAKilledCreateIsNotAttachedTwice(t *testing.T) {
 
 func TestMountPointThatAKilledUpdateAddsAgainStays(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
 		{

@@ -204,7 +204,7 @@ func TestFailedMigrationToAStorageOfTheTargetCanBeRepeated(t *testing.T) {
 func TestMigrationTakesNoVolumeFromAnotherGuest(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
 			{Of: "proxmox_container.c", Path: "template"},
 			{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},

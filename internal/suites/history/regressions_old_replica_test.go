@@ -5,7 +5,7 @@ import "testing"
 func TestMigrationAwayFromAnOldReplicaDeletesNothing(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "power", Value: `"running"`},
 			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
 			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve2":{}}`},

@@ -14,7 +14,7 @@ func TestHeldMountPointIsRemovedDuringAReinstall(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
-				{Edits: []edit{{Of: ct, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+				{Edits: []edit{{Of: ct, Value: container("c")}}, Want: succeeded},
 				{Edits: []edit{
 					{Of: ct, Path: mount.Path, Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
 					{Of: ct, Path: keep.Path, Value: `["mp1"]`},
@@ -32,7 +32,7 @@ func TestHeldMountPointIsRemovedDuringAReinstall(t *testing.T) {
 
 func TestTwoFailedUpdatesChangeAnUnmanagedDevice(t *testing.T) {
 	const ct = "proxmox_container.c"
-	first := edit{Of: ct, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}
+	first := edit{Of: ct, Value: container("c")}
 	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 		{Edits: []edit{first}, Want: succeeded},
 		{

@@ -52,7 +52,7 @@ func TestReinstallRebuildsASlotWithAnotherGuestsVolume(t *testing.T) {
 	const ct = "proxmox_container.c"
 	replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
 		{Edits: []edit{
-			{Of: ct, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: ct, Value: container("c")},
 			{Of: ct, Path: "power", Value: `"stopped"`},
 			{Of: ct, Path: "on_destroy.unknown_disks", Value: `"destroy"`},
 			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
@@ -111,7 +111,7 @@ func TestOldDiskReturnsOnItsOwnStorage(t *testing.T) {
 func TestReplacedInterfaceHasLostItsStaleMTU(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Value: container("c")},
 			{Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"},
 		}, Want: succeeded},

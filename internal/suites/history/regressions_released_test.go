@@ -6,7 +6,7 @@ func TestDestroyFindsTheVolumeOfADeletedSnapshot(t *testing.T) {
 	const ct = "proxmox_container.c"
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
-			{Of: ct, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: ct, Value: container("c")},
 			{Of: "proxmox_snapshot.c", Value: `{"name":"before","vmid":"${proxmox_container.c.vmid}"}`},
 			{Of: ct, Path: "power", Value: `"stopped"`},
 			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
