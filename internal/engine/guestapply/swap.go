@@ -30,6 +30,8 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return vmreinstall.Swap{}, err
 	}
 	swap, _ := vmreinstall.SwapOf(config)
+	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
+	swap.Stopped = swap.Stopped || s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped
 	if !vmreinstall.HasStaged(config) && !s.Decided.RestoresOldDisks {
 		return swap, nil
 	}
@@ -47,6 +49,9 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
+	if swap.Stopped && s.Decided.ChecksNewDisks && !guests.ChangesPower(s.Plan, s.State) {
+		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
+	}
 	if s.Decided.RestoresOldDisks {
 		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, config, staying, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)

@@ -39,6 +39,8 @@ type Decision struct {
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
+	// ChecksNewDisks is set if a running VM has to become ready before the disks that it has now are deleted.
+	ChecksNewDisks bool `json:",omitempty"`
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool
 	// Steps are the operations that the update is certain to run, for the table of states.

@@ -66,8 +66,6 @@ func (r *reinstallWork) run(ctx context.Context) error {
 		wasStoppedForSwap := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
 		return r.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
 	}
-	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
-	swap.Stopped = swap.Stopped || r.Plan.Power() == guests.PowerStopped && r.State.Status() == guests.PowerStopped
 	if err := r.serve(ctx, swap); err != nil {
 		return r.goBack(ctx, swap, err)
 	}

@@ -33,3 +33,27 @@ func TestAMissingVolumeIsGrownOrMoved(t *testing.T) {
 		})
 	})
 }
+
+func TestAMissingVolumeOnLVMIsRemovedThroughAPlaceholder(t *testing.T) {
+	t.Parallel()
+	thick := post("/storage", params{"storage": "thick", "type": "lvm", "vgname": "vg0", "content": "images"})
+	placeholder := post("/nodes/pve1/storage/thick/content", params{"vmid": 20000, "filename": "vm-20000-disk-0", "size": "4M"})
+	follow(t, vm, []remedy{{
+		"If a volume is missing",
+		do(thick, stopped, applied("disks.scsi1", object{"size_gib": 1, "storage": "thick"}), freed("thick:vm-20000-disk-0"), set("disks.scsi1.size_gib", 2)),
+		either(do(configured(params{"delete": "scsi1"}), placeholder, configured(params{"delete": "unused0"}))),
+	}})
+}
+
+func TestAReinstallReplacesAMissingSystemVolume(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		system := map[string]string{"scsi1": "disks.scsi0", "mp0": "root_volume"}[g.slot]
+		follow(t, g.subject, []remedy{{
+			"If a volume is missing",
+			do(stopped, applied(g.disk, g.data, system+".storage", "local-lvm", "reinstall.trigger", "1", "reinstall.keep", []any{g.slot}),
+				freed("local-lvm:vm-20000-disk-0"), set(system+".size_gib", 40)),
+			either(do(applied("reinstall.trigger", "2"), hasVolumes("disk-0"))),
+		}})
+	})
+}

@@ -34,7 +34,8 @@ func leftovers(err error) (explanation, bool) {
 	case errors.As(err, &left) && left.Held:
 		return explanation{cause: cause, remedy: fmt.Sprintf("%s Until then they belong to the temporary VM %d.", again, left.VMID)}, true
 	case errors.As(err, &left) && left.Orphaned:
-		return explanation{cause: cause, remedy: "Their guest no longer exists. Apply again; if they remain, delete them with `pvesm free <volume>` on the node. " +
+		return explanation{cause: cause, remedy: "Their guest no longer exists. After a destroy, apply again. " +
+			"If they remain, or if a creation has left them, delete them with `pvesm free <volume>` on the node. " +
 			"A token that cannot list them keeps a destroyed guest in the state until you remove it with `terraform state rm`."}, true
 	case errors.As(err, &left) && errors.Is(left, lifecycle.ErrProtected):
 		return explanation{cause: cause, remedy: "They are unused disks of the guest. Set protection = false and apply: that deletes them."}, true

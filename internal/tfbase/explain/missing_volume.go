@@ -9,8 +9,10 @@ import (
 // MissingVolumeRemedy is the way out for a guest that refers to a volume that does not exist. blocked names the
 // changes that cannot be applied until then.
 func MissingVolumeRemedy(blocked string) string {
-	return "replace the guest with -replace, or restore what is missing, or detach it in Proxmox VE and remove its unused disk. " +
-		"If the replacement is refused until another change is applied, apply that change without " + blocked + " first"
+	return "restore what is missing, or detach a missing data disk in Proxmox VE and remove its unused disk, " +
+		"or replace the guest with -replace, which also deletes its other disks. " +
+		"If the replacement is refused until another change is applied, apply that change without " + blocked + " first. " +
+		`For a system disk and for LVM, see "If a volume is missing" in the guide "Busy storages and leftover volumes"`
 }
 
 // missingVolume explains a failed change of a volume that its storage does not list. A storage of files

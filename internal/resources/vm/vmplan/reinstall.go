@@ -52,6 +52,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.RunsReinstall = false // This is an update like any other.
 		return
 	}
+	deletesCurrentDisks := d.Decided.OldDisks == guests.DeleteOldDisks && !d.Decided.RestoresOldDisks
+	d.Decided.ChecksNewDisks = deletesCurrentDisks && d.State.Status() == guests.PowerRunning && awaitsReadiness(d.Change, false)
 	d.announceUnfinished()
 	if r.Wanted || r.Possible {
 		d.planEffects(ctx)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -35,12 +36,20 @@ func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	}
 }
 
+// awaitsReadiness reports whether a reinstall may wait for the VM to become ready. resumes is as in
+// [guestplan.Change.WillRun]. A VM that was started outside Terraform runs again, although power is "stopped".
+func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
+	wasStartedOutside := c.Plan.Power() == guests.PowerStopped && c.State.Status() == guests.PowerRunning
+	runsAgain := wasStartedOutside && !guests.Stops(c.Plan, c.State) && guests.HAPower(c.Plan) != guests.PowerStopped
+	return (c.WillRun(resumes) || runsAgain) && guestplan.ChecksReadiness(c.Plan)
+}
+
 // wayBack tells what happens to a VM that does not become ready with its new disks.
 func wayBack(c *guestplan.Change) string {
 	switch {
 	case c.Decided.RestoresOldDisks:
 		return "They are the disks that it had before its last reinstall."
-	case !c.WillRun(false) || !guestplan.ChecksReadiness(c.Plan):
+	case !awaitsReadiness(c, false):
 		return "Nothing checks that the new system works, so there is no way back."
 	case vmmodel.RollsBack(c.Plan):
 		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."

@@ -44,13 +44,14 @@ func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
-	runs := c.WillRun(!r.Saved.Stopped && !r.Saved.Kept)
+	resumes := !r.Saved.Stopped && !r.Saved.Kept
+	runs := c.WillRun(resumes)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
 	neverTried := r.Saved.Stopped && !r.Saved.Again && !r.Saved.Kept && c.State.Status() == guests.PowerStopped
 	hadChecks := r.Saved.Kept || guestplan.ChecksReadiness(c.State)
 	dropsChecks := hadChecks && !r.ReplacesDisks(c.Plan)
 	switch {
-	case runs && guestplan.ChecksReadiness(c.Plan):
+	case awaitsReadiness(c, resumes):
 		return guests.DeleteOldDisksOnceReady
 	case runs && dropsChecks, !runs && !neverTried:
 		return guests.KeepOldDisks
