@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -48,7 +49,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
-	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun, guests.PowerStopped
+	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun || s.mustStayStopped(), guests.PowerStopped
 	if swap.Stopped && s.Decided.ChecksNewDisks && !guests.ChangesPower(s.Plan, s.State) {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
@@ -67,6 +68,12 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
+}
+
+// mustStayStopped reports whether the plan found the VM stopped, as enforce_power or ha.state requires.
+func (s *DiskSwap) mustStayStopped() bool {
+	isEnforced := s.Plan.Power() == guests.PowerStopped && settings.IsTrue(s.Plan.Values["enforce_power"])
+	return s.State.Status() == guests.PowerStopped && (isEnforced || guests.HAPower(s.Plan) == guests.PowerStopped)
 }
 
 // Start brings a reinstalled VM to the planned power state, or else to its previous one.

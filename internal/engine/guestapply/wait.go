@@ -19,6 +19,11 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 	if !guests.Waits(a.Plan) || !a.Power.Started || a.Power.Status() != guests.PowerRunning {
 		return nil
 	}
+	if a.Latest == nil { // HA has started the guest.
+		if err := a.read(ctx); err != nil {
+			return err
+		}
+	}
 	ctx, done := a.Turn.limitWait(ctx)
 	defer done()
 	config := *a.Latest

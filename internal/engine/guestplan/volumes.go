@@ -77,10 +77,10 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 // storage's list alone, so two slots would share the new volume. The plan only warns, because it is
 // not told of -replace.
 func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
-	if d.Client == nil || !d.UpdatesInPlace() || d.RunsReinstall || d.Diags.HasError() {
+	if d.Client == nil || !d.UpdatesInPlace() || d.Diags.HasError() {
 		return
 	}
-	_, storages := planner.Needs(d.Change)
+	storages := d.storagesOfNewVolumes(planner)
 	if len(storages) == 0 {
 		return
 	}
@@ -88,11 +88,30 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	if err != nil {
 		return // The refresh or the apply reports it.
 	}
-	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, slices.Collect(maps.Keys(storages)))
+	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
+	if d.RunsReinstall { // A volume that is replaced leaves its slot.
+		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, d.Decided.Deletes.Has)
+	}
 	if len(d.Decided.Missing) > 0 {
 		d.Diags.AddWarning("The guest refers to a volume that does not exist",
 			fmt.Sprintf("%s: %s. The apply fails unless you %s.", d.Kind.Describe(d.State), guests.DescribeMissing(d.Decided.Missing), explain.MissingVolumeRemedy("the new volumes")))
 	}
+}
+
+// storagesOfNewVolumes returns the storages on which an update may create a volume beside the guest's others.
+func (d *Draft) storagesOfNewVolumes(planner Planner) []string {
+	_, configured := planner.Needs(d.Change)
+	storages := slices.Collect(maps.Keys(configured))
+	switch {
+	case !d.RunsReinstall:
+		return storages
+	case !d.Decided.ReplacesVolumes, d.Decided.RestoresOldDisks, !d.State.Provisioned():
+		return nil
+	}
+	for _, slot := range d.Decided.Touches { // A new volume's storage defaults to that of the one that it replaces.
+		storages = append(storages, codec.Disk{Volume: d.OwnVolume(slot)}.Storage())
+	}
+	return storages
 }
 
 // OwnVolume returns the volume in a slot if it is destroyed with the guest, or "".

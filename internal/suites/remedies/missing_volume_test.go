@@ -57,3 +57,16 @@ func TestAReinstallReplacesAMissingSystemVolume(t *testing.T) {
 		}})
 	})
 }
+
+func TestAReinstallDoesNotReuseTheNameOfAMissingDataVolume(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		system := map[string]string{"scsi1": "storage", "mp0": "root_volume.storage"}[g.slot]
+		isRefused := do(stopped, applied(g.disk, g.data, g.disk+".storage", "local-lvm", system, "local-lvm", "reinstall.trigger", "1", "reinstall.keep", []any{g.slot}),
+			freed("local-lvm:vm-20000-disk-1"), set("reinstall.trigger", "2"), planSays("does not exist"), isTold("Nothing was changed"), hasVolumes("disk-0"))
+		story(t, g.subject, isRefused, allocated("pve1", "vm-20000-disk-1"), apply, isSettled)
+		if g.resource == vm.resource {
+			story(t, vm, isRefused, omit("reinstall.keep"), apply, hasVolumes("disk-1", "disk-2"), isSettled)
+		}
+	})
+}

@@ -60,3 +60,20 @@ func TestAReinstallChecksAVMThatRunsAlthoughPowerIsStopped(t *testing.T) {
 	story(t, vm, fails, finishes)
 	story(t, vm, fails, apply, isSettled, finishes)
 }
+
+func TestAReinstallDoesNotRestartAVMThatMustBeStopped(t *testing.T) {
+	t.Parallel()
+	for _, mustBeStopped := range []action{do(stopped, set("enforce_power", true)), set("ha.state", "stopped")} {
+		story(t, vm, mustBeStopped, needsCheckedReinstall, applySays("since the plan", 0, startedByHand), isSettled, has("status", "stopped"))
+	}
+}
+
+func TestHAStartsAStoppedGuestAfterItsReinstall(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, applied("ha.state", "started", "reinstall.trigger", "1"), stoppedByHand,
+			applied("reinstall.trigger", "2"), has("status", "running"), isSettled)
+	})
+	story(t, vm, set("ha.state", "started", "reinstall.rollback", true), needsCheckedReinstall, stoppedByHand,
+		planSays("is not rolled back"), apply, has("status", "running"), hasVolumes("disk-1"), isSettled)
+}

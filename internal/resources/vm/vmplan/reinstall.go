@@ -77,7 +77,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	r := d.reinstalls
 	if getsNewTemplate := vmmodel.KnowsTemplate(d.State) && d.FollowsTemplate(ctx, "template") && !d.IsTemplateVMIDFree(ctx); !r.HasSwapped(d.Plan) {
 		d.Reinstall.Happens = predict.Yes.Unless(!r.Wanted && !getsNewTemplate)
-		d.Reinstall.How = "The new disks are created first; a running VM is then shut down, and started with them. " + wayBack(d.Change)
+		d.Reinstall.How = "The new disks are created first; a running VM is then shut down, and started with them. " + d.wayBack(d.Change)
 	}
 	d.Plan.SetUnknown(vmmodel.ReinstallationName)
 	if !d.findSources(ctx) {
