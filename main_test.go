@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"runtime"
+	"runtime/debug"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
@@ -28,6 +29,10 @@ func allocated() uint64 {
 // TestStartAllocations bounds what every process pays before its first request, and what the first of a command's three
 // processes pays for the schema. It cannot run in parallel, because it counts the allocations of the whole process.
 func TestStartAllocations(t *testing.T) {
+	// A pooled buffer is allocated again on each processor, and after a garbage collection.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+
 	check := func(step string, bytes, budgetKiB uint64) {
 		t.Logf("%s: %d KiB", step, bytes>>10)
 		if bytes>>10 > budgetKiB {
