@@ -123,7 +123,7 @@ var remedies = []struct {
 			r.toReplace = r.address
 		}
 	}},
-	{regexp.MustCompile(`(?:it refers to|readable\. If) (.*)(?:, which the storage does not have| is lost,).* or detach it in Proxmox VE`), func(r refusal) {
+	{regexp.MustCompile(`(?:it refers to|readable\. If) (.*)(?:, which the storage does not have| is lost,).* or detach a missing data disk in Proxmox VE`), func(r refusal) {
 		if r.toKeep != r.address || r.guest == nil {
 			return
 		}
