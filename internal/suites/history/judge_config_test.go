@@ -96,6 +96,22 @@ func (r *run) noteConsent() {
 type displacedDisk struct {
 	disk  int
 	block object
+	// successor is the ID of the volume that has taken its slot.
+	successor string
+}
+
+// displacedBy returns the old disk whose slot a volume has taken. A volume that an operator has created again under
+// the new disk's name counts as the new disk, as templates/resources/vm.details.md says.
+func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
+	if displaced, found := r.displaced[v.Contents.Disk]; found {
+		return displaced
+	}
+	for _, disk := range slices.Sorted(maps.Keys(r.displaced)) {
+		if displaced := r.displaced[disk]; displaced.disk == old && displaced.successor == v.ID {
+			return displaced
+		}
+	}
+	return displacedDisk{}
 }
 
 // returnsTo reports whether the block has the source and the trigger of an earlier one.
@@ -113,12 +129,13 @@ func (r *run) noteSwaps() {
 			continue
 		}
 		for _, slot := range before.disks() {
-			switch was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk; {
+			was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk
+			switch displaced := r.displacedBy(r.before.in(before, slot), is); {
 			case was == is, is == 0:
-			case r.displaced[was].disk == is && s.isMidReinstall && s.returnsTo(r.displaced[was].block):
+			case displaced.disk == is && s.isMidReinstall && s.returnsTo(displaced.block):
 				r.consent[was] = true
 			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
-				r.displaced[is] = displacedDisk{was, s.inForce[0]}
+				r.displaced[is] = displacedDisk{was, s.inForce[0], r.now.in(after, slot).ID}
 			}
 		}
 	}
