@@ -2,6 +2,7 @@ package guestapply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -171,11 +172,11 @@ func (l *Location) migrate(ctx context.Context, storage string) error {
 	if err != nil {
 		return err
 	}
-	l.Volumes.followMigration(before, after)
+	err = l.Volumes.followMigration(ctx, before, after)
 	if l.Guest.Jobs == "" {
-		return nil
+		return err
 	}
-	return l.Replicas.recordJobs(ctx, guests.ReplicaTargets(l.State)) // PVE may have reversed one.
+	return errors.Join(err, l.Replicas.recordJobs(ctx, guests.ReplicaTargets(l.State))) // PVE may have reversed one.
 }
 
 func (l *Location) restartsToMigrate() bool {

@@ -278,29 +278,3 @@ func (v *Volumes) savePrivate(ctx context.Context, state settings.Document) {
 		guests.PrivateCreationSlots.Drop(ctx, v.Private, v.Diags)
 	}
 }
-
-// followMigration renames the volumes of the plan. PVE gives a copied volume the lowest free name on the target, which may be
-// what the plan called another one. So the plan's names follow their slots.
-func (v *Volumes) followMigration(before, after *guestconfig.Config) {
-	v.renamed = map[string]string{}
-	for _, values := range [][2]map[string]string{{before.Current, after.Current}, {before.Pending, after.Pending}} {
-		for slot, device := range values[0] {
-			if v.Kind.IsOwnVolume(before.VMID, slot, device) {
-				v.renamed[codec.VolumeIn(device)] = codec.VolumeIn(values[1][slot])
-			}
-		}
-	}
-	newNames := slices.Collect(maps.Values(v.renamed))
-	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
-	v.Known = slices.DeleteFunc(v.Known, func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
-	for i, known := range v.Known {
-		v.Known[i] = v.CurrentID(known)
-	}
-	v.Decided.Deletes = slices.Clone(v.Decided.Deletes)
-	for i, deletion := range v.Decided.Deletes {
-		v.Decided.Deletes[i].Volume = v.CurrentID(deletion.Volume)
-		if deletion.Slot != "" && v.renamed[deletion.Volume] != "" { // The target may round the size.
-			v.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
-		}
-	}
-}

@@ -76,10 +76,15 @@ func (e *Expected) Differences(config *guestconfig.Config, slots []string) (chan
 		}
 		isLost := e.Destroys && e.kind.IsOwnVolume(e.vmid, slot, is) && !vmreinstall.IsStaged(is) && !e.isFromAnotherSlot(slot, is)
 		if isLost || slices.Contains(slots, slot) {
-			changes = append(changes, fmt.Sprintf("%s contained %s, and now contains %s", slot, guestconfig.DescribeDevice(slot, was), guestconfig.DescribeDevice(slot, is)))
+			changes = append(changes, DescribeChangedSlot(slot, was, is))
 		}
 	}
 	return changes
+}
+
+// DescribeChangedSlot returns one of the changes of a [ChangedError].
+func DescribeChangedSlot(slot, was, is string) string {
+	return fmt.Sprintf("%s contained %s, and now contains %s", slot, guestconfig.DescribeDevice(slot, was), guestconfig.DescribeDevice(slot, is))
 }
 
 // isFromAnotherSlot reports whether the plan showed a volume elsewhere. The state has no size of an unused

@@ -46,3 +46,35 @@ func TestHAStartsTheContainerThatAnOperatorHasMigrated(t *testing.T) {
 		{Before: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve2"}}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
+
+// A guest is not locked while its migration waits for the HA manager.
+func TestVolumesAreSwappedWhileHAIsAboutToMigrate(t *testing.T) {
+	for storage, removedSize := range map[string]string{"shared-nfs": "1", "local-lvm": "2"} {
+		for _, g := range []struct{ kind, address, block, group, removed, other, option string }{
+			{"container", "proxmox_container.c", container("c"), "mount_points.", "mp1", "mp0", `"path":"/`},
+			{"VM", "proxmox_vm.a", `{"name":"a","template":9000}`, "disks.", "scsi2", "scsi1", `"serial":"`},
+		} {
+			volume := func(slot, size string) edit {
+				return edit{Of: g.address, Path: g.group + slot, Value: `{` + g.option + slot + `","on_removal":"destroy","storage":"` + storage + `","size_gib":` + size + `}`}
+			}
+			t.Run(storage+"/"+g.address, func(t *testing.T) {
+				replay(t, history{Version: "9.2", Storage: storage, Steps: []step{
+					{Edits: []edit{
+						{Of: g.address, Value: g.block},
+						{Of: g.address, Path: "ha", Value: "{}"},
+						set(g.address, "power", "stopped"),
+						set(g.address, "node", "pve1"),
+						volume(g.removed, removedSize),
+						volume(g.other, "1"),
+					}, Want: succeeded},
+					{
+						Edits:  []edit{{Of: g.address, Path: g.group + g.removed}, set(g.address, "node", "pve3")},
+						During: act{Do: "swap", On: g.address, Slot: g.removed, To: g.other, After: 4},
+						Want:   failed + outcome("Cannot update "+g.kind+": it has changed since the plan"),
+					},
+					{Before: []act{{Do: "swap", On: g.address, Slot: g.removed, To: g.other}}, Want: succeeded},
+				}})
+			})
+		}
+	}
+}

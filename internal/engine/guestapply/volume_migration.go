@@ -1,0 +1,75 @@
+package guestapply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// followMigration renames the volumes of the plan. PVE gives a copied volume the lowest free name on the target, which may be
+// what the plan called another one. So the plan's names follow their slots. It returns a [*guests.ChangedError] if a slot that
+// the update touches has got another volume, which is possible while the migration waits for the HA manager.
+func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfig.Config) error {
+	v.renamed = map[string]string{}
+	for _, values := range [][2]map[string]string{{before.Current, after.Current}, {before.Pending, after.Pending}} {
+		for slot, device := range values[0] {
+			if v.Kind.IsOwnVolume(before.VMID, slot, device) {
+				v.renamed[codec.VolumeIn(device)] = codec.VolumeIn(values[1][slot])
+			}
+		}
+	}
+	newNames := slices.Collect(maps.Values(v.renamed))
+	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
+	v.Known = slices.DeleteFunc(v.Known, func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
+	for i, known := range v.Known {
+		v.Known[i] = v.CurrentID(known)
+	}
+	v.Decided.Deletes = slices.Clone(v.Decided.Deletes)
+	for i, deletion := range v.Decided.Deletes {
+		v.Decided.Deletes[i].Volume = v.CurrentID(deletion.Volume)
+		if deletion.Slot != "" && v.renamed[deletion.Volume] != "" { // The target may round the size.
+			v.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
+		}
+	}
+	if err := v.checkMigrated(ctx, before, after); err != nil {
+		v.Decided.Deletes = nil // Their new names are not proven.
+		return err
+	}
+	return nil
+}
+
+// checkMigrated fails for each touched slot whose change the migration does not explain. A migration only rounds a
+// volume's size, and renames no volume on a shared storage.
+func (v *Volumes) checkMigrated(ctx context.Context, before, after *guestconfig.Config) error {
+	var changes []string
+	for _, slot := range v.Decided.Touches {
+		was, is := before.Wanted(slot), after.Wanted(slot)
+		old, found := codec.Disk{Volume: codec.VolumeIn(was)}, codec.VolumeIn(is)
+		if !v.Kind.IsOwnVolume(before.VMID, slot, was) || codec.RequestsVolume(old.Volume) {
+			continue
+		}
+		if codec.VolumeIn(before.Get(slot)) == old.Volume {
+			was = before.Get(slot) // A pending value may have an outdated size.
+		}
+		isRenamed := found != old.Volume
+		isOther := (isRenamed || v.Decided.Deletes.Has(found)) && !isSameSize(guestconfig.SizeIn(was), guestconfig.SizeIn(is))
+		if isRenamed && !isOther {
+			var err error
+			if isOther, err = v.Client.View.SharesStorage(ctx, before.Node, old.Storage()); err != nil {
+				return fmt.Errorf("check the volume in %s after the migration: %w", slot, err)
+			}
+		}
+		if isOther {
+			changes = append(changes, guests.DescribeChangedSlot(slot, was, is))
+		}
+	}
+	return guests.NewChangedError(changes)
+}
+
+// isSameSize reports whether two sizes differ by no more than a storage's rounding, or one of them is not known.
+func isSameSize(a, b codec.Size) bool { return a == 0 || b == 0 || a.MayCover(b) || b.MayCover(a) }
