@@ -95,7 +95,8 @@ func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.
 }
 
 // migrationAdvice returns the way out if a migration has failed on a lock, on a cloud-init drive, whose volume a
-// rollback does not restore, or on a volume that only snapshots refer to, or else "". The log names only the volume.
+// rollback does not restore, on an unused disk, or on a volume that only snapshots refer to, or else "".
+// The log names only the volume.
 func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) {
@@ -112,6 +113,11 @@ func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig
 	for _, drive := range config.CDROMs() {
 		if drive.IsCloudInit() && isRefused(drive.Volume) {
 			return fmt.Sprintf(" (if its cloud-init drive's volume is missing, create it with `qm cloudinit update %d`)", config.VMID)
+		}
+	}
+	for _, slot := range slices.Sorted(maps.Keys(config.WantedValues())) {
+		if guestconfig.UnusedSlots.Has(slot) && isRefused(codec.VolumeIn(config.Wanted(slot))) {
+			return fmt.Sprintf(" (if the volume of %s is missing, remove that unused disk in Proxmox VE)", slot)
 		}
 	}
 	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
@@ -38,13 +39,15 @@ type Deletion struct {
 	defaults tfbase.Defaults
 	// hidden has the warnings of the plan that the CLI may not have shown.
 	hidden diag.Diagnostics
+	// kept is the state that the CLI keeps if the destroy fails.
+	kept *tfsdk.State
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
 // call the cancel function when done. The Deletion is nil on error.
 func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteRequest, resp *resource.DeleteResponse) (context.Context, *Deletion, context.CancelFunc) {
 	diags := &resp.Diagnostics
-	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: resp.Private}
+	d := &Deletion{State: settings.Load(ctx, req.State, diags), Client: r.Client(diags), Diags: diags, kind: r.Kind, private: resp.Private, kept: &resp.State}
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
@@ -95,7 +98,11 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		explain.AddError(d.Diags, "destroy "+who, err)
 		return false
 	}
-	destroyed, err := lifecycle.Destroy(d.asPlanned(ctx), d.Client, guest.Guest, d.options(ctx, guest))
+	journal := d.asPlanned()
+	destroyed, err := lifecycle.Destroy(proxmox.WithJournal(ctx, journal), d.Client, guest.Guest, d.options(ctx, guest))
+	if err != nil {
+		d.saveNode(ctx, journal)
+	}
 	if err == nil && destroyed.Unmanaged != nil && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
 		err = d.checkGone(ctx)
 	}
@@ -125,13 +132,22 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	return err == nil
 }
 
-// asPlanned returns a context in which the gate denies any change of a guest that owns a volume which
+// saveNode records where a guest that has migrated since the plan was destroyed, because the next run looks for its
+// leftovers there.
+func (d *Deletion) saveNode(ctx context.Context, journal *proxmox.Journal) {
+	last := journal.LastRead(d.State.VMID())
+	if last != nil && last.Node != d.State.Node() && journal.WritesTo(last.VMID).Has(proxmox.OpDestroy) {
+		d.Diags.Append(d.kept.SetAttribute(ctx, settings.At("node"), last.Node)...)
+	}
+}
+
+// asPlanned returns a journal with which the gate denies any change of a guest that owns a volume which
 // the plan did not show.
-func (d *Deletion) asPlanned(ctx context.Context) context.Context {
+func (d *Deletion) asPlanned() *proxmox.Journal {
 	shown := d.kind.Expect(d.State)
 	shown.Destroys = true
 	compare := shown.Comparing(func(config *guestconfig.Config, _ proxmox.Writes) []string { return shown.Differences(config, nil) })
-	return proxmox.WithJournal(ctx, &proxmox.Journal{Compare: compare})
+	return &proxmox.Journal{Compare: compare}
 }
 
 // options returns how the guest is destroyed, and what is checked right before each step.

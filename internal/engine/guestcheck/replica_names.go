@@ -73,7 +73,9 @@ func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 		return
 	}
 	failing := slotsThatFailReplication(c, storages)
-	leaves := func(slot string) bool { return slices.Contains(c.Decided.DeletedSlots, slot) || movesVolume(c, slot) }
+	leaves := func(slot string) bool {
+		return slices.Contains(c.Decided.DeletedSlots, slot) || movesVolume(c, slot) && !c.RunsReinstall
+	}
 	staying := slices.DeleteFunc(slices.Clone(failing), leaves)
 	runsInBetween := slices.ContainsFunc(slices.Collect(maps.Keys(c.State.Devices())), leaves)
 	prior := &guestconfig.Config{Kind: c.Kind.Kind, Node: c.State.Node(), VMID: c.State.VMID(), Current: guests.DevicesIn(c.State)}

@@ -18,12 +18,16 @@ import (
 // VolumesInTwoSlots checks the changes of a volume that the guest has in several slots, which Proxmox VE permits.
 // It rejects a move: that fails for a VM, and deletes the volume of a container's other mount point.
 func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.UpdatesInPlace() || c.RunsReinstall {
+	if !c.UpdatesInPlace() || c.RunsReinstall && c.Kind.Kind == guestconfig.KindContainer {
 		return
 	}
 	before, after := c.Before(), c.After()
-	for _, slot := range slices.Sorted(maps.Keys(drivesOf(c))) {
-		had, others := before.Current.Get(slot), otherSlotsOf(before, before.Current, slot)
+	isReinstalled := func(slot string) bool {
+		_, found := c.NewDisks[slot]
+		return found
+	}
+	for _, slot := range slices.DeleteFunc(slices.Sorted(maps.Keys(drivesOf(c))), isReinstalled) {
+		had, others := before.Current.Get(slot), slices.DeleteFunc(otherSlotsOf(before, before.Current, slot), isReinstalled)
 		staying := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return after.Wanted.Get(other).Exists() == predict.No })
 		switch size := settings.Field(c.Kind.DeviceIn(c.Config, slot), "size_gib"); {
 		case len(others) == 0:
@@ -72,5 +76,5 @@ func movesVolume(c *guestplan.Change, slot string) bool {
 	disk, configured := codec.Disk{Volume: c.OwnVolume(slot)}, c.Kind.DeviceIn(c.Config, slot)
 	storage, format := settings.TextOf(settings.Field(configured, "storage")), settings.TextOf(settings.Field(configured, "format"))
 	differs := storage != "" && storage != disk.Storage() || format != "" && format != disk.VolumeFormat()
-	return differs && disk.Storage() != "" && !c.RunsReinstall && !c.ArrivesAsConfigured(slot)
+	return differs && disk.Storage() != "" && !c.ArrivesAsConfigured(slot)
 }

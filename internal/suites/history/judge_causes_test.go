@@ -101,6 +101,7 @@ var causes = []cause{
 	because(`the data of the proxmox_volume in (\w+) was moved`, func(c complaint) bool {
 		return c.guest == nil || c.before.in(c.guest, c.match[1]).VMID == c.guest.vmid
 	}),
+	because(`if the volume of (unused\d+) is missing`, func(c complaint) bool { return c.guest != nil && c.before.in(c.guest, c.match[1]).ID == "" }),
 	because(`the storage does not have|its storage does not list|volume '\S+' does not exist|HA state is now "error"|startup for container`, func(c complaint) bool {
 		hasLentDisk := c.guest != nil && slices.ContainsFunc(c.guest.disks(), func(slot string) bool { return c.before.in(c.guest, slot).VMID == namesake })
 		return c.guest == nil && c.Verb == protocol.Refused || hasLentDisk || c.guest != nil && c.before.obstacleToStart(c.guest) != ""

@@ -184,3 +184,27 @@ func TestAHalfDestroyedContainerIsGrown(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.size_gib", Value: "6"}}, Want: failed + "Cannot update container: its storage does not list the volume in rootfs"},
 	}, Obstacles: []outcome{failed + "Cannot update container: its storage does not list the volume in rootfs"}})
 }
+
+func TestAReinstallDoesNotMoveAVolumeThatIsInTwoSlots(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-zfs"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"name":"a","on_destroy":{"unknown_disks":"destroy"},"power":"stopped","reboot":"auto","tags":["one"],"template":9000}`}},
+			Want:   succeeded,
+		},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"attach":"local-lvm:vm-20001-disk-0"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"attach":"local-lvm:vm-20001-disk-0"}`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v9"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2.storage", Value: `"local-zfs"`},
+		}, Want: refused + "Cannot move scsi2 of VM: its volume is also in scsi1"},
+	}})
+}

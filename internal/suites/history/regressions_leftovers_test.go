@@ -320,3 +320,21 @@ func TestAGuestIsRemovedAfterItsCreationLeftVolumes(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c"}}, Want: succeeded},
 	}})
 }
+
+func TestADestroyTimesOutOnAnotherNodeThanPlanned(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
+		}, Want: succeeded},
+		{
+			Replace: "proxmox_vm.a",
+			Between: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve1"}},
+			Troubles: []trouble{
+				{Is: "a task outlasts the timeout", After: 1},
+				{Is: "deletions time out on the storage's lock"},
+			},
+			Want: failed + "Cannot destroy VM: timed out",
+		},
+	}})
+}

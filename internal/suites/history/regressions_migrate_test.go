@@ -271,3 +271,23 @@ func TestVMFollowsItsNewLocalVolume(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot migrate the VM from pve2 to pve1", refused + "Cannot use a volume on a local storage with node pve2"}})
 }
+
+func TestAMissingUnusedDiskPreventsAMigration(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Want:     failed + "Cannot update VM: volumes are left on the storage",
+		},
+		{
+			Before: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused255", To: "scsi1"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","reboot":"auto","template":9000}`}},
+			Want:   succeeded,
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}}, Want: failed + "Cannot update VM"},
+	}, Obstacles: []outcome{failed + "Cannot update VM", refused + "Cannot destroy VM: it has disks that are not configured"}})
+}

@@ -272,3 +272,27 @@ func TestRestoredCopyOfAVolumeBesideAMissingOne(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi3"}, {Of: "proxmox_vm.a", Path: "efi_disk"}}, Want: failed + "Cannot update VM"},
 	}, Obstacles: []outcome{failed + "Cannot update VM", failed + "Cannot destroy VM"}})
 }
+
+func TestAllMembersAreReplacedWithTheirTemplate(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
+			{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},
+			{Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"},
+			{Of: "proxmox_vm.a", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_url":"http://members.test/{name}"}`},
+			{Of: "proxmox_vm.b", Value: `{"name":"b","template":9000}`},
+			{Of: "proxmox_vm.b", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
+			{Of: "proxmox_vm.b", Path: "linked_clone", Value: "true"},
+			{Of: "proxmox_vm.b", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`},
+			{Of: "proxmox_vm.b", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_url":"http://members.test/{name}"}`},
+		}, Want: succeeded},
+		{Edits: []edit{
+			{Of: "proxmox_template.t", Path: "disks.scsi0.size_gib", Value: "7"},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`},
+		}, Want: failed + "Cannot destroy VM"},
+	}, Obstacles: []outcome{
+		failed + "Cannot destroy VM",
+		refused + "The plan replaces too many members of the group",
+	}})
+}

@@ -134,6 +134,17 @@ var remedies = []struct {
 			}
 		}
 	}},
+	{regexp.MustCompile(`if the volume of (unused\d+) is missing`), func(r refusal) {
+		r.stale = true
+		r.byHand(func() { r.note("advice: delete %s of %d: %v", r.match[1], r.guest.vmid, r.deleteDisk(r.match[1])) })
+	}},
+	{regexp.MustCompile(`set rolling_update.allow_replace = true`), func(r refusal) {
+		for _, r.address = range keys(r.config) {
+			if r.config[r.address]["rolling_update"] != nil {
+				r.edit("rolling_update.allow_replace", true)
+			}
+		}
+	}},
 	{regexp.MustCompile(`Reboot the \w+ first|Restart the VM`), func(r refusal) { r.inPVE("POST", "/status/reboot", nil) }},
 	{regexp.MustCompile(`--revert (\w+)`), func(r refusal) { r.inPVE("PUT", "/config", params{"revert": r.match[1]}) }},
 	{regexp.MustCompile(`Detach the volume from (the other|that) guest|is in use by VM 20000`), func(r refusal) {
