@@ -43,8 +43,8 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 	return nil
 }
 
-// checkMigrated fails for each touched slot whose change the migration does not explain. A migration only rounds a
-// volume's size, and renames no volume on a shared storage.
+// checkMigrated fails for each touched slot whose change the migration does not explain. A migration renames no
+// volume on a shared storage. It rounds a size, or corrects an outdated one, which cannot be told from another volume.
 func (v *Volumes) checkMigrated(ctx context.Context, before, after *guestconfig.Config) error {
 	var changes []string
 	for _, slot := range v.Decided.Touches {

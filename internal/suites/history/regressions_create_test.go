@@ -336,3 +336,20 @@ func TestSnapshotOfANewCloneOnADirectoryHasAWayOut(t *testing.T) {
 		refused + "The new guest's storage does not support snapshots",
 	}})
 }
+
+func TestASettingIsRemovedBeforeTheGuestIsConfigured(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`},
+				{Of: "proxmox_vm.a", Path: "on_boot", Value: "true"},
+			},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
+			Want:     succeeded,
+		},
+		{Troubles: []trouble{{Is: "a task outlasts the timeout"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "on_boot"}}, Want: succeeded},
+	}})
+}
