@@ -50,7 +50,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun || s.mustStayStopped(), guests.PowerStopped
-	if swap.Stopped && s.Decided.ChecksNewDisks && !guests.ChangesPower(s.Plan, s.State) {
+	if swap.Stopped && s.Decided.ChecksNewDisks {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
 	if s.Decided.RestoresOldDisks {

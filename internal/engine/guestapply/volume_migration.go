@@ -37,7 +37,7 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 		}
 	}
 	if err := v.checkMigrated(ctx, before, after); err != nil {
-		v.Decided.Deletes = nil // Their new names are not proven.
+		v.Decided.Deletes = nil // Their new names are not proven. A leftover is deleted only if its fingerprint matches.
 		return err
 	}
 	return nil

@@ -22,12 +22,8 @@ func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Find
 		return
 	}
 	before, after := c.Before(), c.After()
-	isReinstalled := func(slot string) bool {
-		_, found := c.NewDisks[slot]
-		return found
-	}
-	for _, slot := range slices.DeleteFunc(slices.Sorted(maps.Keys(drivesOf(c))), isReinstalled) {
-		had, others := before.Current.Get(slot), slices.DeleteFunc(otherSlotsOf(before, before.Current, slot), isReinstalled)
+	for _, slot := range slices.DeleteFunc(slices.Sorted(maps.Keys(drivesOf(c))), c.ReplacesDisk) {
+		had, others := before.Current.Get(slot), slices.DeleteFunc(otherSlotsOf(before, before.Current, slot), c.ReplacesDisk)
 		staying := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return after.Wanted.Get(other).Exists() == predict.No })
 		switch size := settings.Field(c.Kind.DeviceIn(c.Config, slot), "size_gib"); {
 		case len(others) == 0:

@@ -89,7 +89,7 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 		return // The refresh or the apply reports it.
 	}
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
-	if d.RunsReinstall { // A volume that is replaced leaves its slot.
+	if d.RunsReinstall { // A deleted volume leaves the guest, but an old disk that is kept would share its name with the new one.
 		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, d.Decided.Deletes.Has)
 	}
 	if len(d.Decided.Missing) > 0 {
@@ -112,6 +112,12 @@ func (d *Draft) storagesOfNewVolumes(planner Planner) []string {
 		storages = append(storages, codec.Disk{Volume: d.OwnVolume(slot)}.Storage())
 	}
 	return storages
+}
+
+// ReplacesDisk reports whether a VM's reinstall gives a slot a new disk.
+func (c *Change) ReplacesDisk(slot string) bool {
+	_, replaced := c.NewDisks[slot]
+	return replaced
 }
 
 // OwnVolume returns the volume in a slot if it is destroyed with the guest, or "".

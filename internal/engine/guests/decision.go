@@ -39,7 +39,8 @@ type Decision struct {
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
-	// ChecksNewDisks is set if a running VM has to become ready before the disks that it has now are deleted.
+	// ChecksNewDisks is set if a running VM has to become ready before the disks that it has now are deleted, and
+	// no change of power would start it if somebody stopped it after the plan.
 	ChecksNewDisks bool `json:",omitempty"`
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool

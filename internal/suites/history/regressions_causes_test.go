@@ -206,5 +206,7 @@ func TestAReinstallDoesNotMoveAVolumeThatIsInTwoSlots(t *testing.T) {
 			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v9"`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2.storage", Value: `"local-zfs"`},
 		}, Want: refused + "Cannot move scsi2 of VM: its volume is also in scsi1"},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1"}}, Want: succeeded},
+		{Edits: []edit{set("proxmox_vm.a", "reinstall.trigger", "v9"), set("proxmox_vm.a", "disks.scsi2.storage", "local-zfs")}, Want: succeeded},
 	}})
 }

@@ -322,19 +322,23 @@ func TestAGuestIsRemovedAfterItsCreationLeftVolumes(t *testing.T) {
 }
 
 func TestADestroyTimesOutOnAnotherNodeThanPlanned(t *testing.T) {
-	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
-		}, Want: succeeded},
-		{
-			Replace: "proxmox_vm.a",
-			Between: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve1"}},
-			Troubles: []trouble{
-				{Is: "a task outlasts the timeout", After: 1},
-				{Is: "deletions time out on the storage's lock"},
-			},
-			Want: failed + "Cannot destroy VM: timed out",
-		},
-	}})
+	for _, g := range []struct{ kind, address, block string }{
+		{"VM", "proxmox_vm.a", `{"name":"a","template":9000}`},
+		{"container", "proxmox_container.c", container("c")},
+	} {
+		t.Run(g.kind, func(t *testing.T) {
+			replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+				{Edits: []edit{{Of: g.address, Value: g.block}, set(g.address, "node", "pve3")}, Want: succeeded},
+				{
+					Replace: g.address,
+					Between: []act{{Do: "migrate", On: g.address, To: "pve1"}},
+					Troubles: []trouble{
+						{Is: "a task outlasts the timeout", After: 1},
+						{Is: "deletions time out on the storage's lock"},
+					},
+					Want: failed + outcome("Cannot destroy "+g.kind+": timed out"),
+				},
+			}})
+		})
+	}
 }

@@ -77,3 +77,9 @@ func TestHAStartsAStoppedGuestAfterItsReinstall(t *testing.T) {
 	story(t, vm, set("ha.state", "started", "reinstall.rollback", true), needsCheckedReinstall, stoppedByHand,
 		planSays("is not rolled back"), apply, has("status", "running"), hasVolumes("disk-1"), isSettled)
 }
+
+func TestThePlanOfARetryAnnouncesTheCheckOfAVMThatItsReinstallHasStopped(t *testing.T) {
+	t.Parallel()
+	story(t, vm, needsCheckedReinstall, failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "3"),
+		planSays("If it does not become ready"), apply, has("status", "running"), hasVolumes("disk-2"), isSettled)
+}

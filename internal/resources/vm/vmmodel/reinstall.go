@@ -226,6 +226,11 @@ func (r *ReinstallDecision) compare(want, had attr.Value) {
 	}
 }
 
+// StartsAgain reports whether an unfinished reinstall found the VM running, so that the next apply starts it.
+func (r *ReinstallDecision) StartsAgain() bool {
+	return r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
+}
+
 // HasSwapped reports whether an earlier run already swapped in the planned disks.
 func (r *ReinstallDecision) HasSwapped(plan settings.Document) bool {
 	return r.Saved.Swapped && r.Saved.Source == SourceDigest(plan)

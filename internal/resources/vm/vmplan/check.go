@@ -29,7 +29,7 @@ func (v *vmFacts) checkDisk(c *guestplan.Change, f *guestplan.Findings, at path.
 		f.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+actual.Text()+". A disk needs another slot.")
 		return
 	case isLUN(disk):
-	case replacesDisk(c, slot):
+	case c.ReplacesDisk(slot):
 		if isNew := !v.reinstalls.ReplacesDisks(c.Plan); isNew && exists && actual.Size != nil { // An earlier run has swapped it in.
 			checkGrowth(c, f, at, slot, disk["size_gib"], *actual.Size, "is")
 		}

@@ -28,7 +28,7 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	moves := map[string]path.Path{}
 	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
 		actual, exists := diskInState(c, slot)
-		if replacesDisk(c, slot) {
+		if c.ReplacesDisk(slot) {
 			return
 		}
 		if !exists {

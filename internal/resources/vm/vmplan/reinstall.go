@@ -53,7 +53,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		return
 	}
 	deletesCurrentDisks := d.Decided.OldDisks == guests.DeleteOldDisks && !d.Decided.RestoresOldDisks
-	d.Decided.ChecksNewDisks = deletesCurrentDisks && d.State.Status() == guests.PowerRunning && awaitsReadiness(d.Change, false)
+	keepsRunning := d.State.Status() == guests.PowerRunning && !guests.ChangesPower(d.Plan, d.State)
+	d.Decided.ChecksNewDisks = deletesCurrentDisks && keepsRunning && awaitsReadiness(d.Change, false)
 	d.announceUnfinished()
 	if r.Wanted || r.Possible {
 		d.planEffects(ctx)
@@ -190,12 +191,6 @@ func (d *vmDraft) warnMissingTemplate(ctx context.Context) {
 			"this is why the CLI reports an inconsistent final plan. The VM is not changed. Create the template, or choose another one.", template, d.State.VMID()))
 }
 
-// replacesDisk reports whether the plan gives a slot a new disk.
-func replacesDisk(c *guestplan.Change, slot string) bool {
-	_, replaced := c.NewDisks[slot]
-	return replaced
-}
-
 // checkReinstall rejects a reinstall that could not be finished, before anything is changed.
 func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	v.checkOldDisksDeletable(c, f)
@@ -211,12 +206,12 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	}
 	v.warnBootDisk(c, f)
 	boot := v.systemDisk(c)
-	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), func(slot string) bool { return replacesDisk(c, slot) })
+	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), c.ReplacesDisk)
 	switch {
 	case slices.Contains(vmmodel.KeptDisks(c.Plan), boot):
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
 			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
-	case v.sourcesKnown && !replacesDisk(c, boot):
+	case v.sourcesKnown && !c.ReplacesDisk(boot):
 		reject("its system disk has no source (template or image)", "Set template, or import_from of the disk that the VM boots from.")
 	case v.reinstalled.Get("protection") == "1" && !c.MayTurnProtectionOff():
 		reject("it is protected", guestplan.UnprotectRemedy)

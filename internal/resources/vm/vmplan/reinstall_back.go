@@ -46,14 +46,13 @@ func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
 
 // wayBack tells what happens to a VM that does not become ready with its new disks.
 func (v *vmFacts) wayBack(c *guestplan.Change) string {
-	r := v.reinstalls
-	wasStoppedByReinstall := r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
+	resumes := v.reinstalls.StartsAgain()
 	switch {
 	case c.Decided.RestoresOldDisks:
 		return "They are the disks that it had before its last reinstall."
-	case !awaitsReadiness(c, false):
+	case !awaitsReadiness(c, resumes):
 		return "Nothing checks that the new system works, so there is no way back."
-	case c.State.Status() == guests.PowerStopped && !wasStoppedByReinstall:
+	case c.State.Status() == guests.PowerStopped && !resumes:
 		return "If it does not become ready, its old disks are kept. A VM that was stopped is not rolled back. Once it is ready, there is no way back."
 	case vmmodel.RollsBack(c.Plan):
 		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."

@@ -24,7 +24,7 @@ import (
 // replace, and that the same apply does not move.
 func (v *vmFacts) staysLinked(c *guestplan.Change, slot string) bool {
 	disk := codec.Disk{Volume: v.reinstalled.Volumes()[slot]}
-	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, v.reinstalled.VMID) && !replacesDisk(c, slot)
+	stays := disk.IsLinked() && !codec.IsForeign(disk.Volume, v.reinstalled.VMID) && !c.ReplacesDisk(slot)
 	eachVolume(c, func(configured string, _ path.Path, volume map[string]attr.Value) {
 		differs := func(name, actual string) bool {
 			return !settings.IsNull(volume[name]) && settings.TextOf(volume[name]) != actual

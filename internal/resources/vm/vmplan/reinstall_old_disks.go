@@ -44,7 +44,7 @@ func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks {
 		return guests.DeleteOldDisks
 	}
-	resumes := !r.Saved.Stopped && !r.Saved.Kept
+	resumes := r.StartsAgain()
 	runs := c.WillRun(resumes)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
 	neverTried := r.Saved.Stopped && !r.Saved.Again && !r.Saved.Kept && c.State.Status() == guests.PowerStopped
@@ -69,7 +69,7 @@ func (v *vmFacts) mayDecideOldDisksAgain(c *guestplan.Change, hasUnknownSource b
 // usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
 func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
 	resumes := c.Decided.ReplacesVolumes && c.Decided.SourceDigest == v.reinstalls.Saved.Source
-	return resumes && replacesDisk(c, vmreinstall.StagedFor(c.Device(spare)))
+	return resumes && c.ReplacesDisk(vmreinstall.StagedFor(c.Device(spare)))
 }
 
 // discardedSlots returns the spare slots with a new disk of an unfinished reinstall that the update deletes.
@@ -91,7 +91,7 @@ func (v *vmFacts) checkDiscardedDisks(ctx context.Context, c *guestplan.Change, 
 // disk there, but the apply would remove the old one.
 func checkRevertedRemovals(c *guestplan.Change, f *guestplan.Findings) {
 	for _, slot := range c.Removed("disks") {
-		if c.Decided.RestoresOldDisks && replacesDisk(c, slot) {
+		if c.Decided.RestoresOldDisks && c.ReplacesDisk(slot) {
 			f.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, vmmodel.Kind.Describe(c.State)),
 				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")
 		}
