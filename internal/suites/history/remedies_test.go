@@ -89,6 +89,7 @@ var remedies = []struct {
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},
+	{regexp.MustCompile(`in only one mount point. Remove (mp\d+) from mount_points\.`), func(r refusal) { r.edit("mount_points."+r.match[1], nil) }},
 	{regexp.MustCompile(`(from|slot in) reinstall.keep`), func(r refusal) { r.edit("reinstall.keep", nil) }},
 	{regexp.MustCompile(`Add (mp\d+) to (mount_points)?(?: and )?(reinstall.keep)? again`), func(r refusal) {
 		path := r.attributeOf(r.match[1])

@@ -60,7 +60,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 			"The old container no longer exists. Plan again, without -refresh=false, and check that the new plan does what you want.")
 	default:
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is finished by this apply",
-			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old root volume is gone. "+
+			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old container or one of its volumes is gone. "+
 				"The container is created from the configured template, with its kept volumes.", guest.VMID))
 	}
 }
