@@ -241,9 +241,24 @@ func (f *failedState) saveVolumes() {
 }
 
 // disownDeleted gives up the slots of removed devices that a write may have emptied unseen. If it has not, a destroy
-// asks before it deletes their volumes.
+// asks before it deletes their volumes, and the next removal only detaches them.
 func (f *failedState) disownDeleted() {
-	f.known = slices.DeleteFunc(f.known, func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) })
+	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) }
+	f.known = slices.DeleteFunc(f.known, isGivenUp)
+	for _, g := range f.Kind.Table.Groups {
+		if g.Volume == nil || g.Slots == nil {
+			continue
+		}
+		devices := settings.Entries(f.saved.Values[g.Name])
+		for slot, device := range devices {
+			if guestschema.DestroysOnRemoval(device) && isGivenUp(slot) && !slices.Contains(f.Decided.DeletedSlots, slot) {
+				fields := settings.Fields(device)
+				fields["on_removal"] = types.StringNull()
+				devices[slot] = g.Object(fields)
+				f.saved.Values[g.Name] = g.Mapping(devices)
+			}
+		}
+	}
 }
 
 // hasDeleted reports whether one of the update's writes has asked to delete a key.

@@ -87,7 +87,8 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 
 // planRemovals decides what happens to the volumes of removed devices, and warns of those that stay.
 func (d *Draft) planRemovals() {
-	if d.Recreates() || d.ResumesReinstall {
+	wasDestroyedByReinstall := d.Unfinished() && d.IsLost()
+	if d.Recreates() || d.ResumesReinstall || wasDestroyedByReinstall {
 		return
 	}
 	// PVE removes a mount point of a running container only at its next start.

@@ -67,7 +67,7 @@ func (r *run) goesWithItsSnapshot(v pvelab.Volume) bool {
 			continue
 		}
 		for name := range strings.SplitSeq(named, ", ") {
-			if find(r.snapshots[keyOf(g, name)], g.node, v.ID).Contents.Disk == v.Contents.Disk {
+			if slices.ContainsFunc(r.snapshots[keyOf(g, name)], func(saved pvelab.Volume) bool { return saved.Contents.Disk == v.Contents.Disk }) {
 				return true
 			}
 		}

@@ -210,3 +210,23 @@ func TestAReinstallDoesNotMoveAVolumeThatIsInTwoSlots(t *testing.T) {
 		{Edits: []edit{set("proxmox_vm.a", "reinstall.trigger", "v9"), set("proxmox_vm.a", "disks.scsi2.storage", "local-zfs")}, Want: succeeded},
 	}})
 }
+
+func TestAMountPointIsRemovedWhileItsContainerDoesNotExist(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-lvm", Pool: "terraform", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+			{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v4"`}},
+			Troubles: []trouble{
+				{Is: "a response is lost", After: 2},
+				{Is: "killed after a call", After: 5},
+			},
+			Want: killed,
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded},
+	}})
+}

@@ -342,3 +342,25 @@ func TestADestroyTimesOutOnAnotherNodeThanPlanned(t *testing.T) {
 		})
 	}
 }
+
+func TestANewVolumeIsKeptInASlotThatWasEmptiedUnseen(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","mount_points":{"mp1":{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}},"on_boot":true,"password_wo":"never-print-this-password","reboot":"auto","root_volume":{"size_gib":1},"tags":["one"],"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}},
+			Troubles: []trouble{{Is: "a call fails"}},
+			Want:     failed + "Cannot update container",
+		},
+		{
+			Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}},
+			Edits:  []edit{{Of: "proxmox_container.c", Value: `{"ha":{},"hostname":"c","memory":{"mib":256},"mount_points":{"mp1":{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}},"network":{"net1":{"bridge":"vmbr0"}},"password_wo":"never-print-this-password","power":"stopped","reboot":"auto","root_volume":{"size_gib":4},"tags":["one"],"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}},
+			Want:   refused + "mp1 cannot be resized: its new volume is pending",
+		},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-dir"`}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 3}},
+			Want:     failed + "Cannot update container",
+		},
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+}

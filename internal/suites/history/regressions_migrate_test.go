@@ -291,3 +291,19 @@ func TestAMissingUnusedDiskPreventsAMigration(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`}}, Want: failed + "Cannot update VM"},
 	}, Obstacles: []outcome{failed + "Cannot update VM", refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestAVolumeOfASnapshotIsDestroyedAfterAMigration(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "power", Value: `"stopped"`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+		}, Want: succeeded},
+		{Between: []act{{Do: "snapshot", On: "proxmox_container.c", To: "before"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`}},
+			Between: []act{{Do: "replace a disk", On: "proxmox_container.c", Slot: "mp1"}},
+			Want:    failed + "Cannot update container: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{refused + "mp1 cannot shrink: it is larger than configured"}})
+}
