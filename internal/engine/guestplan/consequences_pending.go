@@ -93,6 +93,10 @@ func (a announcement) changedAttributes(selects func(key string) bool) (names []
 		if !selects(key) {
 			continue
 		}
+		losesSeed := key == settings.TextOf(a.State.Seed()["slot"]) && settings.IsNull(a.Plan.Values["seed"])
+		if losesSeed && a.Before().Pending[key] == predict.Yes { // The drive that was added for it is still pending.
+			names = append(names, "seed")
+		}
 		for name := range a.Kind.Table.RowsOf(key, cmp.Or(after.Get(key).Text, before.Get(key).Text)) {
 			if a.Differs(name) {
 				names = append(names, name)

@@ -173,3 +173,11 @@ func TestLiveMigrationNamesTheFormatOfLocalDisks(t *testing.T) {
 		wantInDiary(t, r, ",format="+format+",size=1G", true)
 	}
 }
+
+func TestASeedIsRemovedWhileItsDriveIsPending(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Source: source{Type: "proxmox_vm", Values: []string{"delete=ide2"}}, Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9002}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "seed"}}, Want: succeeded},
+	}})
+}
