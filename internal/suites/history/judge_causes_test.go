@@ -157,7 +157,10 @@ func lacksSnapshots(v pvelab.Volume) bool {
 }
 
 func (c complaint) hasVolumeWithoutSnapshots() bool {
-	return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool { return v.VMID != namesake && c.now.isAttached(v) && lacksSnapshots(v) })
+	return slices.ContainsFunc(c.now.volumes, func(v pvelab.Volume) bool {
+		isLent := c.anyGuest(func(g *guest) bool { return g.vmid != namesake && g.uses(v) })
+		return (v.VMID != namesake || isLent) && c.now.isAttached(v) && lacksSnapshots(v)
+	})
 }
 
 // plansVolumeWithoutSnapshots reports whether the run does one of the verbs with a snapshot's guest, and its configuration puts

@@ -230,3 +230,17 @@ func TestAMountPointIsRemovedWhileItsContainerDoesNotExist(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded},
 	}})
 }
+
+func TestALentDiskPreventsASnapshot(t *testing.T) {
+	replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}},
+			Between: []act{{Do: "lend a disk", On: "proxmox_vm.a", Slot: "scsi2"}},
+			Want:    failed + "Cannot create a snapshot of VM on pve1: its storage does not support snapshots",
+		},
+	}, Obstacles: []outcome{refused + "Cannot create a snapshot of VM on pve1: its storage does not support snapshots"}})
+}
