@@ -41,9 +41,10 @@ func TestStartAllocations(t *testing.T) {
 	}
 	check("the initialization", allocatedByInit, 2500)
 
+	// ServeAsPlugin would also read the parent's command line, which has all the packages that go test was given.
 	before := allocated()
-	server := provider.ServeAsPlugin(t.Context(), "test")
-	check("creating the server", allocated()-before, 150)
+	server := provider.Serve(t.Context(), "test")
+	check("creating the server", allocated()-before, 75)
 
 	before = allocated()
 	readSchema(t, server)
