@@ -119,7 +119,7 @@ func (s said) returnsTo(earlier object) bool {
 	return same(s.block["template"], earlier["template"]) && same(get(s.block, "reinstall.trigger"), get(earlier, "reinstall.trigger"))
 }
 
-// noteSwaps notes which disks the run has displaced. Reverting a reinstall gives up each new disk whose slot gets
+// noteSwaps notes which disks the run has displaced. The revert or rollback of a reinstall gives up each new disk whose slot gets
 // its old one back, also if the earlier configuration does not list the slot.
 func (r *run) noteSwaps() {
 	for address := range r.plan.changes {
@@ -132,7 +132,7 @@ func (r *run) noteSwaps() {
 			was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk
 			switch displaced := r.displacedBy(r.before.in(before, slot), is); {
 			case was == is, is == 0:
-			case displaced.disk == is && s.isMidReinstall && s.returnsTo(displaced.block):
+			case displaced.disk == is && s.isMidReinstall && (s.returnsTo(displaced.block) || get(s.block, "reinstall.rollback") == true):
 				r.consent[was] = true
 			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
 				r.displaced[is] = displacedDisk{was, s.inForce[0], r.now.in(after, slot).ID}

@@ -366,7 +366,7 @@ func (r *run) checkCommands() {
 		if g == nil {
 			continue
 		}
-		system := r.now.in(g, "scsi0").Contents.Disk
+		system := find(r.now.volumes, g.node, volumeIn(g.current["scsi0"])).Contents.Disk // A pending disk is not booted yet.
 		if r.network.commands[address] > 0 {
 			r.ranIn[address] = append(r.ranIn[address], system)
 		}

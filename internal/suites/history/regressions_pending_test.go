@@ -365,3 +365,22 @@ func TestAMigrationRenamesADiskWithAPendingChange(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, Want: succeeded},
 	}})
 }
+
+func TestAMoveOfThePendingSystemDiskRunsNoCommand(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_guest_command.a", Value: `{"command":["true"],"input":"never-print-this-password","timeout":"1m","vmid":"${proxmox_vm.a.vmid}"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`},
+		}, Want: succeeded},
+		{
+			Edits:  []edit{{Of: "proxmox_vm.a", Path: "disks.scsi1.backup", Value: "false"}},
+			During: act{Do: "set an option", On: "proxmox_vm.a", Slot: "scsi0", To: "cache=writethrough", After: 1},
+			Want:   succeeded,
+		},
+		{Between: []act{{Do: "move", On: "proxmox_vm.a", Slot: "scsi0", To: "local-thick"}}, Want: succeeded},
+	}, Obstacles: []outcome{
+		refused + "Cannot destroy VM: it has disks that are not configured",
+		refused + "Cannot destroy VM: it has disks that are not configured",
+	}})
+}

@@ -238,3 +238,25 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 		},
 	}})
 }
+
+func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	keeps := []edit{set(vm, "reinstall.rollback", true), {Of: vm, Path: "reinstall.keep", Value: `["scsi1"]`}}
+	for name, retry := range map[string]step{
+		"ready":       {Edits: keeps, Want: succeeded},
+		"rolled back": {Edits: keeps, SilentAgent: true, Want: failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+				{Edits: []edit{
+					{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"trigger":"first"}}`},
+					{Of: vm, Path: "disks.scsi1", Value: `{"size_gib":1}`},
+				}, Want: succeeded},
+				{Edits: []edit{set(vm, "reinstall.trigger", "second")}, SilentAgent: true, Want: succeeded},
+				retry,
+			}})
+			wantInDiary(t, r, "scsi1: kept, unless a rollback", true)
+			wantInDiary(t, r, "so did its rollback", false)
+		})
+	}
+}

@@ -90,10 +90,14 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 			continue
 		}
 		effect, detail := d.effectOn(d.Change, slot)
-		if effect == vmmodel.DiskReplaced {
+		switch {
+		case effect == vmmodel.DiskReplaced:
 			d.planReplacedDisk(slot)
-		} else if d.reinstalled.Wanted(slot) == "" {
+		case d.reinstalled.Wanted(slot) == "":
 			continue // Its removal is pending.
+		case effect == vmmodel.DiskKept && d.rollbackReplaces(slot):
+			detail = ", unless a rollback gives the slot its disk from before the unfinished reinstall"
+			d.PlanDeletion(slot, "if the VM is rolled back")
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}

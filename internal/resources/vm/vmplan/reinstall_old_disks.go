@@ -113,6 +113,15 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	}
 }
 
+// rollbackReplaces reports whether a rollback would give a slot the disk that an unfinished reinstall has detached from it.
+func (d *vmDraft) rollbackReplaces(slot string) bool {
+	if !vmmodel.RollsBack(d.Plan) || !d.reinstalls.Unfinished || d.Decided.OldDisks == guests.KeepOldDisks {
+		return false
+	}
+	swap, _ := vmreinstall.SwapOf(d.reinstalled)
+	return slices.Contains(d.oldDisks(d.Change), swap.Originals[slot])
+}
+
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
