@@ -128,11 +128,12 @@ func (r *run) noteSwaps() {
 		if before == nil || after == nil {
 			continue
 		}
+		mayHaveRolledBack := get(s.block, "reinstall.rollback") == true && (len(s.Applying.Errors()) > 0 || r.network.isKilled())
 		for _, slot := range before.disks() {
 			was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk
 			switch displaced := r.displacedBy(r.before.in(before, slot), is); {
 			case was == is, is == 0:
-			case displaced.disk == is && s.isMidReinstall && (s.returnsTo(displaced.block) || get(s.block, "reinstall.rollback") == true):
+			case displaced.disk == is && s.isMidReinstall && (s.returnsTo(displaced.block) || mayHaveRolledBack):
 				r.consent[was] = true
 			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
 				r.displaced[is] = displacedDisk{was, s.inForce[0], r.now.in(after, slot).ID}
