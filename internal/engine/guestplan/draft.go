@@ -23,6 +23,9 @@ import (
 type Draft struct {
 	*Change
 	Diags *diag.Diagnostics
+	// KeptVolumes lists the volumes whose data a reinstall keeps. One can also be among the deletions,
+	// if it is copied or renamed, or if a rollback would replace it.
+	KeptVolumes []string
 
 	// prior is the state as the CLI sent it.
 	prior settings.Document

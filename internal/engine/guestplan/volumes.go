@@ -90,7 +90,9 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	}
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
 	if d.RunsReinstall { // A deleted volume leaves the guest, but an old disk that is kept would share its name with the new one.
-		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, d.Decided.Deletes.Has)
+		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, func(volid string) bool {
+			return d.Decided.Deletes.Has(volid) && !slices.Contains(d.KeptVolumes, volid)
+		})
 	}
 	if len(d.Decided.Missing) > 0 {
 		d.Diags.AddWarning("The guest refers to a volume that does not exist",

@@ -70,3 +70,23 @@ func TestAReinstallDoesNotReuseTheNameOfAMissingDataVolume(t *testing.T) {
 		}
 	})
 }
+
+func TestAReinstallDoesNotReuseTheNameOfAMissingVolumeThatItKeepsAndMayDelete(t *testing.T) {
+	t.Parallel()
+	isRefusedWithout := func(name string) action {
+		return do(freed("local-lvm:"+name), planSays("does not exist"), isTold("Nothing was changed"), allocated("pve1", name), apply, isSettled)
+	}
+	t.Run("a rollback would replace it", func(t *testing.T) {
+		t.Parallel()
+		story(t, vm, set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}), needsCheckedReinstall, failsOnce(http.MethodPost, ".*/status/start"),
+			set("reinstall.trigger", "3", "reinstall.rollback", true, "reinstall.keep", []any{"scsi1"}), planSays("scsi1: kept, unless a rollback"),
+			isRefusedWithout("vm-20000-disk-2"))
+	})
+	t.Run("it is mounted twice", func(t *testing.T) {
+		t.Parallel()
+		story(t, container, stopped, set("reinstall.trigger", "1", "reinstall.keep", []any{"mp0"}, "root_volume.storage", "local-lvm"),
+			applied("mount_points.mp0", object{"path": "/a", "size_gib": 1, "storage": "local-lvm"}),
+			applied("mount_points.mp1", object{"path": "/b", "volume": "local-lvm:vm-20000-disk-1"}),
+			set("reinstall.trigger", "2"), omit("mount_points.mp1"), isRefusedWithout("vm-20000-disk-1"))
+	})
+}

@@ -65,6 +65,7 @@ func (d *containerDraft) planReinstallDeletions() {
 		switch keeping := slotThatKeeps(d.Change, d.OwnVolume(slot)); {
 		case effects[slot] == volumeKept:
 			d.Decided.Touches = append(d.Decided.Touches, slot)
+			d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(slot))
 		case keeping != "":
 			d.PlanDeletion(slot, "but its data is kept in "+keeping+", under a new name")
 		default:

@@ -95,9 +95,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 			d.planReplacedDisk(slot)
 		case d.reinstalled.Wanted(slot) == "":
 			continue // Its removal is pending.
-		case effect == vmmodel.DiskKept && d.rollbackReplaces(slot):
-			detail = ", unless a rollback gives the slot its disk from before the unfinished reinstall"
-			d.PlanDeletion(slot, "if the VM is rolled back")
+		case effect == vmmodel.DiskKept:
+			detail = d.planKeptDisk(slot)
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
@@ -105,6 +104,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
+		d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(vmreinstall.EFISlot))
 		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
 	if !r.Possible && d.sourcesKnown && !mayMoveLinkedEFIDisk(d.Change) {

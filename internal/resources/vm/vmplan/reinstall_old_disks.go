@@ -113,6 +113,16 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	}
 }
 
+// planKeptDisk records a disk that the reinstall keeps, and returns the exception to that for the plan's warning, or "".
+func (d *vmDraft) planKeptDisk(slot string) string {
+	d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(slot))
+	if !d.rollbackReplaces(slot) {
+		return ""
+	}
+	d.PlanDeletion(slot, "if the VM is rolled back")
+	return ", unless a rollback gives the slot its disk from before the unfinished reinstall"
+}
+
 // rollbackReplaces reports whether a rollback would give a slot the disk that an unfinished reinstall has detached from it.
 func (d *vmDraft) rollbackReplaces(slot string) bool {
 	if !vmmodel.RollsBack(d.Plan) || !d.reinstalls.Unfinished || d.Decided.OldDisks == guests.KeepOldDisks {
