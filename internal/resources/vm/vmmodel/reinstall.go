@@ -72,9 +72,13 @@ func ReinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 
 // ConfiguredImages returns the values of import_from, by slot.
 func ConfiguredImages(d settings.Document) map[string]string {
+	return imagesExcept(d, KeptDisks(d))
+}
+
+func imagesExcept(d settings.Document, kept []string) map[string]string {
 	images := map[string]string{}
 	for slot, disk := range d.Disks() {
-		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(KeptDisks(d), slot) {
+		if image := settings.Fields(disk)["import_from"]; !settings.IsNull(image) && !slices.Contains(kept, slot) {
 			images[slot] = settings.TextOf(image)
 		}
 	}
@@ -83,7 +87,12 @@ func ConfiguredImages(d settings.Document) map[string]string {
 
 // SourceDigest identifies what a reinstall creates the disks from, for the marker.
 func SourceDigest(plan settings.Document) string {
-	return records.VMSource(plan.Integer("template"), settings.TextOf(TriggerOf(plan)), KeptDisks(plan), ConfiguredImages(plan))
+	return SourceDigestKeeping(plan, KeptDisks(plan))
+}
+
+// SourceDigestKeeping returns the [SourceDigest] that the plan would have with other slots in reinstall.keep.
+func SourceDigestKeeping(plan settings.Document, kept []string) string {
+	return records.VMSource(plan.Integer("template"), settings.TextOf(TriggerOf(plan)), kept, imagesExcept(plan, kept))
 }
 
 // RollsBack reports whether reinstall.rollback is set.

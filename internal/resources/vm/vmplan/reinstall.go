@@ -78,7 +78,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 	r := d.reinstalls
 	if getsNewTemplate := vmmodel.KnowsTemplate(d.State) && d.FollowsTemplate(ctx, "template") && !d.IsTemplateVMIDFree(ctx); !r.HasSwapped(d.Plan) {
 		d.Reinstall.Happens = predict.Yes.Unless(!r.Wanted && !getsNewTemplate)
-		d.Reinstall.How = "The new disks are created first; a running VM is then shut down, and started with them. " + d.wayBack(d.Change)
+		d.Reinstall.How = d.describeSwap(d.Change)
 	}
 	d.Plan.SetUnknown(vmmodel.ReinstallationName)
 	if !d.findSources(ctx) {
@@ -208,6 +208,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	reject := func(cause, remedy string) {
 		f.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", v.reinstalled.VMID, cause), remedy)
 	}
+	v.checkRevertedKeep(c, reject)
 	v.warnBootDisk(c, f)
 	boot := v.systemDisk(c)
 	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), c.ReplacesDisk)

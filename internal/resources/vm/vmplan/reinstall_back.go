@@ -3,6 +3,7 @@ package vmplan
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -36,6 +37,24 @@ func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	}
 }
 
+// checkRevertedKeep rejects a plan that reverts an unfinished reinstall except for reinstall.keep. The marker's digest
+// of the old source includes that list, so the apply would reinstall the VM again and delete its old disks.
+func (v *vmFacts) checkRevertedKeep(c *guestplan.Change, reject func(cause, remedy string)) {
+	r := v.reinstalls
+	if r.Saved.From == "" || r.Saved.From == r.Saved.Source || r.Possible || r.HasSwapped(c.Plan) || !settings.IsFullyKnown(c.Plan.Reinstall()["keep"]) {
+		return
+	}
+	for _, former := range [][]string{vmmodel.KeptDisks(c.State), nil} {
+		if vmmodel.SourceDigestKeeping(c.Plan, former) == r.Saved.From {
+			list := strings.ReplaceAll(fmt.Sprintf("%q", former), " ", ", ")
+			reject("the revert of its unfinished reinstall also changes reinstall.keep",
+				"The apply would reinstall the VM again, and delete its old disks. To get them back, set reinstall.keep = "+list+" for this apply, "+
+					"and change it in the next one. To give them up, set reinstall.trigger to a new value.")
+			return
+		}
+	}
+}
+
 // awaitsReadiness reports whether a reinstall may wait for the VM to become ready. resumes is as in
 // [guestplan.Change.WillRun]. A VM that was started outside Terraform runs again, although power is "stopped".
 func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
@@ -44,12 +63,18 @@ func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
 	return (c.WillRun(resumes) || runsAgain) && guestplan.ChecksReadiness(c.Plan)
 }
 
+// describeSwap tells how the VM gets its other disks.
+func (v *vmFacts) describeSwap(c *guestplan.Change) string {
+	if c.Decided.RestoresOldDisks {
+		return "The VM gets back the disks that it had before its last reinstall. A running VM is shut down, and started with them."
+	}
+	return "The new disks are created first; a running VM is then shut down, and started with them. " + v.wayBack(c)
+}
+
 // wayBack tells what happens to a VM that does not become ready with its new disks.
 func (v *vmFacts) wayBack(c *guestplan.Change) string {
 	resumes := v.reinstalls.StartsAgain()
 	switch {
-	case c.Decided.RestoresOldDisks:
-		return "They are the disks that it had before its last reinstall."
 	case !awaitsReadiness(c, resumes):
 		return "Nothing checks that the new system works, so there is no way back."
 	case c.State.Status() == guests.PowerStopped && !resumes:

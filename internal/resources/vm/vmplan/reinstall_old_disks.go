@@ -113,23 +113,23 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	}
 }
 
-// planKeptDisk records a disk that the reinstall keeps, and returns the exception to that for the plan's warning, or "".
+// planKeptDisk records a disk that the reinstall keeps. If an unfinished reinstall has already replaced
+// it, planKeptDisk returns what the plan's warning adds about that.
 func (d *vmDraft) planKeptDisk(slot string) string {
 	d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(slot))
-	if !d.rollbackReplaces(slot) {
+	swap, _ := vmreinstall.SwapOf(d.reinstalled)
+	if !slices.Contains(d.oldDisks(d.Change), swap.Originals[slot]) {
 		return ""
 	}
-	d.PlanDeletion(slot, "if the VM is rolled back")
-	return ", unless a rollback gives the slot its disk from before the unfinished reinstall"
-}
-
-// rollbackReplaces reports whether a rollback would give a slot the disk that an unfinished reinstall has detached from it.
-func (d *vmDraft) rollbackReplaces(slot string) bool {
-	if !vmmodel.RollsBack(d.Plan) || !d.reinstalls.Unfinished || d.Decided.OldDisks == guests.KeepOldDisks {
-		return false
+	detail := ". This is the new disk of the unfinished reinstall, not " + swap.Originals[slot] + ", which has the slot's earlier data."
+	if d.reinstalls.Saved.From != "" {
+		detail += " To keep that data, first apply the configuration from before the reinstall."
 	}
-	swap, _ := vmreinstall.SwapOf(d.reinstalled)
-	return slices.Contains(d.oldDisks(d.Change), swap.Originals[slot])
+	if !vmmodel.RollsBack(d.Plan) || d.Decided.OldDisks == guests.KeepOldDisks {
+		return detail
+	}
+	d.PlanDeletion(slot, "if the VM is rolled back")
+	return ", unless a rollback gives the slot its old disk back" + detail
 }
 
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
