@@ -1,22 +1,29 @@
 package remedies
 
 import (
-	"maps"
 	"net/http"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
-var hasTwoDataDisks = set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"})
+var (
+	hasTwoDataDisks = set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"})
+	allThreeDisks   = []string{"scsi0", "scsi1", "scsi2"}
+)
 
-// leavesTheData checks that each slot has the same data after some actions as before them.
-func leavesTheData(actions ...action) action {
+// keepsDataIn checks that each slot has the same data after some actions as before them.
+func keepsDataIn(slots []string, actions ...action) action {
 	return func(u *user) {
 		want := u.lab.Contents(20000)
 		do(actions...)(u)
 		got := u.lab.Contents(20000)
-		maps.DeleteFunc(want, func(slot, data string) bool { return got[slot] == data })
-		if len(want) > 0 || len(got) == 0 {
-			u.t.Errorf("the guest has lost the data %v, and has %v", want, got)
+		for _, slot := range slots {
+			if got[slot] != want[slot] || want[slot] == "" {
+				u.t.Errorf("%s has the data %q, want %q", slot, got[slot], want[slot])
+			}
 		}
 	}
 }
@@ -37,8 +44,30 @@ func TestTheRevertOfAReinstallDoesNotChangeKeep(t *testing.T) {
 			t.Parallel()
 			exists := do(hasTwoDataDisks, set("reinstall.trigger", "1"), tc.first, needsCheckedReinstall)
 			isRefused := do(tc.failed, failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "1"), tc.reverted, isTold(tc.advice))
-			story(t, vm, exists, leavesTheData(isRefused, tc.first, apply, tc.reverted, apply), isSettled)
+			story(t, vm, exists, keepsDataIn(allThreeDisks, isRefused, tc.first, apply, tc.reverted, apply), isSettled)
 			story(t, vm, exists, isRefused, applied("reinstall.trigger", "3"), isSettled)
+		})
+	}
+}
+
+func TestARevertThatChangesKeepIsRefusedUnderOtherConditions(t *testing.T) {
+	t.Parallel()
+	isRefused := isTold("set reinstall.keep = []")
+	for name, tries := range map[string]action{
+		"unknown keep":    do(unknown("reinstall.keep"), isRefused),
+		"unknown trigger": do(unknown("reinstall.trigger"), isRefused),
+		"during a backup": func(u *user) {
+			backup := labtest.Backup{VMID: 20000, Phase: pvelab.BackupCopying}.Hold(u.t, u.lab.Lab)
+			isRefused(u)
+			backup.Finish(u.t)
+		},
+		"another node is offline": do(func(u *user) { protocol.Must(u.t, u.lab.Faults().NodeOffline("pve3")) }, later, isRefused),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsDataIn(allThreeDisks,
+				failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "1", "reinstall.keep", []any{"scsi1"}), tries,
+				applied("reinstall.keep", []any{})), isSettled)
 		})
 	}
 }
@@ -46,7 +75,7 @@ func TestTheRevertOfAReinstallDoesNotChangeKeep(t *testing.T) {
 func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 	t.Parallel()
 	keeps := set("reinstall.keep", []any{"scsi1"})
-	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, leavesTheData(
+	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsDataIn(allThreeDisks,
 		failsOnce(http.MethodPost, ".*/status/start"), keeps, planSays("scsi1: kept. This is the new disk of the unfinished reinstall"),
 		applied("reinstall.trigger", "1", "reinstall.keep", []any{}), keeps, apply), isSettled)
 }

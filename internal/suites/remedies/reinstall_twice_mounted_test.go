@@ -2,17 +2,6 @@ package remedies
 
 import "testing"
 
-// keepsDataIn applies, and checks that a slot has the same data afterwards.
-func keepsDataIn(slot string) action {
-	return func(u *user) {
-		want := u.lab.Contents(20000)[slot]
-		apply(u)
-		if got := u.lab.Contents(20000)[slot]; got != want || want == "" {
-			u.t.Errorf("%s has the data %q, want %q", slot, got, want)
-		}
-	}
-}
-
 func TestAReinstallKeepsAVolumeThatIsMountedTwiceInOneSlot(t *testing.T) {
 	t.Parallel()
 	const volid = "local-zfs:subvol-20000-disk-1"
@@ -29,6 +18,6 @@ func TestAReinstallKeepsAVolumeThatIsMountedTwiceInOneSlot(t *testing.T) {
 			{advice, do(isMountedTwice, keepsBoth), removes},
 			{advice, do(isMountedTwice, keepsBoth, bySize), removes},
 		})
-		story(t, container, isMountedTwice, keepsOne, bySize, isAnnounced, keepsDataIn("mp0"), isSettled)
+		story(t, container, isMountedTwice, keepsOne, bySize, isAnnounced, keepsDataIn([]string{"mp0"}, apply), isSettled)
 	}
 }
