@@ -3,15 +3,11 @@ package remedies
 import (
 	"net/http"
 	"testing"
-
-	"terraform-provider-proxmox/internal/acctest/labtest"
-	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/pvelab"
 )
 
 var (
 	hasTwoDataDisks = set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"})
-	allThreeDisks   = []string{"scsi0", "scsi1", "scsi2"}
+	failsToStart    = failsOnce(http.MethodPost, ".*/status/start")
 )
 
 // keepsDataIn checks that each slot has the same data after some actions as before them.
@@ -28,46 +24,79 @@ func keepsDataIn(slots []string, actions ...action) action {
 	}
 }
 
-func TestTheRevertOfAReinstallDoesNotChangeKeep(t *testing.T) {
+// keepsAllDisks checks the system disk by its name, because each copy of the template has the same data.
+func keepsAllDisks(actions ...action) action {
+	hasFirstDisk := has("devices.scsi0", "vm-20000-disk-0")
+	return do(hasFirstDisk, keepsDataIn([]string{"scsi1", "scsi2"}, actions...), hasFirstDisk, isSettled)
+}
+
+func TestAChangeOfKeepIsNoNewSource(t *testing.T) {
 	t.Parallel()
 	none, one, both := omit("reinstall.keep"), set("reinstall.keep", []any{"scsi1"}), set("reinstall.keep", []any{"scsi1", "scsi2"})
-	for name, tc := range map[string]struct {
-		first, failed, reverted action
-		advice                  string
-	}{
-		"added":                    {none, none, one, "set reinstall.keep = []"},
-		"added with the reinstall": {none, one, one, "set reinstall.keep = []"},
-		"extended":                 {one, one, both, `set reinstall.keep = ["scsi1"]`},
-		"removed":                  {both, both, none, `set reinstall.keep = ["scsi1", "scsi2"]`},
+	reverts, stops := set("reinstall.trigger", "1"), applied("power", "stopped")
+	restores := do(planSays("scsi0: replaced by its old disk"), apply)
+	for name, keep := range map[string]struct{ first, then action }{
+		"added": {none, one}, "extended": {one, both}, "shortened": {both, one}, "removed": {both, none},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			exists := do(hasTwoDataDisks, set("reinstall.trigger", "1"), tc.first, needsCheckedReinstall)
-			isRefused := do(tc.failed, failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "1"), tc.reverted, isTold(tc.advice))
-			story(t, vm, exists, keepsDataIn(allThreeDisks, isRefused, tc.first, apply, tc.reverted, apply), isSettled)
-			story(t, vm, exists, isRefused, applied("reinstall.trigger", "3"), isSettled)
-		})
+		for when, edits := range map[string]action{
+			"with the reinstall":       do(keep.then, failsToStart, reverts, restores),
+			"with the revert":          do(failsToStart, keep.then, reverts, restores),
+			"with a revert that fails": do(failsToStart, keep.then, reverts, failsToStart, apply),
+			"after a failed revert":    do(failsToStart, reverts, failsToStart, keep.then, isNotTold("scsi0: replaced"), apply),
+			"without a refresh":        do(failsToStart, keep.then, reverts, noRefresh, apply, restores),
+			"as an unknown value":      do(failsToStart, keep.then, reverts, unknown("reinstall.keep"), apply),
+			"with an unknown trigger":  do(failsToStart, keep.then, reverts, unknown("reinstall.trigger"), apply),
+			"while the VM is stopped":  do(failsToStart, stops, keep.then, isNotTold("scsi0: replaced"), apply, isSettled, reverts, restores),
+			"with a failed restart":    do(failsToStart, stops, keep.then, reverts, set("power", "running"), failsToStart, apply),
+			"during a backup":          do(failsToStart, keep.then, reverts, appliesDuringBackup(20000)),
+		} {
+			t.Run(name+" "+when, func(t *testing.T) {
+				t.Parallel()
+				story(t, vm, hasTwoDataDisks, set("reinstall.trigger", "1"), keep.first, needsCheckedReinstall, keepsAllDisks(edits))
+			})
+		}
 	}
 }
 
-func TestARevertThatChangesKeepIsRefusedUnderOtherConditions(t *testing.T) {
+func TestARevertMayRemoveTheWholeReinstallAttribute(t *testing.T) {
 	t.Parallel()
-	isRefused := isTold("set reinstall.keep = []")
-	for name, tries := range map[string]action{
-		"unknown keep":    do(unknown("reinstall.keep"), isRefused),
-		"unknown trigger": do(unknown("reinstall.trigger"), isRefused),
-		"during a backup": func(u *user) {
-			backup := labtest.Backup{VMID: 20000, Phase: pvelab.BackupCopying}.Hold(u.t, u.lab.Lab)
-			isRefused(u)
-			backup.Finish(u.t)
-		},
-		"another node is offline": do(func(u *user) { protocol.Must(u.t, u.lab.Faults().NodeOffline("pve3")) }, later, isRefused),
+	story(t, vm, hasTwoDataDisks, applied("storage", "local-lvm", "wait_for", "agent", "reinstall.keep", []any{"scsi1"}),
+		keepsAllDisks(set("reinstall.trigger", "2"), failsToStart, omit("reinstall"), apply))
+}
+
+func TestTheRetryOfAReinstallReplacesADiskThatIsNoLongerKept(t *testing.T) {
+	t.Parallel()
+	story(t, vm, hasTwoDataDisks, set("reinstall.keep", []any{"scsi1"}), needsCheckedReinstall, failsToStart,
+		omit("reinstall.keep"), planSays("scsi1: replaced by an empty disk"), apply, isSettled)
+}
+
+func TestAChangeOfKeepTogetherWithAChangeOfItsDisk(t *testing.T) {
+	t.Parallel()
+	const imagePath = "disks.scsi1.import_from"
+	imageA, imageB := set(imagePath, "local:import/a.raw"), set(imagePath, "local:import/b.raw")
+	none, one := omit("reinstall.keep"), set("reinstall.keep", []any{"scsi1"})
+	first, second := set("reinstall.trigger", "1"), set("reinstall.trigger", "2")
+	stops, runs := applied("power", "stopped"), set("power", "running")
+	installsB, onlyUpdates := do(planSays("scsi1: replaced by a copy of local:import/b.raw"), apply), keepsDataIn([]string{"scsi2"}, apply)
+	mayDelete := func(path, condition string) action {
+		return do(unknown(path), planSays(condition), unknown(path), apply)
+	}
+	const ifReverted = "if the VM gets its old disks back"
+	for name, tc := range map[string]struct{ keep, edits action }{
+		"the disk of the new image is kept":   {none, do(first, imageB, failsToStart, one, planSays("scsi1: kept. This is the new disk"), apply)},
+		"a kept disk gets another image":      {none, do(failsToStart, stops, one, onlyUpdates, imageB, onlyUpdates)},
+		"a kept disk is removed":              {one, do(failsToStart, stops, none, omit("disks.scsi1"), onlyUpdates)},
+		"only the trigger is reverted":        {one, do(none, imageB, failsToStart, stops, first, runs, installsB)},
+		"only a second reinstall is reverted": {one, do(first, none, imageB, failsToStart, stops, second, runs, failsToStart, first, installsB)},
+		"a revert needs the former keep":      {one, keepsAllDisks(none, imageB, failsToStart, stops, first, imageA, one, apply)},
+		"keep is unknown in the retry":        {none, do(failsToStart, one, mayDelete("reinstall.keep", "if the reinstall replaces it"))},
+		"the image is unknown in a revert":    {none, keepsAllDisks(failsToStart, first, one, mayDelete(imagePath, ifReverted))},
+		"the trigger is unknown in a revert":  {none, keepsAllDisks(failsToStart, first, one, mayDelete("reinstall.trigger", ifReverted))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsDataIn(allThreeDisks,
-				failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "1", "reinstall.keep", []any{"scsi1"}), tries,
-				applied("reinstall.keep", []any{})), isSettled)
+			story(t, vm, beside(image, source("a.raw", rawDisk())), beside(image, source("b.raw", rawDisk())),
+				hasTwoDataDisks, imageA, first, tc.keep, needsCheckedReinstall, tc.edits, isSettled)
 		})
 	}
 }
@@ -75,7 +104,7 @@ func TestARevertThatChangesKeepIsRefusedUnderOtherConditions(t *testing.T) {
 func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 	t.Parallel()
 	keeps := set("reinstall.keep", []any{"scsi1"})
-	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsDataIn(allThreeDisks,
-		failsOnce(http.MethodPost, ".*/status/start"), keeps, planSays("scsi1: kept. This is the new disk of the unfinished reinstall"),
-		applied("reinstall.trigger", "1", "reinstall.keep", []any{}), keeps, apply), isSettled)
+	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsAllDisks(
+		failsToStart, keeps, planSays("scsi1: kept. This is the new disk of the unfinished reinstall"),
+		applied("reinstall.trigger", "1")))
 }

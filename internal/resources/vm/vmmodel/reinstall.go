@@ -15,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -83,16 +82,6 @@ func imagesExcept(d settings.Document, kept []string) map[string]string {
 		}
 	}
 	return images
-}
-
-// SourceDigest identifies what a reinstall creates the disks from, for the marker.
-func SourceDigest(plan settings.Document) string {
-	return SourceDigestKeeping(plan, KeptDisks(plan))
-}
-
-// SourceDigestKeeping returns the [SourceDigest] that the plan would have with other slots in reinstall.keep.
-func SourceDigestKeeping(plan settings.Document, kept []string) string {
-	return records.VMSource(plan.Integer("template"), settings.TextOf(TriggerOf(plan)), kept, imagesExcept(plan, kept))
 }
 
 // RollsBack reports whether reinstall.rollback is set.
@@ -178,6 +167,10 @@ type ReinstallDecision struct {
 	// Unfinished is set if an earlier run started a reinstall.
 	Unfinished bool
 	Saved      ReinstallPrivate
+	// KeptBySwap is the reinstall.keep with which an earlier run swapped in the planned disks, if it has changed since.
+	KeptBySwap []string
+	// recognized is the marker's digest of the planned source, if reinstall.keep has changed since.
+	recognized string
 }
 
 // LoadReinstalls returns what the private state has of an unfinished reinstall.
@@ -193,11 +186,26 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 	if !state.Provisioned() {
 		return
 	}
-	if settings.IsNull(config.Values[vmsettings.ReinstallGroup.Name]) {
+	reinstall := config.Values[vmsettings.ReinstallGroup.Name]
+	if !settings.IsNull(reinstall) {
+		r.compareSources(config, state)
+	}
+	if r.Unfinished && !r.Possible && !settings.IsUnknown(reinstall) {
+		r.recognizeSource(plan, state)
+	}
+	if settings.IsNull(reinstall) {
 		// Reverting the change that also added reinstall brings the old disks back too.
-		r.Wanted = r.Saved.From != "" && r.Saved.From == SourceDigest(plan) && !r.HasSwapped(plan)
+		r.Wanted = r.Reverts(plan)
 		return
 	}
+	// If a reinstall was killed after its swap, the disks do not match the state.
+	swappedToOther := r.Saved.Swapped && !r.HasSwapped(plan)
+	awaitsSecondSwap := r.Saved.Again && !r.Saved.Swapped
+	r.Wanted = r.Wanted || swappedToOther || awaitsSecondSwap
+}
+
+// compareSources compares the template, the trigger and the images.
+func (r *ReinstallDecision) compareSources(config, state settings.Document) {
 	if KnowsTemplate(state) && !HasUnknownSource(config) {
 		r.compare(config.Values["template"], state.Values["template"])
 	}
@@ -206,10 +214,6 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 		r.compare(TriggerOf(config), had)
 	}
 	r.compareImages(config, state)
-	// If a reinstall was killed after its swap, the disks do not match the state.
-	swappedToOther := r.Saved.Swapped && !r.HasSwapped(plan)
-	awaitsSecondSwap := r.Saved.Again && !r.Saved.Swapped
-	r.Wanted = r.Wanted || swappedToOther || awaitsSecondSwap
 }
 
 // compareImages compares the image of each disk that has a source and is not kept.
@@ -219,7 +223,8 @@ func (r *ReinstallDecision) compareImages(config, state settings.Document) {
 		had := ImageOf(state, slot)
 		wasTemplateDisk := leavesTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")
 		hasSource := !settings.IsNull(had) || wasTemplateDisk
-		if hasSource && !slices.Contains(KeptDisks(config), slot) {
+		mayRevert := r.Saved.From != "" && settings.IsUnknown(ImageOf(config, slot)) // The old source may not have kept the disk.
+		if hasSource && (mayRevert || !slices.Contains(KeptDisks(config), slot)) {
 			r.compare(ImageOf(config, slot), had)
 		}
 	}
@@ -242,7 +247,13 @@ func (r *ReinstallDecision) StartsAgain() bool {
 
 // HasSwapped reports whether an earlier run already swapped in the planned disks.
 func (r *ReinstallDecision) HasSwapped(plan settings.Document) bool {
-	return r.Saved.Swapped && r.Saved.Source == SourceDigest(plan)
+	isCertain := r.recognized != "" || KnowsKeep(plan)
+	return r.Saved.Swapped && isCertain && r.Saved.Source == r.SourceOf(plan)
+}
+
+// Reverts reports whether the plan names the source of the disks from before an unfinished reinstall.
+func (r *ReinstallDecision) Reverts(plan settings.Document) bool {
+	return r.Saved.From != "" && !r.Possible && r.Saved.From == r.SourceOf(plan) && !r.HasSwapped(plan)
 }
 
 // ReplacesDisks reports whether the apply may swap in other disks.

@@ -41,8 +41,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	d.RunsReinstall = len(d.Replaces) == 0 && isDue && d.State.Status() != guests.StatusGone
 	d.Decided.ReplacesVolumes = d.RunsReinstall && r.Wanted
 	if d.Decided.ReplacesVolumes {
-		d.Decided.SourceDigest = vmmodel.SourceDigest(d.Plan)
-		d.Decided.RestoresOldDisks = !r.Possible && r.Saved.From == d.Decided.SourceDigest && !r.HasSwapped(d.Plan)
+		d.Decided.SourceDigest = r.SourceOf(d.Plan)
+		d.Decided.RestoresOldDisks = r.Reverts(d.Plan)
 	}
 	if !d.RunsReinstall {
 		return
@@ -107,7 +107,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(vmreinstall.EFISlot))
 		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
-	if !r.Possible && d.sourcesKnown && !mayMoveLinkedEFIDisk(d.Change) {
+	if !r.Possible && d.sourcesKnown && vmmodel.KnowsKeep(d.Plan) && !mayMoveLinkedEFIDisk(d.Change) {
 		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
 	d.Reinstall.How += "\n\n" + strings.Join(lines, "\n")
@@ -163,8 +163,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		return len(d.NewDisks) > 0
 	}
 	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
-		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && !slices.Contains(vmmodel.KeptDisks(d.Plan), "") &&
-		!settings.IsUnknown(d.Plan.Reinstall()["keep"])
+		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && vmmodel.KnowsKeep(d.Plan)
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	d.sourcesKnown = d.sourcesKnown && err == nil
 	if d.FinishesTemplate(d.reinstallFrom) {
@@ -176,7 +175,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
 	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.reinstalled, d.reinstallFrom)
-	for _, slot := range d.Removed("disks") {
+	for _, slot := range slices.Concat(d.Removed("disks"), d.reinstalls.KeptBySwap) {
 		delete(d.NewDisks, slot)
 	}
 	d.findExtraDisks()
@@ -208,7 +207,6 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	reject := func(cause, remedy string) {
 		f.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", v.reinstalled.VMID, cause), remedy)
 	}
-	v.checkRevertedKeep(c, reject)
 	v.warnBootDisk(c, f)
 	boot := v.systemDisk(c)
 	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), c.ReplacesDisk)

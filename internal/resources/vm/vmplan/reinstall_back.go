@@ -3,7 +3,6 @@ package vmplan
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -37,24 +36,6 @@ func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	}
 }
 
-// checkRevertedKeep rejects a plan that reverts an unfinished reinstall except for reinstall.keep. The marker's digest
-// of the old source includes that list, so the apply would reinstall the VM again and delete its old disks.
-func (v *vmFacts) checkRevertedKeep(c *guestplan.Change, reject func(cause, remedy string)) {
-	r := v.reinstalls
-	if r.Saved.From == "" || r.Saved.From == r.Saved.Source || r.Possible || r.HasSwapped(c.Plan) || !settings.IsFullyKnown(c.Plan.Reinstall()["keep"]) {
-		return
-	}
-	for _, former := range [][]string{vmmodel.KeptDisks(c.State), nil} {
-		if vmmodel.SourceDigestKeeping(c.Plan, former) == r.Saved.From {
-			list := strings.ReplaceAll(fmt.Sprintf("%q", former), " ", ", ")
-			reject("the revert of its unfinished reinstall also changes reinstall.keep",
-				"The apply would reinstall the VM again, and delete its old disks. To get them back, set reinstall.keep = "+list+" for this apply, "+
-					"and change it in the next one. To give them up, set reinstall.trigger to a new value.")
-			return
-		}
-	}
-}
-
 // awaitsReadiness reports whether a reinstall may wait for the VM to become ready. resumes is as in
 // [guestplan.Change.WillRun]. A VM that was started outside Terraform runs again, although power is "stopped".
 func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
@@ -75,6 +56,8 @@ func (v *vmFacts) describeSwap(c *guestplan.Change) string {
 func (v *vmFacts) wayBack(c *guestplan.Change) string {
 	resumes := v.reinstalls.StartsAgain()
 	switch {
+	case c.Decided.OldDisks == guests.KeepOldDisks:
+		return "Nothing checks that the new system works, so its old disks are kept."
 	case !awaitsReadiness(c, resumes):
 		return "Nothing checks that the new system works, so there is no way back."
 	case c.State.Status() == guests.PowerStopped && !resumes:

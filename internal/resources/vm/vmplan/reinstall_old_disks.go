@@ -125,11 +125,15 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 	if d.reinstalls.Saved.From != "" {
 		detail += " To keep that data, first apply the configuration from before the reinstall."
 	}
-	if !vmmodel.RollsBack(d.Plan) || d.Decided.OldDisks == guests.KeepOldDisks {
-		return detail
+	switch {
+	case d.mayRestoreOldDisks():
+		d.PlanDeletion(slot, "if the VM gets its old disks back")
+		return ", unless the VM gets its old disks back" + detail
+	case vmmodel.RollsBack(d.Plan) && d.Decided.OldDisks != guests.KeepOldDisks:
+		d.PlanDeletion(slot, "if the VM is rolled back")
+		return ", unless a rollback gives the slot its old disk back" + detail
 	}
-	d.PlanDeletion(slot, "if the VM is rolled back")
-	return ", unless a rollback gives the slot its old disk back" + detail
+	return detail
 }
 
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
