@@ -29,7 +29,7 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	}
 	saved := vmmodel.ReinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(config), Again: swap.Again, Copies: swap.Copies}
 	saved.Detached, saved.Stopped, saved.Kept = swap.Detached(config), swap.Stopped, swap.Phase == records.SwapKept
-	saved.Unused = map[string]string{}
+	saved.Replaced, saved.Unused = swap.Originals, map[string]string{}
 	for _, slot := range lifecycle.UnusedSlotsOf(saved.Detached...)(config) {
 		saved.Unused[slot] = codec.VolumeIn(config.Get(slot))
 	}

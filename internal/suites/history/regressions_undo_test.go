@@ -242,9 +242,15 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
 	const vm = "proxmox_vm.a"
 	keeps := []edit{set(vm, "reinstall.rollback", true), {Of: vm, Path: "reinstall.keep", Value: `["scsi1"]`}}
-	for name, retry := range map[string]step{
-		"ready":       {Edits: keeps, Want: succeeded},
-		"rolled back": {Edits: keeps, SilentAgent: true, Want: failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready"},
+	reinstalls := append([]edit{set(vm, "reinstall.trigger", "third")}, keeps...)
+	const isNew, mayRollBack = "scsi1: kept. This is the new disk", "scsi1: kept, unless a rollback"
+	for name, tc := range map[string]struct {
+		retry step
+		note  string
+	}{
+		"finished":    {step{Edits: keeps, Want: succeeded}, isNew},
+		"ready":       {step{Edits: reinstalls, Want: succeeded}, mayRollBack},
+		"rolled back": {step{Edits: reinstalls, SilentAgent: true, Want: failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready"}, mayRollBack},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
@@ -253,9 +259,9 @@ func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
 					{Of: vm, Path: "disks.scsi1", Value: `{"size_gib":1}`},
 				}, Want: succeeded},
 				{Edits: []edit{set(vm, "reinstall.trigger", "second")}, SilentAgent: true, Want: succeeded},
-				retry,
+				tc.retry,
 			}})
-			wantInDiary(t, r, "scsi1: kept, unless a rollback", true)
+			wantInDiary(t, r, tc.note, true)
 			wantInDiary(t, r, "so did its rollback", false)
 		})
 	}

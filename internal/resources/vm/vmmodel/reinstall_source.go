@@ -59,6 +59,9 @@ func (r *ReinstallDecision) recognizeSource(plan, state settings.Document) {
 
 // findFormerKeep returns the value of reinstall.keep that gives the plan a digest.
 func findFormerKeep(plan, state settings.Document, digest string) (kept []string, found bool) {
+	if digest == "" {
+		return nil, false
+	}
 	images := ConfiguredImages(plan)
 	for _, list := range possibleKeepLists(state) {
 		if digestKeeping(plan, list) != digest {

@@ -121,10 +121,7 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 	if !slices.Contains(d.oldDisks(d.Change), swap.Originals[slot]) {
 		return ""
 	}
-	detail := ". This is the new disk of the unfinished reinstall, not " + swap.Originals[slot] + ", which has the slot's earlier data."
-	if d.reinstalls.Saved.From != "" {
-		detail += " To keep that data, first apply the configuration from before the reinstall."
-	}
+	detail := ". " + d.describeLateKeep(swap.Originals[slot])
 	switch {
 	case d.mayRestoreOldDisks():
 		d.PlanDeletion(slot, "if the VM gets its old disks back")
@@ -134,6 +131,30 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 		return ", unless a rollback gives the slot its old disk back" + detail
 	}
 	return detail
+}
+
+// describeLateKeep tells that a kept disk has already replaced the old one.
+func (v *vmFacts) describeLateKeep(old string) string {
+	note := "This is the new disk of the unfinished reinstall, not " + old + ", which has the slot's earlier data."
+	if v.reinstalls.Saved.From != "" {
+		note += " To keep that data, first apply the configuration from before the reinstall."
+	}
+	return note
+}
+
+// listLateKeeps returns a paragraph for each slot of reinstall.keep whose disk the unfinished reinstall has replaced.
+func (d *vmDraft) listLateKeeps() string {
+	r := d.reinstalls
+	if r.Wanted || r.Possible {
+		return "" // planEffects lists every disk.
+	}
+	var list strings.Builder
+	for _, slot := range vmmodel.KeptDisks(d.Plan) {
+		if old := r.Saved.Replaced[slot]; slices.Contains(d.keepableDisks(d.Change), old) && !slices.Contains(d.Removed("disks"), slot) {
+			fmt.Fprintf(&list, "%s: %s. %s\n\n", slot, vmmodel.DiskKept, d.describeLateKeep(old))
+		}
+	}
+	return list.String()
 }
 
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
@@ -187,7 +208,7 @@ func (d *vmDraft) announceUnfinished() {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), summary,
-		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.VMID(), effect)+
+		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.VMID(), effect)+d.listLateKeeps()+
 			"If the reinstall has stopped the VM, the apply starts it, unless power says otherwise. With reboot = \"auto\", it restarts a running VM that has pending changes.")
 }
 
