@@ -2,7 +2,6 @@ package remedies
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 )
 
@@ -98,32 +97,6 @@ func TestAChangeOfKeepTogetherWithAChangeOfItsDisk(t *testing.T) {
 			t.Parallel()
 			story(t, vm, beside(image, source("a.raw", rawDisk())), beside(image, source("b.raw", rawDisk())),
 				hasTwoDataDisks, imageA, first, tc.keep, needsCheckedReinstall, tc.edits, isSettled)
-		})
-	}
-}
-
-func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
-	t.Parallel()
-	keeps, stops, runs := set("reinstall.keep", []any{"scsi1", "scsi2"}), applied("power", "stopped"), set("power", "running")
-	isTooLate := func(u *user) {
-		said := u.plan().Planning
-		said.WantContains(u.t, "scsi1: kept. This is the new disk of the unfinished reinstall, not local-lvm:vm-20000-disk-1,", "To keep that data")
-		if count := strings.Count(said.String(), "This is the new disk"); count != 1 {
-			u.t.Errorf("the plan has %d notes, want one for scsi1: %s", count, said)
-		}
-	}
-	for name, edits := range map[string]action{
-		"the apply repeats the reinstall":    keeps,
-		"the apply finishes the reinstall":   do(stops, keeps, runs),
-		"keep has changed in a former apply": do(stops, keeps, isNotTold("This is the new disk"), apply, runs),
-		"the plan has no refresh":            do(stops, keeps, runs, noRefresh),
-		"the apply reinstalls the VM again":  do(stops, keeps, runs, set("reinstall.trigger", "3")),
-		"a stopped VM is reinstalled again":  do(stops, keeps, set("reinstall.trigger", "3"), planSays("so its old disks are kept")),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			story(t, vm, hasTwoDataDisks, set("reinstall.keep", []any{"scsi2"}), needsCheckedReinstall,
-				keepsAllDisks(failsToStart, edits, isTooLate, applied("reinstall.trigger", "1")))
 		})
 	}
 }

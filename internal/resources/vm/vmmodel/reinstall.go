@@ -148,7 +148,7 @@ type ReinstallPrivate struct {
 	From string `json:"from,omitempty"`
 	// Originals lists those disks.
 	Originals []string `json:"originals,omitempty"`
-	// Replaced has the old disks by the slot that they were in, even if the VM cannot get them back.
+	// Replaced has the old disks by the slot that they were in. It is empty once the VM has lost one of them.
 	Replaced map[string]string `json:"replaced,omitempty"`
 	// Copies is set if a temporary clone of the template may be left.
 	Copies bool `json:"copies,omitempty"`

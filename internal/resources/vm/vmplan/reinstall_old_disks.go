@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -16,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // The disks that an unfinished reinstall has detached are the way back. They stay until an apply sees
@@ -133,30 +131,6 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 	return detail
 }
 
-// describeLateKeep tells that a kept disk has already replaced the old one.
-func (v *vmFacts) describeLateKeep(old string) string {
-	note := "This is the new disk of the unfinished reinstall, not " + old + ", which has the slot's earlier data."
-	if v.reinstalls.Saved.From != "" {
-		note += " To keep that data, first apply the configuration from before the reinstall."
-	}
-	return note
-}
-
-// listLateKeeps returns a paragraph for each slot of reinstall.keep whose disk the unfinished reinstall has replaced.
-func (d *vmDraft) listLateKeeps() string {
-	r := d.reinstalls
-	if r.Wanted || r.Possible {
-		return "" // planEffects lists every disk.
-	}
-	var list strings.Builder
-	for _, slot := range vmmodel.KeptDisks(d.Plan) {
-		if old := r.Saved.Replaced[slot]; slices.Contains(d.keepableDisks(d.Change), old) && !slices.Contains(d.Removed("disks"), slot) {
-			fmt.Fprintf(&list, "%s: %s. %s\n\n", slot, vmmodel.DiskKept, d.describeLateKeep(old))
-		}
-	}
-	return list.String()
-}
-
 // planUnfinishedDeletions adds what an unfinished reinstall has left to the deletions: its old disks,
 // unless the VM gets them back, and new ones that it no longer needs.
 func (d *vmDraft) planUnfinishedDeletions() {
@@ -183,33 +157,6 @@ func (v *vmFacts) checkOldDisksDeletable(c *guestplan.Change, f *guestplan.Findi
 		f.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", c.State.VMID()),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
 	}
-}
-
-// announceUnfinished warns of what the apply does with an unfinished reinstall.
-func (d *vmDraft) announceUnfinished() {
-	if !d.reinstalls.Unfinished || d.Decided.RestoresOldDisks {
-		return
-	}
-	old, keepable := strings.Join(d.oldDisks(d.Change), ", "), strings.Join(d.keepableDisks(d.Change), ", ")
-	summary, effect := "An unfinished reinstall is cleaned up by this apply", "cleans it up, which deletes no disk that the VM has used"
-	switch {
-	case d.Decided.OldDisks == guests.KeepOldDisks:
-		summary = "The old disks of an unfinished reinstall are kept"
-		effect = "cannot see the VM ready, and keeps " + keepable + " as unused disks. Reverting the configuration brings them back. " +
-			"They are deleted by an apply in which the VM runs and passes wait_for or the checks of rolling_update. To give them up earlier, delete them in Proxmox VE"
-	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady:
-		summary, effect = "An unfinished reinstall is finished if the VM is ready", "deletes "+keepable+" once the VM is ready, and otherwise keeps its old disks"
-	case old != "" && keepable == "":
-		effect = "finishes the deletion of " + old
-	case old != "":
-		summary = "The way back from a reinstall is lost"
-		effect = "deletes " + old + " without checking that the new system works. To keep the old disks until then, let the VM run, and set wait_for"
-	case d.reinstalls.ReplacesDisks(d.Plan):
-		return
-	}
-	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name), summary,
-		fmt.Sprintf("VM %d has an unfinished reinstall. The apply %s.\n\n", d.State.VMID(), effect)+d.listLateKeeps()+
-			"If the reinstall has stopped the VM, the apply starts it, unless power says otherwise. With reboot = \"auto\", it restarts a running VM that has pending changes.")
 }
 
 // planSwap records what a reinstall does with the VM's old and new disks.
