@@ -64,6 +64,6 @@ func checkDeletable(ctx context.Context, client *proxmox.Client, config *guestco
 	return err
 }
 
-func addDeletionError(diags *diag.Diagnostics, name string, err error) {
-	explain.AddError(diags, "delete the snapshot "+name, err)
+func addDeletionError(diags *diag.Diagnostics, name string, err error, more ...string) {
+	explain.AddError(diags, "delete the snapshot "+name, err, more...)
 }

@@ -44,7 +44,9 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 	case !handover.PlanOf(ctx).Recreates(thingOf(plan.VMID.String(), name)):
 		diags.AddAttributeError(at, "Cannot "+action, taken.Error()+". "+notAdopted(guest.VMID, name))
 	default:
-		addDeletionError(diags, name, checkDeletable(ctx, client, config, name, diags))
+		addDeletionError(diags, name, checkDeletable(ctx, client, config, name, diags), fmt.Sprintf(
+			"The name is taken: %s. That snapshot is deleted only if the state has it and this run replaces or destroys it. "+
+				"Otherwise choose another name, or import it: terraform import ADDRESS %d/%s", taken, guest.VMID, name))
 	}
 }
 

@@ -60,3 +60,16 @@ func TestNamesakeKeepsItsDescription(t *testing.T) {
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
 	saved.Apply(t).Single(t, "another one with that name")
 }
+
+// The plan cannot tell a new snapshot from a tainted one, so its error has to name the way out for both.
+func TestTakenNameIsReportedIfItsSnapshotCannotBeDeleted(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.2")
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20002, byhand.Params{"scsi0": "local-lvm:1"}))
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/config", byhand.Params{"scsi1": "local-lvm:vm-20002-disk-0"}))
+	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path, byhand.Params{"snapname": "before"}))
+	snapshot := lab.Manage(t, kind)
+	snapshot.Run(t, protocol.Step{Config: named(nil)}).Planning.Errors().
+		Single(t, "includes a volume of another guest", `already has a snapshot named "before"`, "choose another name", "terraform import ADDRESS 20000/before")
+	apply(t, lab, snapshot, named(protocol.Object{"name": "mine"}))
+}

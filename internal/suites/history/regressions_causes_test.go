@@ -244,3 +244,15 @@ func TestALentDiskPreventsASnapshot(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot create a snapshot of VM on pve1: its storage does not support snapshots"}})
 }
+
+func TestAnUnmanagedSnapshotWithALentDiskTakesTheName(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{Between: []act{{Do: "lend a disk", On: "proxmox_vm.a", Slot: "scsi1"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_snapshot.a", Value: `{"name":"before","uid":"${proxmox_vm.a.uid}","vmid":"${proxmox_vm.a.vmid}"}`}},
+			Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}},
+			Want:    failed + "Cannot delete the snapshot before",
+		},
+	}, Obstacles: []outcome{refused + "Cannot delete the snapshot before", refused + "Cannot delete the snapshot before2"}})
+}
