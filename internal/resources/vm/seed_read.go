@@ -149,6 +149,10 @@ func findSeed(ctx context.Context, f *guests.Refresh, state settings.Document, v
 		found.SetImage(name, "", size)
 		state.Values["seed"] = vmmodel.SeedValue(ctx, state, found, f.Diags)
 		if !f.Importing {
+			// The private state may still have the node and time of a seed that was removed.
+			saved := vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags)
+			saved.Node, saved.CTime = f.Inspection.Node, 0
+			vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 			return
 		}
 		drives := settings.Entries(state.Values[vmsettings.CDROMGroup.Name])
