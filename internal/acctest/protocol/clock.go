@@ -38,6 +38,11 @@ func OnFakeClock(t *testing.T, test func(t *testing.T)) {
 // the instant of a poll, and either could come first.
 const ShortTimeout = "10007ms"
 
+// ProxyTimeout is the Delay of a fault after which a lab of [NewLab] responds as late as PVE's proxy
+// does with status 596. If that status came at once, the jitter of the retries would decide whether
+// an error blames the node or the guest.
+const ProxyTimeout = 30 * time.Second * labSpeed
+
 // serviceHost is where [Lab.Serve] serves.
 const serviceHost = "service.test"
 

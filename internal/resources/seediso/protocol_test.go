@@ -326,7 +326,7 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 			[]string{"eject the seed", "from VM 20001", "not now"},
 		},
 		"no response": {
-			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Status: 596, Text: "not now"},
+			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Delay: protocol.ProxyTimeout, Status: 596, Text: "Connection timed out"},
 			[]string{"delete the seed", "the node cannot be reached", "VM 20001", "may use"},
 		},
 	} {
