@@ -23,6 +23,8 @@ type TaskFault struct {
 	// Log contains lines to write at the start of the task's log.
 	Log []string `json:"log,omitempty"`
 	// Exit is the error that the task fails with. The task then has no effect, unless After is set.
+	// If the error of a start begins with "start failed: " or "startup for container ", the guest is
+	// reported as running for three seconds first, as in PVE.
 	Exit  string `json:"exit,omitempty"`
 	After bool   `json:"after,omitempty"`
 	// Warnings are added to the task's log after its work has succeeded.
@@ -166,7 +168,11 @@ func (p *taskPlan) begin(t *task) error {
 	if err := p.hold(t); err != nil {
 		return err
 	}
-	return errors.New(p.fault.Exit)
+	err := errors.New(p.fault.Exit)
+	if vmid := number(t.id); (t.typ == "qmstart" || t.typ == "vzstart") && failsInProcess(err) {
+		return t.withLock(vmid, func() error { return t.failStart(vmid, err) })
+	}
+	return err
 }
 
 // hold waits for the release, once per task.

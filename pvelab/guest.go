@@ -39,6 +39,8 @@ type guest struct {
 	// behind until the file is rewritten.
 	blankPending bool
 	run          *guestProcess
+	// failingPID is the process of a start that is about to fail, or 0.
+	failingPID int
 	// hibernated is the process whose memory a hibernated VM has saved.
 	hibernated *guestProcess
 	// customized is the instance ID of a customization that has begun on the guest's disk.

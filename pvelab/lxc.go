@@ -47,7 +47,7 @@ func (l *Lab) ctOn(node string, vmid int) (*guest, error) {
 // runsCT reports whether a container is running. PVE checks the host, not the configuration.
 func (c *call) runsCT() bool {
 	g := c.lab.guests[c.params.integer("vmid")]
-	return g != nil && g.kind == kindLXC && g.node == c.node && g.run != nil
+	return g != nil && g.kind == kindLXC && g.node == c.node && g.status() == "running"
 }
 
 const (

@@ -40,7 +40,7 @@ func startCTWorker(vmid int, node string) func(*task) error {
 	return func(t *task) error {
 		return t.withLock(vmid, func() error {
 			if err := t.step(func() error { return t.lab.prepareCTStart(node, vmid) }); err != nil {
-				return err
+				return t.failStart(vmid, err)
 			}
 			if err := t.sleep(startTime); err != nil {
 				return err

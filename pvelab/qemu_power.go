@@ -64,7 +64,7 @@ func startWorker(vmid int, node string) func(*task) error {
 				return err
 			}
 			if err := t.step(func() error { return t.lab.prepareStart(node, vmid, t) }); err != nil {
-				return err
+				return t.failStart(vmid, err)
 			}
 			if err := t.sleep(startTime); err != nil {
 				return err

@@ -38,6 +38,8 @@ func (l *Lab) vmStatus(g *guest, full bool) map[string]any {
 	}
 	if g.run != nil {
 		l.addRunning(g, s, full)
+	} else if g.failingPID != 0 {
+		s["pid"] = g.failingPID
 	}
 	if full {
 		s["qmpstatus"] = g.qmpStatus()
@@ -74,7 +76,7 @@ func (l *Lab) addRunning(g *guest, s map[string]any, full bool) {
 }
 
 func (g *guest) status() string {
-	if g.run == nil {
+	if g.run == nil && g.failingPID == 0 {
 		return "stopped"
 	}
 	return "running"

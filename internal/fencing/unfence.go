@@ -141,7 +141,9 @@ func startOnce(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p 
 	}
 	switch {
 	case apierrors.IsRunning(err):
-		return true, nil
+		if status, err := c.Status(ctx, kind, node, vmid); err != nil || status.HasStarted() {
+			return err == nil, err
+		}
 	case err != nil:
 		return false, err
 	}
@@ -155,20 +157,23 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind,
 	asked, steady := c.Clock.Now(), true
 	for {
 		status, err := c.Guests(kind).Status(ctx, node, vmid)
+		if apierrors.IsNotFound(err) { // HA tries another node.
+			return false, nil
+		}
 		if err != nil {
 			return false, err
 		}
 		passed := c.Clock.Now().Sub(asked)
 		doubtful := steady && bool(status.HA.Managed)
 		switch {
-		case status.IsUp() && !doubtful:
+		case status.HasStarted() && !doubtful:
 			return true, nil
-		case status.IsUp() && passed > haSettleTime:
+		case status.HasStarted() && passed > haSettleTime:
 			return status.HA.State == proxmox.HAStarted, nil
 		case passed > proxmox.HARetryInterval:
 			return false, nil
 		}
-		steady = steady && status.IsUp()
+		steady = steady && status.HasStarted()
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return false, fmt.Errorf("%s was started, but is not running yet: %w", proxmox.NameGuest(kind, vmid, "", node), stopped)
 		}

@@ -222,7 +222,7 @@ func TestPower(t *testing.T) {
 	const resume, suspend = "POST /nodes/pve1/qemu/10000/status/resume", "POST /nodes/pve1/qemu/10000/status/suspend"
 	already := pvetest.Steps(pvetest.OursHere, pvetest.On(startCall).Data(startUPID), pvetest.TaskSteps(startUPID, "VM 10000 already running"))
 	status := func(qmp, status string) pvetest.Step {
-		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").Data(map[string]any{"vmid": 10000, "status": status, "qmpstatus": qmp})
+		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").Data(responding(map[string]any{"vmid": 10000, "status": status, "qmpstatus": qmp}))
 	}
 	tests := map[string]struct {
 		want    PowerState

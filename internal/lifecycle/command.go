@@ -252,7 +252,7 @@ func (p PowerCommand) done(status proxmox.GuestStatus) bool {
 	case VerbPause:
 		return status.Paused()
 	case VerbStart, VerbResume, VerbReboot:
-		return status.IsUp() && !status.Paused()
+		return status.HasStarted() && !status.Paused()
 	}
 	return true
 }

@@ -26,7 +26,7 @@ var (
 )
 
 func ctNow(status string) pvetest.Step {
-	return pvetest.On("GET " + ctAt + "current").Data(map[string]any{"vmid": 10000, "status": status})
+	return pvetest.On("GET " + ctAt + "current").Data(responding(map[string]any{"vmid": 10000, "status": status}))
 }
 
 func TestCommandContainer(t *testing.T) {
@@ -39,7 +39,7 @@ func TestCommandContainer(t *testing.T) {
 		steps []pvetest.Step
 	}{
 		"start":                 {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("running"))},
-		"start when running":    {VerbStart, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"start").Fail(500, "CT 10000 already running"), ctNow("running"))},
+		"start when running":    {VerbStart, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"start").Fail(500, "CT 10000 already running"), ctNow("running"), ctNow("running"))},
 		"HA starts it late":     {VerbStart, pvetest.Steps(found("stopped"), ends("POST "+ctAt+"start", upid), ctNow("stopped"), ctNow("running"))},
 		"stop without shutdown": {VerbStop, pvetest.Steps(found("running"), ends("POST "+ctAt+"stop", upid), ctNow("stopped"))},
 		"stop when stopped":     {VerbStop, pvetest.Steps(found("stopped"), pvetest.On("POST "+ctAt+"stop").Fail(500, "CT 10000 not running"), ctNow("stopped"))},

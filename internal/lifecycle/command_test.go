@@ -36,7 +36,7 @@ func statusStep(state string) pvetest.Step {
 	if state == "stopped" {
 		status = state
 	}
-	return pvetest.On(statusCall).Data(map[string]any{"vmid": 10000, "status": status, "qmpstatus": state})
+	return pvetest.On(statusCall).Data(responding(map[string]any{"vmid": 10000, "status": status, "qmpstatus": state}))
 }
 
 func TestCommand(t *testing.T) {

@@ -36,6 +36,19 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 	return awaitRequestedState(ctx, c, guest, o)
 }
 
+// ClearHAError takes a guest out of HA's error state, in which HA rejects every start. The guest is stopped afterwards.
+// It does nothing in any other state.
+func ClearHAError(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
+	status, _, err := statusAnywhere(ctx, c, guest)
+	if err != nil || status.HA.State != proxmox.HAError {
+		return err
+	}
+	_, err = SetHA(ctx, c, guest, func(map[string]string) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Set: map[string]string{"state": proxmox.HADisabled}}, nil
+	}, o)
+	return err
+}
+
 // awaitRequestedState waits until a guest is in the state requested from HA, and returns its power state.
 func awaitRequestedState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) (PowerState, error) {
 	status, err := c.HA.Status(ctx)

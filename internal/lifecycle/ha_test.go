@@ -23,7 +23,7 @@ func TestPowerWaitsForHA(t *testing.T) {
 	upid := pvetest.UPIDOf("hastop", "10000")
 	status := func(status, state string) pvetest.Step {
 		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").
-			Data(map[string]any{"vmid": 10000, "status": status, "ha": map[string]any{"managed": 1, "state": state}})
+			Data(responding(map[string]any{"vmid": 10000, "status": status, "ha": map[string]any{"managed": 1, "state": state}}))
 	}
 	asked := pvetest.Steps(pvetest.OursHere, ends(stopCall, upid))
 	for name, test := range map[string]struct {

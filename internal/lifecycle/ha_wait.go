@@ -130,7 +130,7 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 // not intend to start the container.
 func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Guest) error {
 	status, _, err := statusAnywhere(ctx, c, container)
-	if err != nil || status.IsUp() {
+	if err != nil || status.HasStarted() {
 		return err
 	}
 	if !slices.Contains([]string{proxmox.HAMigrate, proxmox.HARelocate, proxmox.HAStarted}, status.HA.State) {
@@ -154,7 +154,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		guest.Node, state = node, status.HA.State
 		switch {
 		case state == proxmox.HAError && o.clearsHAError:
-		case status.IsUp() == (want == PowerRunning) && haKeeps(state, want):
+		case want.isReached(status) && haKeeps(state, want):
 			if o.reached != nil {
 				*o.reached = status
 			}

@@ -23,6 +23,14 @@ const (
 	PowerPaused  PowerState = "paused"
 )
 
+// isReached reports whether a status proves that a guest has started, or has stopped.
+func (p PowerState) isReached(status proxmox.GuestStatus) bool {
+	if p == PowerRunning {
+		return status.HasStarted()
+	}
+	return !status.IsUp()
+}
+
 // PowerOptions configures a change of power state.
 type PowerOptions struct {
 	// ShutdownTimeout is how long a guest has to shut down gracefully. Zero stops it immediately.
@@ -92,16 +100,28 @@ func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	o.reached = &status
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)
 	if apierrors.IsRunning(err) {
-		if guest.GuestKind() == guestconfig.KindContainer {
-			return used, nil // Containers cannot be paused.
+		guest.Node = used.Node()
+		if status, err = AwaitStart(ctx, c, guest); err == nil && !status.Running() { // The other start has failed.
+			return start(ctx, c, guest, nil, o)
 		}
-		status, err = c.VMs.Status(ctx, used.Node(), used.VMID())
 	}
 	if err != nil || !status.Paused() {
 		return used, err
 	}
 	_, err = command(ctx, c, guest, nil, o, c.VMs.Resume)
 	return used, err
+}
+
+// AwaitStart returns a guest's status once no start is under way, so the guest has either started or is down.
+func AwaitStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.GuestStatus, error) {
+	status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	for apierrors.CanKeepPolling(err) || err == nil && status.IsUp() && !status.HasStarted() {
+		if ended := c.Clock.Sleep(ctx, pollInterval); ended != nil {
+			return status, fmt.Errorf("%s has not responded since its start, so check its start task: %w", guest, errors.Join(ended, err))
+		}
+		status, _, err = statusAnywhere(ctx, c, guest)
+	}
+	return status, err
 }
 
 // StartNew starts a new guest whose creation is then finished with [proxmox.Client.Complete]. It

@@ -136,10 +136,14 @@ func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 		case err != nil && !apierrors.CanKeepPolling(err):
 			return err
 		case err != nil:
-		case status.Running():
+		case status.HasStarted():
 			return nil
 		case bool(status.HA.Managed):
 			return awaitHAPower(ctx, c, guest, PowerRunning, o)
+		case status.IsUp():
+			if status, err = AwaitStart(ctx, c, guest); err != nil || status.HasStarted() {
+				return err
+			}
 		}
 		if c.Clock.Now().Sub(since) > restartTimeout {
 			_, err := start(ctx, c, guest, nil, o)

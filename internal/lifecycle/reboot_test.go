@@ -21,7 +21,7 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 	)
 	running := pvetest.UPIDOf("qmreboot", "10000")
 	up := func(seconds int) pvetest.Step {
-		return pvetest.On(status).Data(map[string]any{"vmid": 10000, "status": "running", "uptime": seconds})
+		return pvetest.On(status).Data(responding(map[string]any{"vmid": 10000, "status": "running", "uptime": seconds}))
 	}
 	checked := pvetest.Steps(pvetest.OursHere, up(3600))
 	lost := pvetest.Steps(checked, pvetest.On(reboot).Cut(), pvetest.OursHere)
@@ -61,7 +61,7 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 	const tooMany = "MAX 2 vcpus allowed per VM on this node"
 	reboot, begun := pvetest.UPIDOf("qmreboot", "10000"), pvetest.UPIDOf("qmstart", "10000")
 	status := func(status string, ha map[string]any) pvetest.Step {
-		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").Data(map[string]any{"vmid": 10000, "status": status, "ha": ha})
+		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").Data(responding(map[string]any{"vmid": 10000, "status": status, "ha": ha}))
 	}
 	down := pvetest.Steps(pvetest.OursHere, status("stopped", nil))
 	var forLong []pvetest.Step

@@ -24,3 +24,11 @@ const ctConfigCall = "GET /nodes/pve1/lxc/10000/pending"
 func ctGuest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindContainer, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}
 }
+
+// responding adds to the status of a running guest what PVE gets from QEMU or LXC after its start.
+func responding(status map[string]any) map[string]any {
+	if status["status"] == "running" {
+		status["pid"], status["running-qemu"] = 821, "10.0.13"
+	}
+	return status
+}

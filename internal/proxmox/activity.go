@@ -53,8 +53,25 @@ func (s GuestStatus) IsUp() bool {
 // mayBeOnlyBackedUp reports whether a VM that seems up may be one whose QEMU vzdump is starting or stopping. PVE
 // reports a QEMU that does not respond as running.
 func (s GuestStatus) mayBeOnlyBackedUp() bool {
-	hasResponded := s.QEMUVersion != "" || s.Drives != nil
-	return operationByLock[s.Lock] == OperationBackup && s.QMPStatus == StatusRunning && !hasResponded
+	return operationByLock[s.Lock] == OperationBackup && s.QMPStatus == StatusRunning && !s.hasResponded()
+}
+
+// hasResponded reports whether the status has a value that PVE gets from QEMU, or from LXC. They respond only once
+// they have set the guest up.
+func (s GuestStatus) hasResponded() bool {
+	if isContainer := s.QMPStatus == ""; isContainer {
+		return s.PID != 0
+	}
+	return s.QEMUVersion != "" || s.Drives != nil || s.Halted() != ""
+}
+
+// longestStart is the uptime in seconds after which a QEMU that does not respond is busy, and no longer starting.
+const longestStart = 3600
+
+// HasStarted is the proof of a start whose task was not seen to succeed. PVE reports a guest as running as soon as it
+// has a process, also during a start that fails. It is valid only for a status read by [GuestService.Status].
+func (s GuestStatus) HasStarted() bool {
+	return s.IsUp() && (s.hasResponded() || s.Uptime > longestStart)
 }
 
 // Operations contains the operations in progress on a node, by VMID. Locks do not reveal all of

@@ -147,6 +147,8 @@ func (c Checks) runAll(ctx context.Context, client *proxmox.Client, guest proxmo
 		return "", notReady("it is paused")
 	case status.Halted() != "":
 		return "", notReady("QEMU has halted it in the state %s", status.Halted())
+	case !status.HasStarted():
+		return "", notReady("it has not finished starting")
 	}
 	if c.WaitFor != "" {
 		check = fmt.Sprintf("wait_for = %q", c.WaitFor)

@@ -111,6 +111,9 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string) error {
 	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, s.lastRead(), staying, false); err != nil {
 		return fmt.Errorf("attach its old disks: %w", err)
 	}
+	if err := lifecycle.ClearHAError(ctx, s.Client, s.Guest, options); err != nil {
+		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
+	}
 	return s.Power.Set(ctx, lifecycle.PowerRunning)
 }
 

@@ -106,6 +106,15 @@ func (r *reinstallWork) finishSwap(ctx context.Context) error {
 // boot starts the VM with its new disks. If an earlier run already started it, boot applies the
 // changes as in any update, and the VM is waited for again.
 func (r *reinstallWork) boot(ctx context.Context, swap vmreinstall.Swap) error {
+	if r.Power.Status() == guests.PowerRunning { // The refresh may have seen a start that has failed since.
+		status, err := lifecycle.AwaitStart(ctx, r.Client, r.Guest)
+		if err != nil {
+			return err
+		}
+		if !status.HasStarted() {
+			r.Power.Record(lifecycle.PowerStopped)
+		}
+	}
 	if r.Power.Status() == guests.PowerStopped {
 		return r.DiskSwap.Start(ctx, swap)
 	}

@@ -1,0 +1,122 @@
+package states
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// failStarts lets starts fail after the guest was reported as running, and returns their error. A negative number
+// means all starts until the repair.
+func (w *world) failStarts(times int) (cause string, repair func()) {
+	cause = "start failed: QEMU exited with code 1"
+	if w.kind == container {
+		cause = fmt.Sprintf("startup for container '%d' failed", vmid)
+	}
+	fault := labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{Type: "qmstart|vzstart", Exit: cause, Times: times})
+	return cause, func() { w.Faults().Remove(fault) }
+}
+
+// try returns the errors of an apply.
+func (w *world) try() protocol.Diagnostics {
+	return w.guest.Run(w.t, protocol.Step{Config: w.config}).Diagnostics().Errors()
+}
+
+func TestFailedStartFailsTheApply(t *testing.T) {
+	t.Parallel()
+	restarts := func(w *world) {
+		if w.set(needsRestart(w)); w.kind == container { // Its forced reboot has no start task.
+			w.set(o{"features": o{"nesting": true}, "stop": o{"force": false}})
+		}
+	}
+	starts := func(w *world) { w.set(o{"power": "running"}) }
+	for name, c := range map[string]struct {
+		before o
+		change func(*world)
+	}{
+		"reboot":          {nil, restarts},
+		"reboot under HA": {o{"ha": o{}}, restarts},
+		"rolling update":  {o{"ha": o{}, "rolling_update": o{"group": "web"}}, restarts},
+		"power under HA":  {o{"ha": o{}, "power": "stopped"}, starts},
+		"ha.state":        {o{"ha": o{"state": "stopped"}, "power": nil}, func(w *world) { w.set(o{"ha": o{"state": "started"}}) }},
+		"reinstall":       {o{"ha": o{}}, func(w *world) { w.set(o{"reinstall": o{"trigger": "2"}}) }},
+		"lost response": {o{"power": "stopped"}, func(w *world) {
+			w.InjectFault(w.t, labtest.Loss{After: true}.Of(http.MethodPost, ".*/status/start"))
+			starts(w)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forBothKinds(t, c.before, func(w *world) {
+				c.change(w)
+				cause, _ := w.failStarts(-1)
+				w.try().Single(w.t, cause)
+			})
+		})
+	}
+}
+
+func TestApplyWaitsForTheSecondStartByHA(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, o{"ha": o{}, "power": "stopped"}, func(w *world) {
+		w.failStarts(1)
+		w.set(o{"power": "running"})
+		if w.apply(); !w.isUp() {
+			w.t.Error("the apply has ended before the guest has started")
+		}
+	})
+}
+
+func TestUnfenceWaitsForAStartThatSucceeds(t *testing.T) {
+	t.Parallel()
+	for _, failures := range []int{1, 2} { // After two, HA tries another node.
+		inWorld(t, vm, o{"ha": o{}}, func(w *world) {
+			fenced := w.Manage(w.t, "proxmox_fence_action")
+			fenced.Apply(w.t, o{"action": "vm.stop", "node": home, "vmid": vmid, "unfence_on_destroy": true})
+			w.failStarts(failures)
+			if said := fenced.Run(w.t, protocol.Step{}).Diagnostics(); len(said.Errors()) > 0 || !w.isUp() {
+				w.t.Errorf("the VM has not started after %d failures: %s", failures, said)
+			}
+		})
+	}
+}
+
+// HA gives up after two starts on each of two nodes, and then starts nothing until its error is cleared.
+func TestReinstallThatHACannotStartIsRolledBack(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, o{"ha": o{}, "reinstall": o{"trigger": "1", "rollback": true}}, func(w *world) {
+		config, disk := w.config, w.current("scsi0")
+		cause, _ := w.failStarts(4)
+		w.set(o{"reinstall": o{"trigger": "2", "rollback": true}})
+		if w.try().Single(w.t, "and was rolled back", cause); !w.isUp() || w.current("scsi0") != disk {
+			w.t.Fatalf("the VM is down, or has the disk %s instead of %s", w.current("scsi0"), disk)
+		}
+		w.config = config
+		w.apply()
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestUnfinishedReinstallKeepsTheOldDiskDuringAFailingStart(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, nil, func(w *world) {
+		cause, _ := w.failStarts(-1)
+		w.set(o{"reinstall": o{"trigger": "2"}})
+		w.try().Single(w.t, cause)
+		old := w.current("unused0")
+		protocol.Must(w.t, w.Hand.Call(w.t.Context(), http.MethodPost, w.path("status/start"), nil, nil))
+		w.until(func() bool { return w.status() == "running" })
+		if w.try().Single(w.t, cause); w.current("unused0") != old {
+			w.t.Errorf("the old disk %s is gone", old)
+		}
+	})
+}
+
+func (w *world) status() any {
+	status, _ := w.do("GET", w.path("status/current"), nil).(map[string]any)
+	return status["status"]
+}
