@@ -35,8 +35,9 @@ type model struct {
 	Timeouts        *timeoutsModel   `tfsdk:"timeouts"`
 	FenceScope      *fenceScopeModel `tfsdk:"fence_scope"`
 
-	ReportInherited *bool `tfsdk:"report_inherited_values"`
-	CheckKeys       *bool `tfsdk:"check_keys"`
+	ReportInherited *bool     `tfsdk:"report_inherited_values"`
+	IgnoreChecks    []*string `tfsdk:"ignore_checks"`
+	CheckKeys       *bool     `tfsdk:"check_keys"`
 }
 
 type vmidRangeModel struct {

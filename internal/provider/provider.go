@@ -98,6 +98,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	resp.ListResourceData = data
 
 	p.warnOfKeys(ctx, req, &resp.Diagnostics)
+	data.IgnoredChecks = ignoredChecks(ctx, req.Config, p.env, &resp.Diagnostics)
 	data.Unknown = unknownAttributes(req.Config, &resp.Diagnostics)
 	if len(data.Unknown) > 0 {
 		if req.ClientCapabilities.DeferralAllowed {
@@ -156,7 +157,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Facts.Connect(options.Notes, cluster.status.Identity())
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
-		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint, Command: data.Command,
+		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint, Command: data.Command, IgnoredChecks: data.IgnoredChecks,
 	}
 }
 

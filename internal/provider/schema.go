@@ -35,6 +35,11 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 				MarkdownDescription: "Endpoints of other nodes of the same cluster, tried in order when `endpoint` is unreachable. " +
 					"Environment: `PROXMOX_FALLBACK_ENDPOINTS`, separated by commas.",
 			},
+			"ignore_checks": schema.SetAttribute{
+				Optional: true, ElementType: types.StringType,
+				MarkdownDescription: "Checks that only warn in the plan of a VM, template or container, for when one rejects what works on your cluster: " + checkNames("`") + ". " +
+					"See [Overrule a check](guides/troubleshooting.md#overrule-a-check). Environment: `PROXMOX_IGNORE_CHECKS`, separated by commas.",
+			},
 			"report_inherited_values": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Whether `proxmox_vm` and `proxmox_container` also report the settings that your configuration omits, such as a `memory.mib` inherited from the template. " +

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
@@ -43,6 +44,8 @@ type ProviderData struct {
 	PreviousCluster string
 	// Defaults apply to attributes that a resource omits.
 	Defaults Defaults
+	// IgnoredChecks is ignore_checks.
+	IgnoredChecks []forecast.Check
 	// Timeouts apply if a resource sets none.
 	Timeouts Timeouts
 	// Facts is what the resources of this run tell each other. It is the client's store, or a branch of it.

@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -33,16 +35,29 @@ type Use struct {
 	NewGuestAt func(path string, need privileges.Need) bool
 }
 
-// Check fails the plan if the token definitely lacks a privilege, and lists all missing privileges
-// at once. Privileges granted on only some objects are left for Proxmox VE to check. Privileges are
+// Check lists all privileges that the token definitely lacks, and reports whether the plan goes
+// on. Privileges granted on only some objects are left for Proxmox VE to check. Privileges are
 // read once per run.
 func (u Use) Check(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
 	granted, lacks, err := u.lacks(ctx, client)
 	if err != nil {
-		explain.AddError(diags, "read the API token's privileges", err)
+		return !forecast.In(ctx).Report(diags, forecast.Privileges.CannotRead(path.Empty(), "read the API token's privileges", err))
+	}
+	return !ReportLacks(ctx, u.Action, granted, lacks, diags)
+}
+
+// ReportLacks adds the forecast for missing privileges, and reports whether it fails the plan. A lack of VM.Audit always
+// does, because the provider could then see neither its own guest nor those that its guards protect.
+func ReportLacks(ctx context.Context, action string, granted proxmox.Permissions, lacks []privileges.Lack, diags *diag.Diagnostics) (fails bool) {
+	var found diag.Diagnostics
+	if !explain.AddMissingPrivileges(&found, action, granted, lacks) {
 		return false
 	}
-	return !explain.AddMissingPrivileges(diags, u.Action, granted, lacks)
+	if slices.ContainsFunc(lacks, func(l privileges.Lack) bool { return l.Proof == privileges.Missing && l.Privilege == "VM.Audit" }) {
+		diags.Append(found...)
+		return true
+	}
+	return forecast.In(ctx).Report(diags, forecast.Privileges.Finds(path.Empty(), found[0].Summary(), found[0].Detail()))
 }
 
 // lacks returns the token's permissions and the required privileges that are missing or cannot be

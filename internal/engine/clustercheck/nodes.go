@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // contentNames maps storage content types to their display names.
@@ -20,18 +20,17 @@ var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
 }
 
-// CheckNode reports whether a node exists and is online, and adds an attribute error if not.
+// CheckNode forecasts that a node which is missing or offline cannot be used. It reports whether the plan goes on.
 func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) bool {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
-		explain.AddAttributeError(diags, at, "list the cluster's nodes", err)
-		return false
+		return !forecast.In(ctx).Report(diags, forecast.Cluster.CannotRead(at, "list the cluster's nodes", err))
 	}
 	var all []string
 	for _, each := range nodes {
 		if each.Node == node && !each.Online() {
-			diags.AddAttributeError(at, "Node "+node+" is "+each.Status, "Start the node, or choose another node. Where node is not set, the provider's defaults.node applies.")
-			return false
+			return !forecast.In(ctx).Report(diags, forecast.Cluster.Finds(at, "Node "+node+" is "+each.Status,
+				"Start the node, or choose another node. Where node is not set, the provider's defaults.node applies."))
 		}
 		if each.Node == node {
 			return true
@@ -39,12 +38,11 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 		all = append(all, each.Node)
 	}
 	slices.Sort(all)
-	diags.AddAttributeError(at, "There is no node "+node, "The cluster's nodes are "+strings.Join(all, ", ")+".")
-	return false
+	return !forecast.In(ctx).Report(diags, forecast.Cluster.Finds(at, "There is no node "+node, "The cluster's nodes are "+strings.Join(all, ", ")+"."))
 }
 
 // FindStorage returns the named storage if the node can use it for the content type, and otherwise
-// adds an attribute error. For a storage that another provider block may create, only the name is set.
+// adds a forecast. It reports whether the plan goes on. For a storage that is not listed, only the name is set.
 func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
@@ -60,8 +58,8 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	storage, listed := storages.Lookup(name)
 	switch {
 	case !listed && !client.Facts.KnowsAllCreated():
-		diags.Append(Missing(client, at, fmt.Sprintf("There is no storage %q on node %s", name, node), "Create it first, or choose another storage."))
-		return proxmox.NodeStorage{Storage: name}, true
+		fails := ReportMissing(ctx, client, forecast.Storage, at, fmt.Sprintf("There is no storage %q on node %s", name, node), "Create it first, or choose another storage.", diags)
+		return proxmox.NodeStorage{Storage: name}, !fails
 	case !listed && MayBeHidden(ctx, client, name):
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
 		needed := "Datastore.Audit and Datastore.AllocateSpace"
@@ -85,8 +83,11 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 	default:
 		return storage, true
 	}
-	diags.AddAttributeError(at, summary, detail)
-	return proxmox.NodeStorage{}, false
+	if forecast.In(ctx).Report(diags, forecast.Storage.Finds(at, summary, detail)) {
+		return proxmox.NodeStorage{}, false
+	}
+	storage.Storage = name
+	return storage, true
 }
 
 // MayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
@@ -124,32 +125,16 @@ func enabledStorages(storages proxmox.NodeStorages) string {
 // ifProvidedLater ends a refusal that another resource may end. A plan sees only the resources that it depends on.
 const ifProvidedLater = " If this apply creates or changes it, refer to its resource, or name that in depends_on."
 
-// Missing returns the error for a name that neither the cluster nor the run has. It is only a warning if the
-// provider cannot learn what its other blocks create.
-func Missing(client *proxmox.Client, at path.Path, summary, detail string) diag.Diagnostic {
-	if client.Facts.KnowsAllCreated() {
-		return diag.NewAttributeErrorDiagnostic(at, summary, detail+ifProvidedLater)
+// ReportMissing adds the forecast for a name that neither the cluster nor the run has, and reports whether it fails the plan.
+// It only warns if the provider cannot learn what its other blocks create, and a failed apply would cost no guest.
+func ReportMissing(ctx context.Context, client *proxmox.Client, check forecast.Check, at path.Path, summary, detail string, diags *diag.Diagnostics) (fails bool) {
+	switch policy := forecast.In(ctx); {
+	case client.Facts.KnowsAllCreated():
+		return policy.Report(diags, check.Finds(at, summary, detail+ifProvidedLater))
+	case policy != nil && policy.RisksGuest:
+		return policy.Report(diags, check.Finds(at, summary, detail+" If another provider block creates it, apply that resource first, with -target."))
 	}
-	const unless = "The apply fails unless another provider block creates it. To find that out, the provider needs a directory of its own in TMPDIR (TMP on Windows)."
-	return unconfirmed{
-		DiagnosticWithPath: diag.NewAttributeWarningDiagnostic(at, "An object that the plan refers to does not exist yet", summary+". "+unless),
-		refusal:            diag.NewAttributeErrorDiagnostic(at, summary, detail+" If another provider block creates it, apply that resource first, with -target."),
-	}
-}
-
-// unconfirmed is a warning of [Missing].
-type unconfirmed struct {
-	diag.DiagnosticWithPath
-
-	refusal diag.Diagnostic
-}
-
-// RejectMissing turns the warnings of [Missing] into errors, for a plan whose apply may destroy something
-// before it fails.
-func RejectMissing(diags diag.Diagnostics) {
-	for i, each := range diags {
-		if missing, isMissing := each.(unconfirmed); isMissing {
-			diags[i] = missing.refusal
-		}
-	}
+	diags.AddAttributeWarning(at, "An object that the plan refers to does not exist yet",
+		summary+". The apply fails unless another provider block creates it. To find that out, the provider needs a directory of its own in TMPDIR (TMP on Windows).")
+	return false
 }

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -24,7 +25,7 @@ func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind gues
 	templates := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return !g.Template || g.Kind != kind })
 	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })
 	if volume != "" {
-		reportPlanned(diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
+		reportPlanned(ctx, diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
 			"This run creates the template with "+volume+". Remove linked_clone for a full copy, or put the template on LVM-thin, ZFS or Ceph.")
 	}
 }
@@ -34,7 +35,7 @@ func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind gues
 func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int, diags *diag.Diagnostics) {
 	guests := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return g.Template })
 	if volume := lackingVolume(ctx, client, guests, proxmox.NodeStorage.LacksSnapshots); volume != "" {
-		reportPlanned(diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
+		reportPlanned(ctx, diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
 			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
 				"make a VM's disks files in the format qcow2, or back up the guest instead.")
 	}
@@ -81,9 +82,9 @@ func lackingVolume(ctx context.Context, client *proxmox.Client, guests []run.Lay
 	return slices.Min(found)
 }
 
-func reportPlanned(diags *diag.Diagnostics, at path.Path, vmid int, summary, detail string) {
+func reportPlanned(ctx context.Context, diags *diag.Diagnostics, at path.Path, vmid int, summary, detail string) {
 	if vmid != 0 {
-		diags.AddAttributeError(at, summary, detail)
+		forecast.In(ctx).Report(diags, forecast.Storage.Finds(at, summary, detail))
 		return
 	}
 	diags.AddAttributeWarning(at, summary, detail)

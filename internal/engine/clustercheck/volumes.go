@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // lunClaim is a new user that this run plans for a LUN.
@@ -53,7 +54,7 @@ func SameLUN(volume, other string) string {
 	return fmt.Sprintf(" %s and %s are the same disk.", volume, other)
 }
 
-// CheckLUN adds an error unless a VM on a node can use a LUN. The token needs Datastore.Allocate to see it.
+// CheckLUN adds a forecast unless a VM on a node can use a LUN. The token needs Datastore.Allocate to see it.
 func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, at path.Path, diags *diag.Diagnostics) {
 	name := codec.Disk{Volume: volid}.Storage()
 	if node == "" {
@@ -61,23 +62,26 @@ func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, a
 	}
 	storages, err := client.View.Storages(ctx, node)
 	if err != nil {
-		explain.AddAttributeError(diags, at, "list the storages of node "+node, err)
+		forecast.In(ctx).Report(diags, forecast.Storage.CannotRead(at, "list the storages of node "+node, err))
 		return
 	}
 	if storage, usable := findUsableStorage(ctx, client, storages, node, name, "images", at, diags); !usable || storage.Awaits("images") {
 		return
 	}
 	volumes, err := client.Storage.Content(ctx, node, name, "images")
-	explain.AddAttributeError(diags, at, "list the LUNs of storage "+name, err)
+	if err != nil {
+		forecast.In(ctx).Report(diags, forecast.Storage.CannotRead(at, "list the LUNs of storage "+name, err))
+		return
+	}
 	var luns []string
 	for _, volume := range volumes {
 		if codec.IsLUN(volume.VolID) {
 			luns = append(luns, volume.VolID)
 		}
 	}
-	if slices.Sort(luns); err == nil && !slices.Contains(luns, volid) {
-		diags.AddAttributeError(at, fmt.Sprintf("There is no LUN %s on node %s", volid, node),
-			"Create it on the iSCSI target, or choose one of the storage's LUNs: "+cmp.Or(strings.Join(luns, ", "), "none")+".")
+	if slices.Sort(luns); !slices.Contains(luns, volid) {
+		forecast.In(ctx).Report(diags, forecast.Storage.Finds(at, fmt.Sprintf("There is no LUN %s on node %s", volid, node),
+			"Create it on the iSCSI target, or choose one of the storage's LUNs: "+cmp.Or(strings.Join(luns, ", "), "none")+"."))
 	}
 }
 

@@ -127,6 +127,9 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	if err == nil {
 		guests.RecordDestroyed(d.Client, d.State)
+		if needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, d.private, d.Diags); isReplaced {
+			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts)
+		}
 		d.Diags.Append(d.hidden...)
 	}
 	return err == nil

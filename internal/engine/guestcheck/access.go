@@ -18,7 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // The checks in this file cover objects that the configuration does not name, because the guest has
@@ -173,7 +174,7 @@ func require(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, ac
 	}
 	granted, err := c.Client.View.Permissions(ctx)
 	if err != nil {
-		explain.AddError(&f.Diagnostics, "read the API token's privileges", err)
+		f.Forecast(forecast.Privileges.CannotRead(path.Empty(), "read the API token's privileges", err))
 		return
 	}
 	for _, each := range ports {
@@ -183,5 +184,5 @@ func require(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, ac
 	}
 	slices.SortFunc(needs, func(a, b privileges.Need) int { return strings.Compare(a.Path+" "+a.Why, b.Path+" "+b.Why) })
 	_, lacks := privileges.CheckNeeds(granted, slices.Compact(needs), nil, proxmox.Version{})
-	explain.AddMissingPrivileges(&f.Diagnostics, action, granted, lacks)
+	tfbase.ReportLacks(ctx, action, granted, lacks, &f.Diagnostics)
 }

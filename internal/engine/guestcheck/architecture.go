@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // System is what a guest gets its programs from: an image, a template or a backup.
@@ -40,13 +41,13 @@ func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	if f.CouldNotCheck("the architecture of the node", err) || actual == "" {
 		return
 	}
-	add := f.AddAttributeWarning
+	detail := fmt.Sprintf("Choose a node with the architecture %s, or a system for %s. The %s would not run on %s, which is an %[2]s node, because %[5]s is for %[1]s.",
+		system.Architecture, actual, c.Kind, c.Node, system.Name)
 	if c.Creates() && c.IsForCandidate() && slices.ContainsFunc(c.Config.AllowedNodes(), fits) {
-		add = f.AddAttributeError
+		f.Forecast(forecast.Settings.Finds(system.At, foreignSystemSummary, detail))
+	} else {
+		f.AddAttributeWarning(system.At, foreignSystemSummary, detail)
 	}
-	add(system.At, foreignSystemSummary,
-		fmt.Sprintf("Choose a node with the architecture %s, or a system for %s. The %s would not run on %s, which is an %[2]s node, because %[5]s is for %[1]s.",
-			system.Architecture, actual, c.Kind, c.Node, system.Name))
 }
 
 const foreignSystemSummary = "A guest gets a system for another architecture"

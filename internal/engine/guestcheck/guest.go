@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // MayBePlannedTemplate reports whether a guest that does not exist yet could be a template that this run
@@ -65,9 +65,9 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	exists, err := c.Client.View.PoolExists(ctx, pool)
 	switch {
 	case err != nil:
-		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up the pool %q", pool), err)
+		f.Forecast(forecast.Cluster.CannotRead(here, fmt.Sprintf("look up the pool %q", pool), err))
 	case !exists:
-		f.Append(clustercheck.Missing(c.Client, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool."))
+		clustercheck.ReportMissing(ctx, c.Client, forecast.Cluster, here, fmt.Sprintf("There is no pool %q", pool), "Create it first, or choose another pool.", &f.Diagnostics)
 	}
 }
 
@@ -110,7 +110,9 @@ func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid := c.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
-		explain.AddError(&f.Diagnostics, fmt.Sprintf("allocate a VMID for the %s", c.Kind), c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)))
+		if err := c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)); err != nil {
+			f.Forecast(forecast.Cluster.CannotRead(path.Empty(), fmt.Sprintf("allocate a VMID for the %s", c.Kind), err))
+		}
 		return
 	}
 	if vmid.IsUnknown() {
@@ -125,8 +127,10 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 	free, err := c.Client.Cluster.VMIDAvailable(ctx, id)
 	if err != nil {
-		explain.AddAttributeError(&f.Diagnostics, settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)
-		return
+		if f.Forecast(forecast.Cluster.CannotRead(settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)) {
+			return
+		}
+		free = id != c.Predecessor // Proxmox VE rejects a VMID that is taken.
 	}
 	if free {
 		checkRemains(ctx, c, f, id)
@@ -196,7 +200,7 @@ func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 		if isHostDevice := s.Name == "host"; isHostDevice && verb == "set" {
 			detail += " To keep the token, set mapping in place of host, to a proxmox_pci_mapping or proxmox_usb_mapping."
 		}
-		f.AddAttributeError(at, fmt.Sprintf("Only root@pam can %s %s", verb, at), detail)
+		f.Forecast(forecast.Privileges.Finds(at, fmt.Sprintf("Only root@pam can %s %s", verb, at), detail))
 	}
 	c.EachWritten(func(s *settings.Setting, at path.Path, planned, _ attr.Value) { refuse("set", s, at, planned) })
 	c.EachRemoval(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
@@ -222,19 +226,20 @@ func Version(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		if version.Major == 0 {
 			var err error
 			if version, err = c.Client.Cluster.Version(ctx); err != nil {
-				explain.AddError(&f.Diagnostics, "read the cluster's version", err)
+				f.Forecast(forecast.Settings.CannotRead(path.Empty(), "read the cluster's version", err))
 				return
 			}
 		}
 		if s.SupportedIn(version) {
 			return
 		}
-		report, latest := f.AddAttributeError, version
-		latest.Minor = math.MaxInt
-		if s.SupportedIn(latest) {
-			report = f.AddAttributeWarning
+		summary, detail := fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since)
+		latest := version
+		if latest.Minor = math.MaxInt; s.SupportedIn(latest) {
+			f.AddAttributeWarning(at, summary, detail)
+		} else {
+			f.Forecast(forecast.Settings.Finds(at, summary, detail))
 		}
-		report(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), fmt.Sprintf("It requires PVE %s. Remove it, or upgrade the cluster.", s.Since))
 	})
 }
 

@@ -21,8 +21,16 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 )
 
-// Describer returns the [guestplan.Migration.How] of a kind of guest, or in refusal why it cannot migrate.
-type Describer func(ctx context.Context, c *guestplan.Change) (how, refusal string, err error)
+// Route is what a kind of guest knows of its migration.
+type Route struct {
+	// How is [guestplan.Migration.How].
+	How string
+	// Obstacle is why Proxmox VE will probably reject the migration, and Harm why it must not run. Each may be "".
+	Obstacle, Harm string
+}
+
+// Describer returns the [Route] to the planned node.
+type Describer func(ctx context.Context, c *guestplan.Change) (Route, error)
 
 // Migration returns the check that rejects an impossible migration.
 func Migration(describe Describer) guestplan.Check {
@@ -111,12 +119,10 @@ func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.G
 
 // tiedByVolumes returns why its local volumes keep a guest on its node, or "".
 func tiedByVolumes(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
-	for _, tie := range []func(context.Context, *guestplan.Change) (string, error){tiedByLinkedClones, tiedByOtherUsers, tiedByReplication} {
-		if refusal, err := tie(ctx, c); refusal != "" || err != nil {
-			return refusal, err
-		}
+	if refusal, err := tiedByLinkedClones(ctx, c); refusal != "" || err != nil {
+		return refusal, err
 	}
-	return "", nil
+	return tiedByOtherUsers(ctx, c)
 }
 
 // tiedByOtherUsers returns a refusal if a guest that this run does not destroy has one of the local volumes attached.
@@ -127,12 +133,12 @@ func tiedByOtherUsers(ctx context.Context, c *guestplan.Change) (refusal string,
 }
 
 // tiedByReplication returns a refusal if a volume fails the replication job to the target.
-func tiedByReplication(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+func tiedByReplication(ctx context.Context, c *guestplan.Change) string {
 	if c.Recreates() { // It has other volumes by then.
-		return "", nil
+		return ""
 	}
 	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
-	return lifecycle.TiedByReplication(ctx, c.Client, guest, c.Plan.Node()), nil
+	return lifecycle.TiedByReplication(ctx, c.Client, guest, c.Plan.Node())
 }
 
 // tiedByLinkedClones returns why a template cannot leave its node, or "". PVE finds the linked clones of

@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // NodeOfNew requires a node for a new guest that has no source to take one from. It reports
@@ -44,14 +45,14 @@ func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	use := tfbase.Use{Capability: c.Kind.Capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", c.Kind, target)}
 	var obstacles diag.Diagnostics
 	can := clustercheck.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && scoped(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
-	for _, obstacle := range obstacles {
+	f.Append(obstacles.Warnings()...)
+	for _, obstacle := range obstacles.Errors() {
 		f.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+withoutMigration(c))
 	}
 	return can
 }
 
-// checkMigration rejects an impossible migration, and otherwise describes it. describe
-// returns what moves with the guest, or in refusal why it cannot migrate.
+// checkMigration rejects an impossible migration, and otherwise describes it.
 func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, describe Describer) {
 	if !c.Moves() || c.Plan.Node() == "" {
 		return
@@ -60,12 +61,12 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.Halt()
 		return
 	}
-	var how string
-	refusal, err := tiedByArchitecture(ctx, c)
-	if err == nil && refusal == "" {
-		how, refusal, err = describe(ctx, c)
-		refusal = cmp.Or(c.StorageRefusal, refusal)
+	var route Route
+	obstacle, err := tiedByArchitecture(ctx, c)
+	if err == nil {
+		route, err = describe(ctx, c)
 	}
+	refusal := cmp.Or(c.StorageRefusal, route.Harm)
 	from, target := c.State.Node(), c.Plan.Node()
 	here := settings.At("node")
 	var move lifecycle.HAMove
@@ -81,6 +82,12 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	if err == nil && refusal == "" {
 		refusal = checkRoom(ctx, c, f)
 	}
+	if err == nil && refusal == "" && obstacle+route.Obstacle == "" {
+		obstacle = tiedByReplication(ctx, c)
+	}
+	obstacle = cmp.Or(obstacle, route.Obstacle)
+	summary := fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target)
+	detail := fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", cmp.Or(refusal, obstacle), withoutMigration(c))
 	switch {
 	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
 		return
@@ -98,10 +105,10 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	case err != nil:
 		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("check whether the %s can migrate from %s to %s", c.Kind, from, target), err)
 	case refusal != "":
-		f.AddAttributeError(here, fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target),
-			fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", refusal, withoutMigration(c)))
+		f.AddAttributeError(here, summary, detail)
+	case obstacle != "" && f.Forecast(forecast.Migration.Finds(here, summary, detail)):
 	default:
-		f.Migration = guestplan.Migration{How: how + describeStorageMap(c), IsTied: move.IsTied()}
+		f.Migration = guestplan.Migration{How: route.How + describeStorageMap(c), IsTied: move.IsTied()}
 		warnOfMovedAlong(ctx, c, f, move)
 		warnOfCarriedVolumes(c, f)
 		return
@@ -115,11 +122,11 @@ func isOnOfflineNode(ctx context.Context, c *guestplan.Change) bool {
 	return err == nil && slices.Contains(inventory.OfflineNodes, c.State.Node())
 }
 
-// ExplainNode reports a failed query of the node, with the node's own problem as the cause if it
+// ExplainNode reports a check's failed query of the node, with the node's own problem as the cause if it
 // has one.
-func ExplainNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, err error) {
+func ExplainNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, check forecast.Check, err error) {
 	if clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
-		explain.AddAttributeError(&f.Diagnostics, settings.At("node"), "query node "+c.Node, err)
+		f.Forecast(check.CannotRead(settings.At("node"), "query node "+c.Node, err))
 	}
 }
 
@@ -138,7 +145,7 @@ func Storages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		ExplainNode(ctx, c, f, err)
+		ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
@@ -214,7 +221,7 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 	bridges, err := c.Client.View.Bridges(ctx, c.Node)
 	if err != nil {
-		ExplainNode(ctx, c, f, err)
+		ExplainNode(ctx, c, f, forecast.Bridge, err)
 		return
 	}
 	var all []string
@@ -227,21 +234,21 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			continue
 		}
 		if listed {
-			rejectInactiveBridge(c, f, name, wanted[name])
+			rejectInactiveBridge(ctx, c, f, name, wanted[name])
 		} else if canUseBridge(ctx, c, f, name) {
-			f.Append(clustercheck.Missing(c.Client, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
-				"The token can use these bridges on that node: "+strings.Join(all, ", ")+"."))
+			clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
+				"The token can use these bridges on that node: "+strings.Join(all, ", ")+". Proxmox VE does not list a bridge from /etc/network/interfaces.d, although guests can use it.", &f.Diagnostics)
 		}
 	}
 }
 
 // rejectInactiveBridge rejects a bridge that is only configured, unless the guest stays stopped.
-func rejectInactiveBridge(c *guestplan.Change, f *guestplan.Findings, name string, at path.Path) {
+func rejectInactiveBridge(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name string, at path.Path) {
 	if c.After().Up != predict.Yes {
 		return
 	}
-	f.Append(clustercheck.Missing(c.Client, at, fmt.Sprintf("Bridge %q is not active on node %s", name, c.Node),
-		fmt.Sprintf("The %s cannot run with it. Under System > Network of the node, give the bridge Autostart and use Apply Configuration, or choose another bridge.", c.Kind)))
+	clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, at, fmt.Sprintf("Bridge %q is not active on node %s", name, c.Node),
+		fmt.Sprintf("The %s cannot run with it. Under System > Network of the node, give the bridge Autostart and use Apply Configuration, or choose another bridge.", c.Kind), &f.Diagnostics)
 }
 
 // Bridges checks that each new network device has a bridge, and that the node has the bridges that the guest needs.
@@ -268,7 +275,7 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 		}
 		bridges, _ := c.Client.View.Bridges(ctx, c.Node) // What cannot be listed is left to the start.
 		if bridge, listed := bridges.Lookup(name); listed && !bridge.IsUsable() {
-			rejectInactiveBridge(c, f, name, settings.At("network").AtMapKey(slot).AtName("bridge"))
+			rejectInactiveBridge(ctx, c, f, name, settings.At("network").AtMapKey(slot).AtName("bridge"))
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // ReplicatedVolumes rejects what would fail a replication job: one volume that cannot be replicated does, and so
@@ -82,7 +83,7 @@ func rejectEmptyJob(c *guestplan.Change, f *guestplan.Findings, isAdded bool) {
 	if len(guests.ReplicaTargets(c.Config)) == 0 {
 		remedy = "Delete the guest's replication jobs first, in Proxmox VE or in an apply of their own."
 	}
-	f.AddAttributeError(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate", detail+remedy)
+	f.Forecast(forecast.Replication.Finds(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate", detail+remedy))
 }
 
 // drivesOf returns the drives and mount points of the resulting guest, by slot. The disks of a source that cannot be
@@ -118,21 +119,22 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 	switch isOwn := c.After().Owns(slot, device) || slot == failover.SourceKey; {
 	case isExcluded(device) == predict.Maybe, device.Volume() == "":
 	case strings.HasPrefix(device.Volume(), "/"):
-		report := f.AddAttributeError
+		summary := "Cannot replicate " + slot + ": it is a bind mount or a device"
+		detail := fmt.Sprintf("Proxmox VE would fail the %s's whole replication job. Set replicate = false for it.", c.Kind)
 		if c.Kind.DeviceIn(c.Config, slot) == nil {
-			report = f.AddAttributeWarning
+			f.AddAttributeWarning(at, summary, detail)
 		} else {
-			at = at.AtName("replicate")
+			f.Forecast(forecast.Replication.Finds(at.AtName("replicate"), summary, detail))
 		}
-		report(at, "Cannot replicate "+slot+": it is a bind mount or a device",
-			fmt.Sprintf("Proxmox VE would fail the %s's whole replication job. Set replicate = false for it.", c.Kind))
 	case !isOwn:
 		return false
 	case failsReplication(storages, name):
-		f.AddAttributeError(at, fmt.Sprintf("Volumes on %s cannot be replicated", name),
+		fails := f.Forecast(forecast.Replication.Finds(at, fmt.Sprintf("Volumes on %s cannot be replicated", name),
 			fmt.Sprintf("Proxmox VE replicates only volumes on ZFS, and %s is on a storage of type %s: the whole replication job would fail. "+
-				"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type))
-		f.Halt()
+				"Move it to a ZFS storage, or set replicate = false for it.", slot, storage.Type)))
+		if fails {
+			f.Halt()
+		}
 	case bool(storage.Shared) && !storage.Features().Replicates:
 		return false
 	}
@@ -153,8 +155,8 @@ func checkForeignWrite(c *guestplan.Change, f *guestplan.Findings, storages prox
 	isWritten := had.Volume() != device.Volume() || device.HasOtherOptions(had)
 	isRefused := failsReplication(storages, device.Storage()) && isExcluded(device) == predict.No
 	if isWritten && isRefused && codec.IsForeign(device.Volume(), c.State.VMID()) {
-		f.AddAttributeError(replicatedAt(c, slot), fmt.Sprintf("Volumes on %s cannot be replicated", device.Storage()),
-			fmt.Sprintf("Proxmox VE does not attach or change such a volume in a replicated %s, even if it belongs to another guest. Set replicate = false for %s.", c.Kind, slot))
+		f.Forecast(forecast.Replication.Finds(replicatedAt(c, slot), fmt.Sprintf("Volumes on %s cannot be replicated", device.Storage()),
+			fmt.Sprintf("Proxmox VE does not attach or change such a volume in a replicated %s, even if it belongs to another guest. Set replicate = false for %s.", c.Kind, slot)))
 	}
 }
 
@@ -210,13 +212,14 @@ func isOldDisk(c *guestplan.Change, slot string) bool {
 func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, v unusedVolume) bool {
 	name := codec.Disk{Volume: v.volid}.Storage()
 	if failsReplication(storages, name) {
-		report := f.AddAttributeError
+		at, summary := replicatedAt(c, v.slot), fmt.Sprintf("An unused volume on %s cannot be replicated", name)
+		detail := fmt.Sprintf("%s would have %s (%s) as an unused volume, which fails its whole replication job: Proxmox VE replicates only volumes on ZFS, "+
+			"and replicate = false applies only to attached ones. %s", c.Kind.Describe(c.State), v.slot, v.volid, v.remedy)
 		if v.predatesPlan {
-			report = f.AddAttributeWarning
+			f.AddAttributeWarning(at, summary, detail)
+		} else {
+			f.Forecast(forecast.Replication.Finds(at, summary, detail))
 		}
-		report(replicatedAt(c, v.slot), fmt.Sprintf("An unused volume on %s cannot be replicated", name),
-			fmt.Sprintf("%s would have %s (%s) as an unused volume, which fails its whole replication job: Proxmox VE replicates only volumes on ZFS, "+
-				"and replicate = false applies only to attached ones. %s", c.Kind.Describe(c.State), v.slot, v.volid, v.remedy))
 	}
 	storage, _ := storages.Lookup(name)
 	return !bool(storage.Shared)

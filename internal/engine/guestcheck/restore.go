@@ -24,6 +24,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // WarnOfUnusedSource warns of a change of the attributes that name a restored guest's other source. It would
@@ -150,7 +151,7 @@ func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, sto
 func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, backup *guestconfig.Config) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		ExplainNode(ctx, c, f, err)
+		ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
 	names := map[string]bool{codec.ParseMount(backup.Get("rootfs")).Storage(): true}

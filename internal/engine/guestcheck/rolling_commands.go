@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkCommands rejects a command of rolling_update that no agent can run.
@@ -111,8 +111,8 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
 		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID): // The change may adopt it.
 		case proxmox.HasOwnership(err, proxmox.Unreachable) && !mayGoDown(c):
-		default:
-			explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err)
+		default: // The gate checks the VM again before each command.
+			f.Forecast(forecast.Cluster.CannotRead(here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err))
 			return
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
 	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -18,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // keptJobs returns the managed jobs that the apply keeps, by their planned keys.
@@ -113,19 +116,19 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	config := settings.Fields(c.Config.Values[guestschema.HA.Name])
 	version, err := c.Client.Cluster.Version(ctx)
 	if err != nil {
-		explain.AddError(&f.Diagnostics, "read the cluster's version", err)
+		f.Forecast(forecast.Settings.CannotRead(path.Empty(), "read the cluster's version", err))
 		return
 	}
 	group := settings.TextOf(config["group"])
 	switch hasRules := version.Major >= haRulesSince; {
 	case hasRules && group != "" && !awaitsConversion(ctx, c):
-		f.AddAttributeError(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release), insteadOfGroup(ctx, c, group))
+		f.Forecast(forecast.Settings.Finds(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release), insteadOfGroup(ctx, c, group)))
 	case !hasRules && settings.IsKnown(config["failback"]):
-		f.AddAttributeError(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
-			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead.")
+		f.Forecast(forecast.Settings.Finds(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
+			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead."))
 	case settings.IsKnown(config["auto_rebalance"]) && !version.AtLeast(9, 2):
-		f.AddAttributeError(here.AtName("auto_rebalance"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("auto_rebalance")),
-			"It requires PVE 9.2. Remove it: earlier versions do not balance running guests.")
+		f.Forecast(forecast.Settings.Finds(here.AtName("auto_rebalance"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("auto_rebalance")),
+			"It requires PVE 9.2. Remove it: earlier versions do not balance running guests."))
 	case group != "":
 		checkGroup(ctx, c, f, group)
 	}
@@ -136,11 +139,11 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	here := settings.At(guestschema.HA.Name).AtName("group")
 	group, exists, err := c.Client.View.HAGroup(ctx, name)
 	if err != nil {
-		explain.AddAttributeError(&f.Diagnostics, here, "list the HA groups", err)
+		f.Forecast(forecast.Cluster.CannotRead(here, "list the HA groups", err))
 		return
 	}
 	if !exists {
-		f.Append(clustercheck.Missing(c.Client, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group."))
+		clustercheck.ReportMissing(ctx, c.Client, forecast.Cluster, here, fmt.Sprintf("There is no HA group %q", name), "Create it first, or choose another group.", &f.Diagnostics)
 		return
 	}
 	nodes := group.Preferred()
@@ -156,13 +159,18 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied", detail)
 }
 
-// isDisabledForOfflineNode reports whether a new job is disabled, and its target offline. Proxmox VE creates such a job.
-func isDisabledForOfflineNode(ctx context.Context, c *guestplan.Change, target string) bool {
-	if !settings.IsFalse(settings.Field(settings.Entries(c.Config.Values[guestschema.Replication.Name])[target], "enabled")) {
-		return false
-	}
+// checkTarget checks the node of a new replication job, and reports whether the plan goes on. Proxmox VE creates a job
+// for any member of the cluster, also an offline one.
+func checkTarget(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, target string) bool {
 	nodes, _ := c.Client.View.Nodes(ctx) // The check of the node reports the error.
-	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == target && !node.Online() })
+	if !slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == target && !node.Online() }) {
+		return clustercheck.CheckNode(ctx, c.Client, target, at, &f.Diagnostics)
+	}
+	if !settings.IsFalse(settings.Field(c.Config.At(at), "enabled")) {
+		f.AddAttributeWarning(at, "A guest has no replica until its replication target is back",
+			fmt.Sprintf("Start the node, or choose another target. Node %s is offline, so the replication job of %s %q is created, but cannot run yet.", target, c.Kind, c.Plan.Text(c.Kind.NameAttribute)))
+	}
+	return true
 }
 
 // checkReplication rejects invalid replication targets. The apply takes an existing job over.
@@ -171,7 +179,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
 	jobs, err := c.Client.View.ReplicationJobs(ctx)
 	if err != nil {
-		explain.AddAttributeError(&f.Diagnostics, here, "list the replication jobs", err)
+		f.Forecast(forecast.Replication.CannotRead(here, "list the replication jobs", err))
 		return
 	}
 	targets, kept := guests.ReplicaTargets(c.Config), keptJobs(c, jobs)
@@ -180,11 +188,11 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
 	for _, target := range targets {
 		at := here.AtMapKey(target)
-		if prior[target] != nil || kept[target].ID != "" || isDisabledForOfflineNode(ctx, c, target) || !clustercheck.CheckNode(ctx, c.Client, target, at, &f.Diagnostics) {
+		if prior[target] != nil || kept[target].ID != "" || !checkTarget(ctx, c, f, at, target) {
 			continue
 		}
 		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {
-			f.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target.")
+			f.Forecast(forecast.Replication.Finds(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target."))
 		}
 	}
 }

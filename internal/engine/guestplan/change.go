@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Change is what a plan knows of one guest: its configuration, state and planned values, what is decided, and the
@@ -83,6 +84,8 @@ type Change struct {
 	Scope    privileges.Scope
 	Storages map[string]path.Path
 
+	// ignoredChecks is the provider's ignore_checks.
+	ignoredChecks []forecast.Check
 	// isDisplaced is set for a new guest that allows several nodes, if its default one is offline or may have the wrong architecture.
 	isDisplaced bool
 	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.

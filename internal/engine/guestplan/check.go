@@ -7,13 +7,13 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Check judges one plan. It reads the guest before and after the apply from c, and the cluster through c.Client.View,
@@ -53,6 +53,7 @@ type Findings struct {
 	// DeletedTags are the tags that a warning names, in lower case.
 	DeletedTags []string
 
+	policy    *forecast.Policy
 	unchecked []string
 	// reported has the subjects of [Findings.IsFirst].
 	reported map[string]bool
@@ -70,6 +71,11 @@ type Migration struct {
 
 // HasError reports whether the plan fails.
 func (f *Findings) HasError() bool { return f.hasFailed || f.Diagnostics.HasError() }
+
+// Forecast reports what Proxmox VE will probably reject, and returns whether that fails the plan.
+func (f *Findings) Forecast(finding forecast.Finding) (fails bool) {
+	return f.policy.Report(&f.Diagnostics, finding)
+}
 
 // Halt skips the remaining checks of the cluster and the node, which would only repeat an error.
 func (f *Findings) Halt() { f.isHalted = true }
@@ -112,7 +118,8 @@ type checker struct {
 func (k checker) check(ctx context.Context) {
 	c, checks := k.copied(), k.planner.Checks()
 	c.Node = c.checkedNode()
-	f := &Findings{hasFailed: k.Diags.HasError()}
+	f := &Findings{hasFailed: k.Diags.HasError(), policy: c.forecastPolicy()}
+	ctx = forecast.With(ctx, f.policy)
 	f.run(ctx, c, checks.Always)
 	if c.needsCheck() {
 		f.run(ctx, c, checks.Settings)
@@ -133,8 +140,10 @@ func (k checker) check(ctx context.Context) {
 		}
 	}
 
-	if !c.Creates() || c.Predecessor != 0 || c.Tainted != 0 {
-		clustercheck.RejectMissing(f.Diagnostics)
+	if c.Data != nil && c.Predecessor != 0 && c.Tainted == 0 { // The CLI drops the warnings of a replacement's second plan.
+		for _, warning := range forecast.WarningsIn(f.Diagnostics) {
+			c.Data.Deferred().Add(diag.Diagnostics{warning})
+		}
 	}
 	if c.Targets != nil {
 		c.Targets = k.Decided.Nodes
@@ -148,6 +157,10 @@ func (k checker) check(ctx context.Context) {
 			fmt.Sprintf("The plan could not check the following for %s, so its apply may fail. Plan again once the cause is gone.\n%s", k.who(), losses.Bullets(f.unchecked)))
 	}
 	k.Decided.DeletedTags, k.backup = f.DeletedTags, f.Backup
+}
+
+func (c *Change) forecastPolicy() *forecast.Policy {
+	return &forecast.Policy{Ignored: c.ignoredChecks, FollowsDestroy: c.FollowsDestroy(), RisksGuest: !c.Creates() || c.Predecessor != 0 || c.Tainted != 0}
 }
 
 // who names the guest for messages, whether or not it exists.

@@ -62,6 +62,9 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 		prediction: newPrediction(ctx),
 		backups:    map[string]backupRead{},
 	}}
+	if r.Data != nil {
+		d.ignoredChecks = r.Data.IgnoredChecks
+	}
 	if r.Ready() {
 		d.Client, d.Data = r.Data.Client.Planned(), r.Data
 	}

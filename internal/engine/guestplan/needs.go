@@ -11,15 +11,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // recordNeeds passes what a new guest needs to the destroy of the guest that it may replace. It omits what
-// the run creates or changes, which may come after that destroy.
+// the run creates or changes, which may come after that destroy, and what ignore_checks names.
 func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.PrivateWriter) {
 	if !d.Creates() || d.Client == nil {
 		return
 	}
-	needs := guests.Needs{Nodes: d.Decided.Nodes}
+	needs := guests.Needs{Identity: d.Kind.NewGuestOf(d.Config), Nodes: d.Decided.Nodes}
 	if node := d.Plan.Node(); node != "" {
 		needs.Nodes = []string{node}
 	}
@@ -29,8 +30,13 @@ func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.Priv
 			needs.SourceNode = d.Source.Node
 		}
 	}
-	needs.OSTemplate = d.existingOSTemplate(needs.Nodes)
-	needs.Storages = d.existingStorages(planner, needs.OSTemplate)
+	osTemplate := d.existingOSTemplate(needs.Nodes)
+	if !slices.Contains(d.ignoredChecks, forecast.File) {
+		needs.OSTemplate = osTemplate
+	}
+	if !slices.Contains(d.ignoredChecks, forecast.Storage) {
+		needs.Storages = d.existingStorages(planner, osTemplate)
+	}
 	guests.PlannedNeeds.Set(ctx, to, needs, d.Diags)
 }
 

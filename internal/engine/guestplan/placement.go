@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // defaultMemory is the memory of a VM or container that sets none, in bytes.
@@ -51,7 +52,7 @@ func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, o
 	var failures diag.Diagnostics
 	found := map[string]*Findings{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		c, there := k.on(types.StringValue(node)), &Findings{}
+		c, there := k.on(types.StringValue(node)), &Findings{policy: f.policy}
 		check(c, there)
 		f.addOfNode(there)
 		if there.HasError() {
@@ -67,6 +68,18 @@ func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, o
 		return
 	}
 
+	best := found[slices.MinFunc(fit, func(a, b string) int { return compareForecasts(found[a], found[b]) })]
+	fit = slices.DeleteFunc(fit, func(node string) bool {
+		isWorse := compareForecasts(found[node], best) > 0
+		for _, warning := range forecast.WarningsIn(found[node].Diagnostics) {
+			if isWorse {
+				reasons = append(reasons, node+": "+warning.Cause)
+			} else {
+				f.Append(warning)
+			}
+		}
+		return isWorse
+	})
 	// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
 	inMaintenance := k.Client.View.NodesInMaintenance(ctx)
 	if inService := slices.DeleteFunc(slices.Clone(fit), func(node string) bool { return slices.Contains(inMaintenance, node) }); len(inService) > 0 && len(inService) < len(fit) {
@@ -83,14 +96,24 @@ func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, o
 	k.Decided.Nodes = fit
 }
 
-// addOfNode adds the warnings that were found for one candidate, except those about that node itself, and those
+// compareForecasts orders two candidates by their forecasts that only warn. The likely ones count first.
+func compareForecasts(a, b *Findings) int {
+	counts := func(f *Findings) []int {
+		all := forecast.WarningsIn(f.Diagnostics)
+		return []int{len(slices.DeleteFunc(all, func(w forecast.Warning) bool { return !w.IsLikely })), len(all)}
+	}
+	return slices.Compare(counts(a), counts(b))
+}
+
+// addOfNode adds the warnings that were found for one candidate, except forecasts, those about that node itself, and those
 // that another candidate had too.
 func (f *Findings) addOfNode(there *Findings) {
 	earlier := f.Warnings()
 	for _, warning := range there.Warnings() {
 		located, hasPath := warning.(diag.DiagnosticWithPath)
 		isRepeated := slices.ContainsFunc(earlier, func(each diag.Diagnostic) bool { return each.Summary() == warning.Summary() })
-		if !isRepeated && (!hasPath || !located.Path().Equal(settings.At("node"))) {
+		_, isForecast := warning.(forecast.Warning)
+		if !isForecast && !isRepeated && (!hasPath || !located.Path().Equal(settings.At("node"))) {
 			f.Append(warning)
 		}
 	}

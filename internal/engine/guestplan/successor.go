@@ -60,3 +60,8 @@ func (d *Draft) announceLoss(ctx context.Context, private tfbase.PrivateWriter) 
 	loss.Warn(ctx, &found)
 	losses.SaveHidden(ctx, private, d.Data.Deferred().Add(found), d.Diags)
 }
+
+// FollowsDestroy reports whether this apply has already destroyed the guest that the new one replaces.
+func (c *Change) FollowsDestroy() bool {
+	return c.Creates() && c.Client != nil && c.Kind.NewGuestOf(c.Config).FollowsDestroy(c.Client.Facts)
+}

@@ -31,6 +31,8 @@ const (
 
 // Needs is what the creation of a guest depends on, as far as its plan knows.
 type Needs struct {
+	// Identity tells the new guest from the others of its apply.
+	Identity NewGuest
 	// Nodes are the nodes on which the apply may create the guest.
 	Nodes []string
 	// Source is the VMID of the guest that it is cloned from, or 0.

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Put uploads an image to a node and waits until the storage lists it.
@@ -35,7 +35,7 @@ func Put(ctx context.Context, client *proxmox.Client, node string, name records.
 func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage string, at path.Path, diags *diag.Diagnostics) {
 	storages, err := client.View.Storages(ctx, node)
 	if err != nil {
-		explain.AddAttributeError(diags, at, "list the storages of node "+node, err)
+		forecast.In(ctx).Report(diags, forecast.Storage.CannotRead(at, "list the storages of node "+node, err))
 		return
 	}
 	if _, ok := clustercheck.FindStorage(ctx, client, storages, node, storage, "iso", at, diags); !ok {

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Check reports the rules that the resulting guest breaks. A guest that neverStarts, a template, only gets
@@ -56,13 +57,13 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 		case p.rule.then == failsInGuest:
 			f.AddAttributeWarning(at, p.rule.summary, p.detail)
 		case p.rule.then == failsWrite:
-			f.AddAttributeError(at, p.rule.summary, p.detail)
+			f.Forecast(forecast.Settings.Finds(at, p.rule.summary, p.detail))
 		case neverStarts:
 			f.AddAttributeWarning(at, p.rule.summary, "Proxmox VE would not start a clone that keeps these settings. "+p.detail)
 		case p.rule.nodeMayChange && c.Config.Power() == guests.PowerStopped && c.State.Status() != guests.PowerRunning:
 			f.AddAttributeWarning(at, p.rule.summary, fmt.Sprintf("The %s stays stopped, but Proxmox VE would not start it on its node. %s", c.Kind, p.detail))
 		default:
-			f.AddAttributeError(at, p.rule.summary, fmt.Sprintf("Proxmox VE would not start the %s with these settings, whether they are configured or inherited. %s", c.Kind, p.detail))
+			f.Forecast(forecast.Settings.Finds(at, p.rule.summary, fmt.Sprintf("Proxmox VE would not start the %s with these settings, whether they are configured or inherited. %s", c.Kind, p.detail)))
 		}
 	}
 }
@@ -82,8 +83,8 @@ func warnOfRestart(c *guestplan.Change, f *guestplan.Findings, problems []proble
 func rejectStart(c *guestplan.Change, f *guestplan.Findings, problems []problem) {
 	for _, p := range problems {
 		if p.rule.then == failsStart && !p.rule.nodeMayChange {
-			f.AddAttributeError(pathOf(p), p.rule.summary,
-				fmt.Sprintf(`The apply has to start the %s, and Proxmox VE would not start it with the settings that it has. %s Or set power = "stopped".`, c.Kind, p.detail))
+			f.Forecast(forecast.Settings.Finds(pathOf(p), p.rule.summary,
+				fmt.Sprintf(`The apply has to start the %s, and Proxmox VE would not start it with the settings that it has. %s Or set power = "stopped".`, c.Kind, p.detail)))
 		}
 	}
 }

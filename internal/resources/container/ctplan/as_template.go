@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -12,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // planAsTemplate plans whether the container is a template.
@@ -88,8 +89,8 @@ func checkTemplateStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
 		if at, used := wanted[storage.Storage]; used && storage.Features().Thick {
-			f.AddAttributeError(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
-				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type))
+			f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
+				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type)))
 		}
 	}
 }
@@ -97,7 +98,7 @@ func checkTemplateStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 // checkLinked rejects a linked clone that Proxmox VE cannot create on the planned node and storage.
 func checkLinked(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	refuse := func(reason string) {
-		f.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", c.Source.VMID), reason+", or remove linked_clone for a full copy.")
+		f.Forecast(forecast.Storage.Finds(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of container %d", c.Source.VMID), reason+", or remove linked_clone for a full copy."))
 	}
 	if !c.Source.Template() {
 		refuse("The source is not a template. Convert it to a template")
@@ -105,7 +106,7 @@ func checkLinked(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Source.Node)
 	if err != nil {
-		explain.AddError(&f.Diagnostics, "list the storages of node "+c.Source.Node, err)
+		f.Forecast(forecast.Storage.CannotRead(path.Empty(), "list the storages of node "+c.Source.Node, err))
 		return
 	}
 	configured := ctmodel.VolumeValues(c.Config, "storage")

@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkSystemSource requires what a container is unpacked from, and to.
@@ -181,7 +181,7 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		guestcheck.ExplainNode(ctx, c, f, err)
+		guestcheck.ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
 	if found, ok := clustercheck.FindStorage(ctx, c.Client, storages, c.Node, storage, "vztmpl", here, &f.Diagnostics); !ok || found.Awaits("vztmpl") {
@@ -193,9 +193,9 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	_, exists, err := c.Client.Storage.Volume(ctx, c.Node, volid)
 	switch {
 	case err != nil:
-		explain.AddAttributeError(&f.Diagnostics, here, "look up the template", err)
+		f.Forecast(forecast.File.CannotRead(here, "look up the template", err))
 	case !exists:
-		f.AddAttributeError(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam.")
+		f.Forecast(forecast.File.Finds(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam."))
 	}
 }
 

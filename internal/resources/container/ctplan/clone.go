@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
 	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -15,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // inherits reports whether a container takes settings from a source: the container it is cloned
@@ -125,7 +128,7 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		f.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")
 	}
 	if refusal := firstBindMount(backup.Mounts()); refusal != "" && !c.Client.IsRoot() {
-		f.AddAttributeError(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+".")
+		f.Forecast(forecast.Privileges.Finds(settings.At("restore_from"), "The container in the backup cannot be restored", "Only root@pam, logged in with a password, can restore a container with bind mounts or devices: "+refusal+"."))
 	}
 	for slot, mount := range c.Elements("mount_points") {
 		if isNewVolume(c, slot) {
@@ -167,7 +170,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		guestcheck.ExplainNode(ctx, c, f, err)
+		guestcheck.ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
 	storage, mounts := ctmodel.StorageOfClone(c.Config, c.Defaults), c.Source.Mounts()
@@ -175,8 +178,8 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if refusal == "" && storage == "" {
 		_, refusal = volumesToCopy(mounts, storages, nil)
 	}
-	if refusal != "" {
-		f.AddAttributeError(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", c.Source.VMID, c.Node), "PVE would reject it: "+refusal+".")
+	if refusal != "" && f.Forecast(forecast.Storage.Finds(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", c.Source.VMID, c.Node),
+		"PVE would reject it: "+refusal+".")) {
 		return
 	}
 	if ctmodel.IsLinked(c.Config) {
@@ -188,7 +191,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	beside, err := c.Client.View.Storages(ctx, c.Source.Node)
 	switch {
 	case err != nil:
-		explain.AddError(&f.Diagnostics, "list the storages of node "+c.Source.Node, err)
+		f.Forecast(forecast.Storage.CannotRead(path.Empty(), "list the storages of node "+c.Source.Node, err))
 		return
 	case storage != "":
 		clustercheck.FindStorage(ctx, c.Client, beside, c.Source.Node, storage, ctmodel.Kind.Content, settings.At("root_volume"), &f.Diagnostics)

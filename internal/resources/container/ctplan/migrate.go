@@ -17,16 +17,16 @@ import (
 
 // describeMigration checks the storages of the target node itself: only PVE 9 has a migration precondition
 // call for containers, and it does not cover storages.
-func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal string, err error) {
+func describeMigration(ctx context.Context, c *guestplan.Change) (guestcheck.Route, error) {
 	target := c.Plan.Node()
 	storages, err := c.Client.View.Storages(ctx, target)
 	if err != nil {
-		return "", "", err
+		return guestcheck.Route{}, err
 	}
 	mounts := maps.Collect(volumesOf(c))
 	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
 	if refusal := firstBindMount(mounts); refusal != "" {
-		return "", refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet", nil
+		return guestcheck.Route{Obstacle: refusal + ", and is not marked as shared. Remove that mount point, or set shared = true on it, in an apply that does not change node yet"}, nil
 	}
 	copied, refusal := volumesToCopy(mounts, storages, c.Decided.StorageMap)
 	if refusal = cmp.Or(refusal, strandedInHolder(c, storages)); refusal == "" {
@@ -39,10 +39,7 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal s
 		}
 		refusal, err = unmigratableVolume(ctx, c, proxmox.Guest{Node: c.State.Node(), VMID: c.State.VMID()}, volids, storages)
 	}
-	if refusal != "" || err != nil {
-		return "", refusal, err
-	}
-	return describeCopied(copied), "", nil
+	return guestcheck.Route{How: describeCopied(copied), Obstacle: refusal}, err
 }
 
 // isSharedBind reports whether a bind mount or a device is marked as present on all nodes.

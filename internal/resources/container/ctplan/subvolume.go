@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // A volume with size_gib = 0 is a subvolume without a limit. Only ZFS can give it a size later, or
@@ -55,15 +56,15 @@ func checkUnlimited(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		switch sized := settings.IsKnown(want) && settings.BytesOf(want) > 0; {
 		case was && sized:
 			if found := storageType(ctx, c, first); found != "" && !proxmox.FeaturesOf(found).LimitsSubvolumes {
-				f.AddAttributeError(here, fmt.Sprintf("Cannot give %s a size: it is a subvolume without a limit", slot),
-					fmt.Sprintf("Proxmox VE can limit a subvolume only on ZFS, and %s is %s. Keep size_gib = 0, or move the volume to a ZFS storage in an earlier apply.", first, found))
+				f.Forecast(forecast.Storage.Finds(here, fmt.Sprintf("Cannot give %s a size: it is a subvolume without a limit", slot),
+					fmt.Sprintf("Proxmox VE can limit a subvolume only on ZFS, and %s is %s. Keep size_gib = 0, or move the volume to a ZFS storage in an earlier apply.", first, found)))
 			}
 		case sized, want != nil && want.IsUnknown(), !was && !settings.IsKnown(want), configured[slot] != nil && configured[slot].IsUnknown():
 		default:
 			name := cmp.Or(settings.TextOf(configured[slot]), first, c.Defaults.Storage)
 			if found := storageType(ctx, c, name); proxmox.FeaturesOf(found).Block {
-				f.AddAttributeError(here, fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
-					fmt.Sprintf("size_gib = 0 is a subvolume without a limit, which needs a ZFS, Btrfs or directory storage; %s is %s. Set a size, or choose another storage.", name, found))
+				f.Forecast(forecast.Storage.Finds(here, fmt.Sprintf("Cannot put %s on %s without a size", slot, name),
+					fmt.Sprintf("size_gib = 0 is a subvolume without a limit, which needs a ZFS, Btrfs or directory storage; %s is %s. Set a size, or choose another storage.", name, found)))
 			}
 		}
 	}
@@ -86,9 +87,9 @@ func checkUnlimitedInSource(ctx context.Context, c *guestplan.Change, f *guestpl
 		}
 		name := firstStorage(c, slot)
 		if found := storageType(ctx, c, name); proxmox.FeaturesOf(found).Block {
-			f.AddAttributeError(settings.At(attribute), fmt.Sprintf("Cannot copy the container to %s: %s has no size limit", name, slot),
+			f.Forecast(forecast.Storage.Finds(settings.At(attribute), fmt.Sprintf("Cannot copy the container to %s: %s has no size limit", name, slot),
 				fmt.Sprintf("Proxmox VE first copies all volumes to one storage with their original sizes, and %s is %s, where a volume needs a size. "+
-					"Set root_volume.storage to a ZFS, Btrfs or directory storage. From ZFS, a volume can move to %[1]s once it has a size_gib.", name, found))
+					"Set root_volume.storage to a ZFS, Btrfs or directory storage. From ZFS, a volume can move to %[1]s once it has a size_gib.", name, found)))
 			return false
 		}
 	}

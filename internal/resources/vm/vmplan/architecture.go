@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // isARM tells whether a VM whose settings are written is an ARM VM on its planned node.
@@ -72,10 +73,12 @@ func checkTemplateArchitecture(ctx context.Context, c *guestplan.Change, f *gues
 	if system == "" || actual == "" || system == actual {
 		return
 	}
-	f.AddAttributeError(settings.At("template"), fmt.Sprintf("Template %d is for %s, but the VM on %s is an %s VM", template.VMID, system, c.Node, actual),
+	fails := f.Forecast(forecast.Settings.Finds(settings.At("template"), fmt.Sprintf("Template %d is for %s, but the VM on %s is an %s VM", template.VMID, system, c.Node, actual),
 		fmt.Sprintf("The VM would not boot the template's system. Choose a template for %s, or a node with the architecture %s. "+
-			"To run the VM on %s in an emulator, which is slow, set architecture = %[2]q.", actual, system, c.Node))
-	f.Halt()
+			"To run the VM on %s in an emulator, which is slow, set architecture = %[2]q.", actual, system, c.Node)))
+	if fails {
+		f.Halt()
+	}
 }
 
 // warnOfForeignImage warns if the name of the image that a VM boots from has another architecture than the VM.

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 func (v *vmFacts) checkDisk(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, disk map[string]attr.Value) {
@@ -91,7 +92,7 @@ func checkWait(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	enabled := c.Predicted("agent.enabled")
 	if settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
-		f.AddAttributeError(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for.")
+		f.Forecast(forecast.Settings.Finds(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for."))
 	}
 }
 

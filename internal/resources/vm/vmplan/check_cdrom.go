@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkDrives rejects CD-ROM drives in slots that are used for something else.
@@ -163,7 +164,7 @@ func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	}
 	images, err := c.Client.View.Files(ctx, c.Node, storage, "iso")
 	if err != nil {
-		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err)
+		f.Forecast(forecast.File.CannotRead(here, fmt.Sprintf("list the images of storage %q on node %s", storage, c.Node), err))
 		return
 	}
 	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {
@@ -187,7 +188,7 @@ func checkInheritedImages(ctx context.Context, c *guestplan.Change, f *guestplan
 			`To empty that drive, add %[3]s = { volume_id = "none" } to cdrom. Otherwise upload the image to node %[5]s. `+
 			"If a proxmox_image creates it, add that resource to depends_on.", c.Plan.Name(), volid, slot, origin(c.Source), c.Node)
 		if after.Up == predict.Yes {
-			f.AddAttributeError(here, "The VM would not start: an inherited ISO image is missing", detail)
+			f.Forecast(forecast.File.Finds(here, "The VM would not start: an inherited ISO image is missing", detail))
 		} else {
 			f.AddAttributeWarning(here, "A VM cannot be started: an inherited ISO image is missing", detail)
 		}

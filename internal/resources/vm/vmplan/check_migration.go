@@ -52,14 +52,15 @@ func isOwnSeed(c *guestplan.Change, volid string) bool {
 
 // describeMigration returns what moves with the VM, or why it cannot migrate. The VM's own seed does not
 // prevent that, because it is recreated on the target node.
-func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (how, refusal string, err error) {
+func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (_ guestcheck.Route, err error) {
 	query := v.migration
 	if query.target != c.Plan.Node() { // The apply chooses among several.
 		query = queryMigration(ctx, c, c.Plan.Node())
 	}
 	if query.err != nil {
-		return "", "", query.err
+		return guestcheck.Route{}, query.err
 	}
+	var how string
 	migration, target := afterReleases(c, query), c.Plan.Node()
 	if disks := migration.Copied(); len(disks) > 0 {
 		how += fmt.Sprintf(" Its volumes on storages that are not shared are copied: %s.", strings.Join(disks, ", "))
@@ -75,7 +76,7 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 	if c.Unfinished() && !c.Kind.OnlyTemplates {
 		landing = targetStorage(c)
 	}
-	refusal = migration.Refusal(target, landing)
+	refusal := migration.Refusal(target, landing)
 	if removed := removedAmong(c, migration.LocalResources); refusal != "" && len(removed) > 0 {
 		refusal += fmt.Sprintf(`. The running VM keeps %s during the migration: set power = "stopped" for this apply, or change node in a later one`, strings.Join(removed, ", "))
 	}
@@ -96,10 +97,7 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (h
 	if refusal == "" {
 		refusal, err = migrationBlocker(ctx, c, migration)
 	}
-	if refusal == "" && err == nil {
-		refusal = cloudInitNameTaken(ctx, c, migration)
-	}
-	return how, refusal, err
+	return guestcheck.Route{How: how, Obstacle: refusal, Harm: cloudInitNameTaken(ctx, c, migration)}, err
 }
 
 // migrationBlocker returns why the migration task would fail even though PVE's precondition check

@@ -21,6 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkNode rejects changes to something that the node does not have. PVE would reject them only
@@ -50,8 +51,8 @@ func checkCPUCount(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 	count := max(integerOf(c.Predicted("cpu.cores")), 1) * max(integerOf(c.Predicted("cpu.sockets")), 1)
 	if most := int64(nodes[i].MaxCPU); count > most {
-		f.AddAttributeError(settings.At("cpu"), fmt.Sprintf("Too many vCPUs: node %s has %d processors, not %d", c.Node, most, count), "PVE does not start a VM with more vCPUs "+
-			"than its node has. Lower cpu.cores or cpu.sockets, or choose another node.")
+		f.Forecast(forecast.Settings.Finds(settings.At("cpu"), fmt.Sprintf("Too many vCPUs: node %s has %d processors, not %d", c.Node, most, count), "PVE does not start a VM with more vCPUs "+
+			"than its node has. Lower cpu.cores or cpu.sockets, or choose another node."))
 	}
 }
 
@@ -59,7 +60,7 @@ func checkCPUCount(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 func checkCPUType(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, model string) {
 	models, err := c.Client.View.CPUModels(ctx, c.Node)
 	if err != nil {
-		guestcheck.ExplainNode(ctx, c, f, err)
+		guestcheck.ExplainNode(ctx, c, f, forecast.Settings, err)
 		return
 	}
 	if slices.Contains(models, model) || c.Client.View.IsPlanned(proxmox.CPUModelsPath, proxmox.CustomCPUModel(model)) {
@@ -71,11 +72,11 @@ func checkCPUType(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	case i >= 0:
 		detail = "It is spelled " + models[i] + "."
 	case strings.HasPrefix(model, "custom-"):
-		f.Append(clustercheck.Missing(c.Client, at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model),
-			"The cluster has no such custom model, or the token cannot see it: that requires Mapping.Use on /mapping/cpu, and before PVE 9.2 Sys.Audit on /nodes."))
+		clustercheck.ReportMissing(ctx, c.Client, forecast.Settings, at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model),
+			"The cluster has no such custom model, or the token cannot see it: that requires Mapping.Use on /mapping/cpu, and before PVE 9.2 Sys.Audit on /nodes.", &f.Diagnostics)
 		return
 	}
-	f.AddAttributeError(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail)
+	f.Forecast(forecast.Settings.Finds(at, fmt.Sprintf("Node %s has no CPU type %q", c.Node, model), detail))
 }
 
 // lacksSnippet reports whether a storage's list proves that a snippet is missing. PVE omits all snippets
@@ -120,14 +121,14 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 	snippets, err := c.Client.View.Files(ctx, c.Node, storage, "snippets")
 	if err != nil && !apierrors.IsPermission(err) {
-		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err)
+		f.Forecast(forecast.File.CannotRead(at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err))
 	}
 	if err != nil || !lacksSnippet(ctx, c, f, snippets, volid) {
 		return
 	}
-	f.AddAttributeError(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
+	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
 		"The VM would not start. Put the snippet on the node first. If a resource in the same apply creates the snippet, take its name "+
-			"from a computed attribute of that resource.")
+			"from a computed attribute of that resource."))
 }
 
 // checkInterfaces rejects an interface of cloud-init or of a seed for a network device that the VM neither has nor gets, or

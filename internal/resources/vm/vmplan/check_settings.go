@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkBus rejects settings that PVE supports only on other buses.
@@ -24,8 +25,8 @@ func checkBus(f *guestplan.Findings, at path.Path, slot string, disk map[string]
 		if s.SupportedOnBus(slot) || !settings.IsKnown(value) || s.IsAbsent(value) {
 			continue
 		}
-		f.AddAttributeError(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
-			fmt.Sprintf("PVE supports it on %s disks only.", strings.Join(s.Buses, ", ")))
+		f.Forecast(forecast.Settings.Finds(at.AtName(s.Name), fmt.Sprintf("%s is not supported on %s disks", s.Name, bus),
+			fmt.Sprintf("PVE supports it on %s disks only.", strings.Join(s.Buses, ", "))))
 	}
 }
 
@@ -43,8 +44,8 @@ func checkLimits(f *guestplan.Findings, at path.Path, limits map[string]attr.Val
 			checkLimitRequires(f, at, limits, bound+"_max", bound)
 			checkLimitRequires(f, at, limits, bound+"_max_seconds", bound+"_max")
 			if subject != "" && !isZero(limits[bound]) && !isZero(limits[kind]) {
-				f.AddAttributeError(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
-					"Set either the combined limit, or separate limits for reads and writes.")
+				f.Forecast(forecast.Settings.Finds(at.AtName(bound), fmt.Sprintf("%s and %s are mutually exclusive", bound, kind),
+					"Set either the combined limit, or separate limits for reads and writes."))
 			}
 		}
 	}
@@ -52,7 +53,7 @@ func checkLimits(f *guestplan.Findings, at path.Path, limits map[string]attr.Val
 
 func checkLimitRequires(f *guestplan.Findings, at path.Path, limits map[string]attr.Value, name, needed string) {
 	if !isZero(limits[name]) && isZero(limits[needed]) && !settings.IsUnknown(limits[needed]) {
-		f.AddAttributeError(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too.")
+		f.Forecast(forecast.Settings.Finds(at.AtName(name), name+" needs "+needed, "A burst setting is only valid together with "+needed+". Set "+needed+" too."))
 	}
 }
 

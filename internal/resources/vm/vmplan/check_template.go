@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -71,12 +72,12 @@ func checkPassthrough(c *guestplan.Change, f *guestplan.Findings, template *gues
 		switch {
 		case !vmmodel.IsPassthrough(slot, template.Get(slot)) || c.Client.IsRoot():
 		case guests.IsRestored(c.Plan):
-			f.AddAttributeError(settings.At("restore_from"), "Only root@pam can restore the backup: it has a host device",
+			f.Forecast(forecast.Privileges.Finds(settings.At("restore_from"), "Only root@pam can restore the backup: it has a host device",
 				fmt.Sprintf("The backup has %s: %s, which Proxmox VE denies to every API token. Log in as root@pam with its password. Or remove restore_from, "+
-					"and restore the backup over the VM in Proxmox VE as root; the VM stays managed.", slot, template.Get(slot)))
+					"and restore the backup over the VM in Proxmox VE as root; the VM stays managed.", slot, template.Get(slot))))
 		default:
-			f.AddAttributeError(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
-				fmt.Sprintf("The template has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot)))
+			f.Forecast(forecast.Privileges.Finds(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
+				fmt.Sprintf("The template has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot))))
 		}
 	}
 }
@@ -184,9 +185,9 @@ func checkBootDisk(c *guestplan.Change, f *guestplan.Findings, template *guestco
 		if _, actual := template.Disks()[slot]; actual || !strings.HasSuffix(slot, "0") || strings.Trim(slot, "0123456789")+"0" != slot {
 			continue
 		}
-		f.AddAttributeError(settings.At("disks").AtMapKey(slot), fmt.Sprintf("The boot disk of %s is %s, not %s", origin(template), boot, slot),
+		f.Forecast(forecast.Settings.Finds(settings.At("disks").AtMapKey(slot), fmt.Sprintf("The boot disk of %s is %s, not %s", origin(template), boot, slot),
 			fmt.Sprintf("%s would be a new, empty disk. Configure %s to grow the boot disk. To add an empty disk at %s anyway, "+
-				"configure %s too, for example as %s = {}.", slot, boot, slot, boot, boot))
+				"configure %s too, for example as %s = {}.", slot, boot, slot, boot, boot)))
 	}
 }
 

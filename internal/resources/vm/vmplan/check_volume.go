@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // checkVolumes rejects volume settings that Proxmox VE would reject, or would silently apply
@@ -83,13 +84,13 @@ func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		guestcheck.ExplainNode(ctx, c, f, err)
+		guestcheck.ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
 	storage := storages.Usable(cmp.Or(settings.TextOf(volume["storage"]), otherwise))
 	if storage.Type != "" && storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
-		f.AddAttributeError(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
-			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", ")))
+		f.Forecast(forecast.Storage.Finds(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
+			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", "))))
 	}
 }
 
@@ -144,8 +145,8 @@ func checkLiveMove(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	default:
 		return
 	}
-	f.AddAttributeError(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, c.State.VMID()),
-		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`)
+	f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Cannot move %s while VM %d is running", slot, c.State.VMID()),
+		reason+` Set power = "stopped" for this apply, and start the VM again afterwards.`))
 }
 
 // machineBefore10 matches a machine type that is pinned to a version that cannot change the aio

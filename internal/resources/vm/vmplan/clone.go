@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // planStorage plans the storage of new disks. One that is not configured stays in the state, where an import
@@ -49,10 +49,10 @@ func checkLinked(c *guestplan.Change, f *guestplan.Findings, template *guestconf
 		if disks[slot].IsBase() {
 			continue
 		}
-		f.AddAttributeError(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
+		f.Forecast(forecast.Storage.Finds(settings.At("linked_clone"), fmt.Sprintf("Cannot create a linked clone of template %d", template.VMID),
 			fmt.Sprintf("The template's disk %s is %s, and the storage %q does not support linked clones: LVM and iSCSI allow full "+
 				"clones only. Remove linked_clone, or move the template to another storage.",
-				slot, disks[slot].Volume, disks[slot].Storage()))
+				slot, disks[slot].Volume, disks[slot].Storage())))
 		return
 	}
 }
@@ -64,7 +64,7 @@ func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.
 	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, targetStorage(c))
 	switch {
 	case err != nil:
-		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err)
+		f.Forecast(forecast.Storage.CannotRead(here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err))
 	case way.Local == "":
 	case vmmodel.IsLinked(c.Plan):
 		f.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),

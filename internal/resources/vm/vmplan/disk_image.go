@@ -22,6 +22,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // planImports plans each disk's import_from like the template: a different image forces
@@ -130,7 +131,7 @@ func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	switch {
 	case !isListed && (copies || found.Awaits("import")): // Copying another VM's disk does not require the privilege to list it.
 	case err != nil:
-		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("look up %s on node %s", image, c.Node), err)
+		f.Forecast(forecast.File.CannotRead(here, fmt.Sprintf("look up %s on node %s", image, c.Node), err))
 	case !exists:
 		rejectMissingImage(f, here, image, c.Node, bool(found.Shared))
 	case volume.Size > 0:
@@ -159,13 +160,13 @@ func checkOVA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, a
 	}
 	switch {
 	case err != nil:
-		explain.AddAttributeError(&f.Diagnostics, at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err)
+		f.Forecast(forecast.File.CannotRead(at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err))
 	case !exists:
 		rejectMissingImage(f, at, archive, c.Node, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(vmmodel.Kind.Content):
-		f.AddAttributeError(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
+		f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
 			fmt.Sprintf("Proxmox VE extracts the disk on the OVA's storage, and %s does not allow the content type images. "+
-				"Allow that content type, or put the OVA on a storage that allows it.", storage.Storage))
+				"Allow that content type, or put the OVA on a storage that allows it.", storage.Storage)))
 	}
 }
 
@@ -176,11 +177,12 @@ func checkVersionForOVA(ctx context.Context, c *guestplan.Change, f *guestplan.F
 		return
 	}
 	version, err := c.Client.Cluster.Version(ctx)
-	explain.AddError(&f.Diagnostics, "read the version of Proxmox VE", err)
-	if err == nil && !version.AtLeast(9, 1) {
-		f.AddAttributeError(at, "Importing from an OVA into an existing VM requires Proxmox VE 9.2",
+	if err != nil {
+		f.Forecast(forecast.Settings.CannotRead(path.Empty(), "read the version of Proxmox VE", err))
+	} else if !version.AtLeast(9, 1) {
+		f.Forecast(forecast.Settings.Finds(at, "Importing from an OVA into an existing VM requires Proxmox VE 9.2",
 			"The cluster runs "+version.String()+", which imports an OVA's disk only into a new VM. Upgrade it, or import the disk into a proxmox_template, "+
-				"or store the disk alone: a proxmox_image with compression = \"tar\" and a file_name that ends in .vmdk extracts it from the OVA.")
+				"or store the disk alone: a proxmox_image with compression = \"tar\" and a file_name that ends in .vmdk extracts it from the OVA."))
 	}
 }
 
@@ -188,7 +190,7 @@ func checkVersionForOVA(ctx context.Context, c *guestplan.Change, f *guestplan.F
 func findStorage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name, content string, at path.Path) (proxmox.NodeStorage, bool) {
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
-		guestcheck.ExplainNode(ctx, c, f, err)
+		guestcheck.ExplainNode(ctx, c, f, forecast.Storage, err)
 		return proxmox.NodeStorage{}, false
 	}
 	return clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, content, at, &f.Diagnostics)
@@ -202,5 +204,5 @@ func rejectMissingImage(f *guestplan.Findings, at path.Path, volid, node string,
 		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
 	}
 	detail += " If a proxmox_image creates the image, refer to its volume_id."
-	f.AddAttributeError(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail)
+	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail))
 }

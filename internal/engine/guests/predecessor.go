@@ -1,0 +1,42 @@
+package guests
+
+import (
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// NewGuest identifies a new guest by its configuration, which is all that the plan that an apply repeats gets from the CLI.
+// A value that the first plan does not know matches any.
+type NewGuest struct {
+	Kind             guestconfig.Kind
+	IsTemplate       bool
+	Name             string
+	VMID             int
+	AnyName, AnyVMID bool
+}
+
+// NewGuestOf returns the identity of the guest that a configuration creates.
+func (k *Kind) NewGuestOf(config settings.Document) NewGuest {
+	return NewGuest{
+		Kind: k.Kind, IsTemplate: k.IsTemplate(config), Name: config.Text(k.NameAttribute), VMID: config.VMID(),
+		AnyName: settings.IsUnknown(config.Values[k.NameAttribute]), AnyVMID: settings.IsUnknown(config.Values["vmid"]),
+	}
+}
+
+// withoutPredecessor has the planned successors of the guests that this apply has destroyed.
+var withoutPredecessor runfacts.Set[NewGuest]
+
+// RecordPredecessorDestroyed records that the guest which g replaces is gone.
+func (g NewGuest) RecordPredecessorDestroyed(facts *runfacts.Store) { withoutPredecessor.Add(facts, g) }
+
+// FollowsDestroy reports whether this apply has destroyed the guest that g replaces.
+func (g NewGuest) FollowsDestroy(facts *runfacts.Store) bool {
+	anyName, anyVMID := g, g
+	anyName.Name, anyName.AnyName = "", true
+	anyVMID.VMID, anyVMID.AnyVMID = 0, true
+	anyGuest := NewGuest{Kind: g.Kind, IsTemplate: g.IsTemplate, AnyName: true, AnyVMID: true}
+	return slices.ContainsFunc([]NewGuest{g, anyName, anyVMID, anyGuest}, func(planned NewGuest) bool { return withoutPredecessor.Has(facts, planned) })
+}
