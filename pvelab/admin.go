@@ -205,7 +205,8 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 		BootedAlone     *bool `json:"booted_without_corosync,omitempty"`
 		Restart         bool  `json:"restart,omitempty"`
 
-		Architecture string `json:"architecture,omitempty"`
+		Architecture  string `json:"architecture,omitempty"`
+		SourcedBridge string `json:"sourced_bridge,omitempty"`
 	}{}
 	err, f, node := decodeStrict(r, &body), a.lab.faults, r.PathValue("node")
 	for _, change := range []struct {
@@ -234,6 +235,9 @@ func (a *admin) setNode(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && body.Architecture != "" {
 		err = f.SetArchitecture(node, body.Architecture)
+	}
+	if err == nil && body.SourcedBridge != "" {
+		err = f.AddSourcedBridge(node, body.SourcedBridge)
 	}
 	if err == nil && body.Restart {
 		err = f.RestartDaemons(node)

@@ -64,6 +64,15 @@ func (f *Faults) ByDHCP(node, name string) {
 	f.lab.locked(func() { f.lab.nodes[node].network.byName[name]["method"] = "dhcp" })
 }
 
+// AddSourcedBridge gives a node a bridge from a file below /etc/network/interfaces.d. PVE lists only the interfaces of
+// the main file, but connects a guest to any bridge of the kernel.
+func (f *Faults) AddSourcedBridge(nodeName, name string) error {
+	return f.withNode(nodeName, func(_ *Lab, n *node) error {
+		n.sourcedBridges = append(n.sourcedBridges, name)
+		return nil
+	})
+}
+
 // addBridge adds an active bridge without ports or an address.
 func (n *node) addBridge(name string) {
 	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": "", "bridge_stp": "off", "bridge_fd": "0"})
@@ -81,7 +90,7 @@ func (n *node) configured() interfaces {
 // hasBridge reports whether guests on a node can connect to a bridge.
 func (l *Lab) hasBridge(node, name string) bool {
 	n := l.nodes[node]
-	return n != nil && (n.active[name] && isBridge(n.network.byName[name]["type"]) || l.vnetsOn(node)[name] != nil)
+	return n != nil && (n.active[name] && isBridge(n.network.byName[name]["type"]) || slices.Contains(n.sourcedBridges, name) || l.vnetsOn(node)[name] != nil)
 }
 
 func isBridge(kind any) bool { return kind == "bridge" || kind == "OVSBridge" }

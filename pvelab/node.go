@@ -28,6 +28,8 @@ type node struct {
 	active map[string]bool
 	// nics are the network cards that were plugged (true) or unplugged (false). Others are taken to work.
 	nics map[string]bool
+	// sourcedBridges are defined below /etc/network/interfaces.d.
+	sourcedBridges []string
 	// lacksVLANs is set if the kernel cannot create VLAN devices.
 	lacksVLANs bool
 	// removed is set once the node has left the cluster. It is then offline for good.

@@ -192,7 +192,7 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 			continue
 		}
 		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {
-			f.Forecast(forecast.Replication.Finds(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target."))
+			f.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target.")
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
@@ -210,4 +211,33 @@ func TestEachRule(t *testing.T) {
 			t.Errorf("no case breaks the rule %q", rule)
 		}
 	}
+}
+
+// TestEachRefusalIsTrue applies each case that the plan rejects, with the check ignored.
+func TestEachRefusalIsTrue(t *testing.T) {
+	t.Parallel()
+	tier.Long(t)
+	run := func(resource string, base o, cases []planCase) {
+		for _, test := range cases {
+			t.Run(test.says, func(t *testing.T) {
+				protocol.OnFakeClock(t, func(t *testing.T) {
+					lab, step := newLab(t, "9.2"), protocol.Step{Config: with(base, test.config)}
+					protocol.Must(t, lab.Faults().SetArchitecture("pve3", "aarch64"))
+					lab.LoginAsRoot(t)
+					refusal := lab.Manage(t, resource).Save(t, step).Planning.Errors()
+					if len(refusal) == 0 {
+						return
+					}
+					lab.Configure(t, with(lab.Block(), o{"ignore_checks": []any{"settings"}}))
+					run := lab.Manage(t, resource).Run(t, step)
+					if len(run.Applying.Errors()) == 0 {
+						t.Errorf("%v: the plan is %s, and the lab accepts it despite %q", test.config, run.Verb, refusal[0].Summary)
+					}
+					t.Logf("DEBUG %s => %.190q", refusal[0].Summary, run.Applying.Errors())
+				})
+			})
+		}
+	}
+	run("proxmox_vm", blank, vmCases)
+	run("proxmox_container", container, containerCases)
 }

@@ -97,7 +97,7 @@ func (w *world) startProvider(transport http.RoundTripper, otherToken bool) *pro
 	diagnostics := server.Configure(w.t, object{
 		"endpoint": "https://pve1:8006", "token_id": token.id, "token_secret": token.secret, "defaults": defaults,
 		"vmid_range": object{"first": firstVMID, "last": lastVMID}, "template_range": object{"first": 9100, "last": 9199},
-		"timeouts": object{"create": timeout, "update": timeout, "delete": timeout},
+		"timeouts": object{"create": timeout, "update": timeout, "delete": timeout}, "ignore_checks": w.ignoredChecks(),
 	})
 	if len(diagnostics) != 0 {
 		w.t.Fatalf("the provider is not configured: %s", diagnostics)

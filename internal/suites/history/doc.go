@@ -20,6 +20,8 @@
 //   - After a failed update, the earlier configuration takes back what it has changed, and nothing else. The
 //     update owns only the slots that it has filled, and tells if it leaves the guest stopped.
 //   - An error has a cause: a fault, drift, or something that the lab or the configuration shows.
+//   - A forecast is true: with ignore_checks, its apply fails or does harm. Even then no data is lost without the
+//     plan's word, and no unmanaged guest is touched.
 //   - No unmanaged guest is touched, no guest is lost or doubled, and no secret is printed.
 //   - In the end a user who follows the advice in the errors converges, and a destroy leaves nothing.
 //

@@ -18,6 +18,10 @@ type history struct {
 	Source source
 	// CreateFirst gives all resources create_before_destroy. They must be guests without references.
 	CreateFirst bool
+	// IgnoreChecks has every name in ignore_checks, and judges only what guards protect.
+	IgnoreChecks bool
+	// Overrule is the number of the one run that has them, or 0. The history ends with [world.judgeOverruled].
+	Overrule int
 	// Log is TF_LOG=trace.
 	Log   bool
 	Steps []step

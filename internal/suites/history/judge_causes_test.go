@@ -224,7 +224,7 @@ var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cor
 // isExcused is set if drift or a trouble has hit the run.
 func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 	errors := p.output().Errors()
-	if len(errors) == 0 || isExcused {
+	if len(errors) == 0 || isExcused || w.runs == w.history.Overrule {
 		return
 	}
 	hotplugsMemory := slices.ContainsFunc(w.history.Source.Values, func(value string) bool {
@@ -272,7 +272,7 @@ func (w *world) leavesGuestDown(p *plan, before *truth) bool {
 
 // hasCause reports whether there is a cause for the error, and whether [causes] lists one. A plan may also
 // refuse for one that is not listed, since that changes nothing, and the history has to converge by its advice.
-// So may the plan that an apply repeats.
+// So may the plan that an apply repeats. [checkForecasts] tests the refusals that can be wrong.
 func (c complaint) hasCause() (holds, isListed bool) {
 	for _, each := range causes {
 		if c.match = each.message.FindStringSubmatch(c.text); c.match != nil {

@@ -46,6 +46,12 @@ func TestHistories(t *testing.T) {
 			r := play(t, h, counted, next)
 			counted["histories"]++
 			if r.failure == nil {
+				r = checkForecasts(t, r, counted)
+			}
+			if r.failure == nil {
+				r = checkGuardsAlone(t, r, counted)
+			}
+			if r.failure == nil {
 				if count == 1 {
 					t.Logf("%s\n%s", r.history.source("TestName"), strings.Join(r.diary, "\n"))
 				}
@@ -54,7 +60,7 @@ func TestHistories(t *testing.T) {
 			if fresh.tolerate(seed, r) {
 				return
 			}
-			if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples {
+			if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples && r.history.Overrule == 0 {
 				r = shrunk(t, r)
 			}
 			t.Errorf("-seed=%d -histories=1 -pve=%s: %s", seed, h.Version, r)

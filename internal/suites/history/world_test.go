@@ -67,6 +67,9 @@ type world struct {
 	isEnding bool
 	// missed has the acts that failed and the troubles that did not occur.
 	missed []string
+	// runs counts the calls of [world.take].
+	runs     int
+	refusals []forecastRun
 	memory
 }
 
@@ -141,9 +144,10 @@ type result struct {
 	// history has the steps up to the failure, or all of them if that is harmless.
 	history history
 	// failure is the first one that is not harmless, or else the first.
-	failure *failure
-	missed  []string
-	diary   []string
+	failure  *failure
+	missed   []string
+	diary    []string
+	refusals []forecastRun
 }
 
 // play runs the steps that next returns, and then converges and destroys.
@@ -171,7 +175,7 @@ func play(t *testing.T, h history, counted counts, next func(*world) (step, bool
 		}
 		protocol.Must(t, w.lab.Close())
 		time.Sleep(time.Hour) // Reads that outlive their callers end.
-		r = result{w.history, w.t.first, w.missed, w.t.diary}
+		r = result{w.history, w.t.first, w.missed, w.t.diary, w.refusals}
 	})
 	return r
 }
@@ -191,7 +195,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 	lab, err := pvelab.New(pvelab.Options{Version: h.Version})
 	protocol.Must(t, err)
 	w := &world{
-		t: &reporter{TB: t, ctx: t.Context(), findings: &findings{}}, history: h, lab: lab, transport: lab.StartInProcess(),
+		t: &reporter{TB: t, ctx: t.Context(), findings: &findings{onlyGuarded: h.IgnoreChecks}}, history: h, lab: lab, transport: lab.StartInProcess(),
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
@@ -239,7 +243,11 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 }
 
 // take runs one step and judges it. It returns the plan, unless the configuration is invalid.
-func (w *world) take(s step) (*plan, outcome) {
+func (w *world) take(s step) (_ *plan, ended outcome) {
+	if w.runs++; w.runs == w.history.Overrule {
+		s.Between, s.During, s.Troubles, s.SilentAgent, s.RollBack = nil, act{}, nil, false, "" // Only the forecast's cause may fail it.
+		defer func() { w.judgeOverruled(ended) }()
+	}
 	w.note("== step %d", len(w.history.Steps))
 	w.stale = w.operate(s.Before) || w.stale
 	config := w.config.edited(w.withBackups(s.Edits))
@@ -253,6 +261,7 @@ func (w *world) take(s step) (*plan, outcome) {
 		w.counts[refused.counter()]++
 		w.notePlan(p)
 		w.checkSecrets(p)
+		w.noteForecasts(p)
 		w.checkRefusal(s, p, w.now, w.stale && s.NoRefresh)
 		if len(s.Between)+len(s.Troubles) > 0 || s.RollBack+s.During.Do != "" {
 			w.miss("nothing happens after the refused plan")
@@ -290,7 +299,7 @@ func (w *world) take(s step) (*plan, outcome) {
 	r.noteBlocks()
 	r.useDisks()
 
-	ended := succeeded
+	ended = succeeded
 	if !p.succeeded() {
 		ended, w.stale, w.isDisturbed = failed+p.summaries(), true, true
 		if r.network.isKilled() {
@@ -380,11 +389,16 @@ type findings struct {
 	mu    sync.Mutex
 	first *failure
 	diary []string
+	// onlyGuarded is [history.IgnoreChecks].
+	onlyGuarded bool
 }
 
 func (r *reporter) record(f failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.onlyGuarded && !isGuarded(f.kind) {
+		return
+	}
 	if r.first == nil || r.first.isHarmless && !f.isHarmless {
 		r.first = &f
 	}

@@ -1,0 +1,231 @@
+package remedies
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
+	"terraform-provider-proxmox/pvelab"
+)
+
+func ignoresChecks(checks ...forecast.Check) action {
+	return func(u *user) {
+		names := list{}
+		for _, check := range checks {
+			names = append(names, string(check))
+		}
+		u.must(u.lab.Configure(u.t, u.lab.Block().With(u.t, "ignore_checks", names)))
+	}
+}
+
+// isForecast checks that the plan fails with words, and names the check that overrules it.
+func isForecast(check forecast.Check, words string) action {
+	return func(u *user) {
+		u.plan().Planning.Errors().WantContains(u.t, words, fmt.Sprintf("add %q to the provider's ignore_checks", check))
+	}
+}
+
+func withSourcedBridge(nodes ...string) action {
+	return func(u *user) {
+		for _, node := range nodes {
+			protocol.Must(u.t, u.lab.Faults().AddSourcedBridge(node, "vmbr7"))
+		}
+	}
+}
+
+func withOfflineNode(node string) action {
+	return do(func(u *user) { protocol.Must(u.t, u.lab.Faults().NodeOffline(node)) }, later)
+}
+
+// replicationErrors returns why the first job of the guest has failed, after it has had time to run.
+func replicationErrors(u *user) string {
+	time.Sleep(20 * time.Minute)
+	var status struct {
+		Error string `json:"error"`
+	}
+	_ = u.lab.Hand.Call(u.t.Context(), http.MethodGet, "/nodes/pve1/replication/20000-0/status", nil, &status) // Most guests have no job.
+	return status.Error
+}
+
+// TestForecastsAreTrue overrules each forecast. The lab must then fail for the reason that the plan gave.
+func TestForecastsAreTrue(t *testing.T) {
+	t.Parallel()
+	onlyReads := func(u *user) {
+		u.lab.Restrict(u.t, map[string]string{"/": "VM.Audit Sys.Audit Datastore.Audit Pool.Audit SDN.Use"})
+	}
+	untested := slices.Clone(forecast.Checks)
+	for _, test := range []struct {
+		check forecast.Check
+		subject
+		situation     action
+		says, labSays string
+	}{
+		{forecast.Bridge, vm, set("network.net0.bridge", "vmbr7"), "There is no bridge", "bridge 'vmbr7' does not exist"},
+		{forecast.Bridge, container, do(apply, set("network.net0.bridge", "vmbr7")), "There is no bridge", "bridge 'vmbr7' does not exist"},
+		{forecast.Cluster, vm, set("pool", "none"), "There is no pool", "pool 'none' does not exist"},
+		{forecast.Cluster, template, set("pool", "none"), "There is no pool", "pool 'none' does not exist"},
+		{forecast.Cluster, container, set("replication.pve9", object{}), "There is no node pve9", "pve9"},
+		{forecast.File, vm, set("cdrom.ide0.volume_id", "local:iso/none.iso"), "There is no image", "does not exist"},
+		{forecast.File, template, set("disks.scsi0.import_from", "local:import/none.qcow2"), "There is no image", "none.qcow2"},
+		{forecast.File, container, set("template", "local:vztmpl/none.tar.zst"), "There is no template", "does not exist"},
+		{forecast.Migration, vm, do(applied("cdrom.ide0.volume_id", installer), set("node", "pve2")), "have to be ejected first", "cdrom"},
+		{forecast.Migration, vm, do(applied("storage", "local-lvm"), inPVE(http.MethodPost, "snapshot", params{"snapname": "before"}), set("node", "pve2")), "snapshots", "snapshot"},
+		{
+			forecast.Migration, container,
+			do(applied("root_volume.storage", "local-lvm"), inPVE(http.MethodPost, "snapshot", params{"snapname": "before"}), set("node", "pve2")), "cannot migrate snapshots", "snapshot",
+		},
+		{forecast.Privileges, vm, onlyReads, "the API token lacks", "Permission check failed"},
+		{forecast.Privileges, template, onlyReads, "the API token lacks", "Permission check failed"},
+		{forecast.Privileges, container, set("features.keyctl", true), "Only root@pam", "root@pam"},
+		{forecast.Replication, vm, set("storage", "local-lvm", "replication.pve2", object{}), "cannot be replicated", "missing replicate feature"},
+		{forecast.Replication, container, set("root_volume.storage", "local-lvm", "replication.pve2", object{}), "cannot be replicated", "missing replicate feature"},
+		{forecast.Settings, vm, set("cpu.type", "pentium9"), "has no CPU type", "pentium9"},
+		{forecast.Settings, vm, set("cpu.cores", 500), "Too many vCPUs", "vcpus allowed"},
+		{forecast.Settings, template, set("disks.virtio0", object{"size_gib": 1, "storage": "local-zfs", "ssd": true}), "not supported on virtio", "ssd"},
+		{forecast.Settings, container, set("network.net0.mtu", 9000), "exceeds its bridge's", "MTU"},
+		{forecast.Storage, vm, set("storage", "none"), "There is no storage", "storage 'none' does not exist"},
+		{forecast.Storage, template, set("disks.scsi0.storage", "local"), "does not allow disk images", "does not support"},
+		{forecast.Storage, container, set("root_volume", object{"storage": "local-lvm", "size_gib": 0}), "without a size", "size"},
+	} {
+		untested = slices.DeleteFunc(untested, func(check forecast.Check) bool { return check == test.check })
+		t.Run(test.resource+"/"+test.says, func(t *testing.T) {
+			t.Parallel()
+			story(t, test.subject, test.situation, isForecast(test.check, test.says), ignoresChecks(test.check), func(u *user) {
+				saved := u.plan()
+				u.must(saved.Planning)
+				saved.Planning.WantContains(u.t, test.says, "The ignored check")
+				if failure := u.finish(saved).Errors().String() + replicationErrors(u); !strings.Contains(failure, test.labSays) {
+					u.t.Errorf("the lab does not fail with %q: %s", test.labSays, failure)
+				}
+			})
+		})
+	}
+	if len(untested) > 0 {
+		t.Errorf("no case shows that these checks are true: %v", untested)
+	}
+}
+
+func TestBridgeFromInterfacesD(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, template, container} {
+		story(t, s, withSourcedBridge("pve1", "pve2"), set("network.net0.bridge", "vmbr7"),
+			ignoresChecks(forecast.Storage), isForecast(forecast.Bridge, "interfaces.d"),
+			ignoresChecks(forecast.Bridge), apply, isSettled, isNotTold("vmbr7"), applied("node", "pve2"), replace, apply, isSettled)
+	}
+}
+
+func TestPlacementPrefersNodesWithoutForecasts(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, container} {
+		story(t, s, ignoresChecks(forecast.Bridge), withListedBridge("pve2"),
+			set("network.net0.bridge", "vmbr7", "placement", "spread", "allowed_nodes", list{"pve1", "pve2", "pve3"}),
+			planSays("pve1: There is no bridge", "is created on pve2."), isNotTold("The ignored check"), apply, has("node", "pve2"))
+	}
+}
+
+func withListedBridge(node string) action {
+	return do(inPVE(http.MethodPost, "/nodes/"+node+"/network", params{"iface": "vmbr7", "type": "bridge", "autostart": "1"}), inPVE(http.MethodPut, "/nodes/"+node+"/network", nil))
+}
+
+func TestIgnoredForecastSkipsNoGuard(t *testing.T) {
+	t.Parallel()
+	isRejected := func(words string) action {
+		return do(ignoresChecks(forecast.Checks...), func(u *user) {
+			if failed := u.plan().Planning.Errors(); !failed.Contains(words) || failed.Contains("ignore_checks") {
+				u.t.Errorf("got %s, want a guard that says %q", failed, words)
+			}
+		})
+	}
+	only := func(privileges string) action {
+		return func(u *user) { u.lab.Restrict(u.t, map[string]string{"/": privileges}) }
+	}
+	for _, s := range []subject{vm, template, container} {
+		story(t, s, only("VM.Audit Sys.Audit Datastore.Audit"), set("vmid", 500), isRejected("outside the provider's VMID range"))
+		story(t, s, only("VM.Allocate Sys.Audit Datastore.Audit"), isRejected("VM.Audit"))
+	}
+	story(t, vm, applied("storage", "local-lvm", "cdrom.ide0.volume_id", installer),
+		inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": "500", "scsi0": "local-lvm:vm-20000-disk-0"}), later, set("node", "pve2"), isRejected("VM 500"))
+}
+
+// replacedWhile applies a replacement, with an event right after its destroy. The apply must succeed, and warn with words.
+func replacedWhile(event action, words string) action {
+	return func(u *user) {
+		saved := u.plan()
+		u.must(saved.Planning)
+		u.lab.Elsewhere(u.t)
+		saved.ApplyDestroy(u.t)
+		event(u)
+		saved.ApplyChange(u.t, u.config)
+		u.must(saved.Applying)
+		saved.Applying.WantContains(u.t, words)
+		u.lab.Faults().Clear()
+		isSettled(u)
+	}
+}
+
+func cannotList(path string) action {
+	return func(u *user) {
+		_, err := u.lab.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "cannot list", Times: -1})
+		protocol.Must(u.t, err)
+	}
+}
+
+func TestNoForecastStopsAReplacementAfterItsDestroy(t *testing.T) {
+	t.Parallel()
+	const bridges, warned = "/nodes/pve1/network", `A guest is created although the check "bridge" did not pass`
+	movesToInterfacesD := do(inPVE(http.MethodDelete, bridges+"/vmbr7", nil), inPVE(http.MethodPut, bridges, nil), withSourcedBridge("pve1"))
+	for _, s := range []subject{vm, template, container} {
+		name := "name"
+		if s.resource == container.resource {
+			name = "hostname"
+		}
+		hasUnknownName := func(u *user) { u.next.Unknown = []string{name} }
+		t.Run(s.resource, func(t *testing.T) {
+			t.Parallel()
+			story(t, s, withListedBridge("pve1"), applied("network.net0.bridge", "vmbr7"),
+				taint, replacedWhile(cannotList(bridges), warned),
+				replace, set(name, "renamed"), replacedWhile(cannotList(bridges), warned),
+				replace, hasUnknownName, set(name, "random"), replacedWhile(cannotList(bridges), warned),
+				replace, replacedWhile(do(movesToInterfacesD, func(u *user) {
+					_, said := u.lab.Manage(u.t, s.resource).Plan(u.t, u.config.With(u.t, name, "other"))
+					said.Errors().WantContains(u.t, "There is no bridge") // That guest has no predecessor.
+				}), warned),
+				replace, isForecast(forecast.Bridge, "There is no bridge"))
+		})
+	}
+}
+
+func TestFailedReadOfACheckCostsNoGuest(t *testing.T) {
+	t.Parallel()
+	for _, path := range []string{"/nodes/pve1/capabilities/qemu/cpu", "/nodes/pve1/storage/local/content"} {
+		story(t, vm, applied("cpu.type", "host", "cdrom.ide0.volume_id", installer), replace, replacedWhile(cannotList(path), "cannot list"), has("status", "running"))
+	}
+}
+
+func TestOfflineReplicationTargetOnlyWarns(t *testing.T) {
+	t.Parallel()
+	for s, onZFS := range map[*subject]action{&vm: set("storage", "local-zfs"), &container: do()} {
+		replicated := do(onZFS, set("replication.pve2", object{}))
+		story(t, *s, replicated, withOfflineNode("pve2"), planSays("has no replica until"), apply, has("status", "running"), isSettled)
+		story(t, *s, replicated, apply, replace, func(u *user) {
+			saved := u.plan()
+			withOfflineNode("pve2")(u)
+			u.must(u.finish(saved))
+		}, has("status", "running"), isSettled)
+	}
+}
+
+// The destroy repeats the checks of its successor's storage and OS template, and has to leave out the ignored ones.
+func TestIgnoredCheckDoesNotStopTheDestroy(t *testing.T) {
+	t.Parallel()
+	for check, edit := range map[forecast.Check]action{forecast.File: set("template", "local:vztmpl/none.tar.zst"), forecast.Storage: set("root_volume.storage", "none")} {
+		story(t, container, applied("power", "stopped"), ignoresChecks(check), edit, replace, func(u *user) {
+			u.finish(u.plan()).Errors().WantContains(u.t, "Cannot create")
+		})
+	}
+}
