@@ -126,7 +126,7 @@ func (l *Lab) cephUsage(pool *cephPool) (objects, stored int64) {
 		}
 		used = used || len(s.volumes) > 0
 		for _, v := range s.volumes[""] {
-			objects, stored = objects+3+v.used/cephObjectSize, stored+64+v.used
+			objects, stored = objects+3+v.taken()/cephObjectSize, stored+64+v.taken()
 		}
 	}
 	if used {

@@ -111,7 +111,7 @@ func zpoolList(c *call) (any, error) {
 		allocated := emptyZpool + n.zpools[name].written
 		for _, s := range c.lab.storagesOnZpool(name) {
 			for _, v := range s.volumes[c.node] {
-				allocated += v.used
+				allocated += v.used + v.filled
 			}
 		}
 		list = append(list, map[string]any{

@@ -223,6 +223,9 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 // copyCTVolume allocates the target volume for a copy of a container's volume.
 func (l *Lab) copyCTVolume(node string, vmid int, from *volume, storageID string, log logger) (*volume, error) {
 	to, err := l.allocCT(node, vmid, orDefault(storageID, from.storageID), from.size, log)
+	if err == nil {
+		err = to.receive(node, from.filled)
+	}
 	if err != nil {
 		return nil, err
 	}

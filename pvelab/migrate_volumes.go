@@ -209,6 +209,10 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 		return nil, err
 	}
 	made := s.put(m.to, name, v.size)
+	made.isInflated = m.inflates(v, s)
+	if err := made.receive(m.to, v.filled); err != nil {
+		return nil, err
+	}
 	made.contentID, made.unpacked, made.snapshots = v.contentID, v.unpacked, slices.Clone(v.snapshots)
 	made.system, made.contents = v.system, v.contents
 	if !v.mirrored && s.kind == typeZFS {

@@ -367,6 +367,9 @@ func (l *Lab) copyTarget(node string, vmid int, d guestconf.Drive, storageID, fo
 		size = tpmStateSize
 	}
 	v, err := s.alloc(node, vmid, format, name, size)
+	if err == nil {
+		err = v.receive(node, src.filled)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -234,6 +234,9 @@ func (m *diskCreator) copyImage(d guestconf.Drive, src *volume) (*volume, error)
 	}
 	m.log("create full clone of drive %s(%s)", strings.TrimLeft(slot+" ", " "), src.volid)
 	v, err := m.alloc(s, s.resolveFormat(orDefault(d["format"], src.format)), "", src.virtualSize())
+	if err == nil {
+		err = v.fill(m.g.node, src.filled)
+	}
 	if err != nil {
 		return nil, err
 	}

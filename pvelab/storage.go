@@ -209,8 +209,11 @@ func (s *storage) at(node string) map[string]*volume {
 // used returns the number of bytes in use on a node.
 func (s *storage) used(node string) int64 {
 	n := s.base
+	if s.reserves(volumeName{format: "raw"}) { // Volumes can reserve all of it.
+		n = 0
+	}
 	for _, v := range s.volumes[s.place(node)] {
-		n += v.used
+		n += v.taken()
 	}
 	return min(n, s.total)
 }

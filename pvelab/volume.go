@@ -18,6 +18,9 @@ type volume struct {
 	storage *storage
 	// size and used are in bytes.
 	size, used int64
+	// filled is the data of [Lab.FillVolume], in bytes. isInflated is set if the zeros take space too.
+	filled     int64
+	isInflated bool
 	// virtual is the virtual size in bytes of an imported image.
 	virtual   int64
 	ctime     int64

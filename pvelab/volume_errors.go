@@ -74,6 +74,8 @@ func (s *storage) unreserved(node string) int64 {
 	for _, v := range s.at(node) {
 		if s.reserves(v.volumeName) {
 			free -= v.size
+		} else {
+			free -= v.filled
 		}
 	}
 	return free

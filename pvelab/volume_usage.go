@@ -35,6 +35,9 @@ func (v *volume) reportedUse() int64 {
 	case s.kind == typeRBD: // It counts whole objects.
 		unit, empty = cephObjectSize, 0
 	}
+	if v.filled > 0 {
+		return min(v.size, v.filled+unit*int64(v.contents.Write))
+	}
 	if v.contents.Write == 0 {
 		return empty
 	}

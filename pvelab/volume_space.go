@@ -1,0 +1,51 @@
+package pvelab
+
+import "terraform-provider-proxmox/pvelab/internal/guestconf"
+
+// FillVolume sets how many bytes of a volume on a node are data, up to its size. The rest are zeros, which take no space
+// on a thin storage. It fails if there is no such volume, or the storage has no room.
+func (l *Lab) FillVolume(node, volid string, bytes int64) (err error) {
+	l.locked(func() {
+		var v *volume
+		if v, err = l.volume(node, volid); err == nil {
+			err = v.fill(node, bytes)
+		}
+	})
+	return err
+}
+
+// taken returns the space that a volume takes from its storage.
+func (v *volume) taken() int64 {
+	if v.isInflated || v.content == "images" && v.storage.reserves(v.volumeName) {
+		return v.size
+	}
+	return v.used + v.filled
+}
+
+// fill sets the amount of data in a volume, if its storage has room for that.
+func (v *volume) fill(node string, bytes int64) error {
+	before := v.filled
+	v.filled = min(max(bytes, 0), v.size)
+	writes := v.filled > before || v.isInflated
+	if s := v.storage; writes && !s.reserves(v.volumeName) && s.used(node) == s.total {
+		v.filled = before
+		return fail("error writing '%s': No space left on device", v.path())
+	}
+	return nil
+}
+
+// receive writes the data of a copy into a new volume, and removes the volume if its storage runs full.
+func (v *volume) receive(node string, bytes int64) error {
+	err := v.fill(node, bytes)
+	if err != nil {
+		delete(v.storage.at(node), v.volid)
+	}
+	return err
+}
+
+// inflates reports whether the migration allocates all of a volume on a storage. Unlike a clone or a move, its mirror
+// does not know that the target is empty. It writes the zeros, which a thin pool stores unless the drive discards them.
+func (m *migration) inflates(v localVolume, s *storage) bool {
+	g := m.lab.guests[m.vmid]
+	return v.mirrored && s.kind == typeThin && g != nil && guestconf.ParseDrive(g.conf[v.mirroredSlot])["discard"] != "on"
+}
