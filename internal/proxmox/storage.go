@@ -99,6 +99,8 @@ type StorageConfig struct {
 	Disabled codec.Bool `json:"disable"`
 	// VolumeChains is set if snapshots are chains of qcow2 volumes.
 	VolumeChains codec.Bool `json:"snapshot-as-volume-chain"`
+	// Sparse is set if ZFS does not reserve the size of a VM's disk.
+	Sparse codec.Bool `json:"sparse"`
 	// VolumeGroup and Pool are what a block storage is built on.
 	VolumeGroup string `json:"vgname"`
 	Pool        string `json:"pool"`

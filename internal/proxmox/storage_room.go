@@ -1,58 +1,172 @@
 package proxmox
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // Arrival is a volume that a migration or a clone puts on a storage.
 type Arrival struct {
 	Slot, Storage string
-	// Size is the volume's full size. Most storages do not report how much of it is used, and a live migration may write all of it.
+	// Size is the volume's full size.
 	Size codec.Size
 	// IsWanted is set if the configuration has the volume on that storage. Any other is there by the provider's choice.
 	IsWanted bool
+	// Source is the volume that has the data, on SourceNode, and Kind the kind of its guest.
+	Source, SourceNode string
+	Kind               guestconfig.Kind
+	// IsCloned is set if the data comes through a clone, which copies only the files of a container.
+	IsCloned bool
+	// SentFrom is the storage from which a migration sends the volume as a stream. It is "" for a mirror or a clone.
+	SentFrom string
+	// WritesZeros is set for the live migration of a disk without discard. All other copies skip zeros.
+	WritesZeros bool
 }
 
-// overcommittedShare is the part of an overcommitted storage's free space that is lent to other volumes, so that a
-// small one, such as an EFI disk, does not prevent the migration.
+// Gauge returns the least and the most space that an arrival takes on its storage.
+type Gauge func(Arrival, NodeStorage) (least, most codec.Size)
+
+// FullSize is the gauge that reads nothing.
+func FullSize(a Arrival, _ NodeStorage) (least, most codec.Size) { return 0, a.Size }
+
+// Written returns the gauge of what a copy writes or reserves. What cannot be read only widens its range.
+func (v *View) Written(ctx context.Context) Gauge {
+	return func(a Arrival, to NodeStorage) (least, most codec.Size) {
+		isZvol := to.Type == "zfspool" && a.Kind == guestconfig.KindVM
+		reserves := isZvol && v.reservesZvols(ctx, to.Storage)
+		bringsReservation := isZvol && v.reservesZvols(ctx, a.SentFrom) // A ZFS stream has the properties of its source.
+		if to.Features().Thick || a.WritesZeros && to.Type == "lvmthin" || reserves && (a.SentFrom == "" || bringsReservation) {
+			return a.Size, a.Size
+		}
+		source := v.usageOf(ctx, a.SourceNode, a.Source)
+		// The used space says too much of a preallocated image, and of a container's image with deleted files.
+		mayShrink := source.used >= a.Size || a.IsCloned && a.Kind == guestconfig.KindContainer || compresses(to) && a.SentFrom == ""
+		if !mayShrink {
+			least = source.used
+		}
+		switch {
+		case reserves, bringsReservation, a.WritesZeros && !compresses(to):
+			return least, a.Size
+		case source.used > 0 && compresses(source.storage) && !compresses(to):
+			return least, min(a.Size, usualCompression*source.used)
+		case source.used > 0:
+			return least, min(a.Size, source.used)
+		case source.storage.Type == "lvmthin" && source.storage.Total > 0: // It reports only what all of its volumes use.
+			return 0, min(a.Size, codec.Size(source.storage.Used))
+		}
+		return 0, a.Size
+	}
+}
+
+// usualCompression estimates by what factor data grows when it leaves a storage that compresses it.
+const usualCompression = 2
+
+func compresses(s NodeStorage) bool { return s.Type == "zfspool" || s.Type == "btrfs" }
+
+// reservesZvols reports whether a storage is known to be a ZFS pool without thin provisioning.
+func (v *View) reservesZvols(ctx context.Context, storage string) bool {
+	reserves, _ := shared(ctx, v, viewKey[bool]{viewID{what: "reserves", id: storage}}, func(ctx context.Context) (bool, error) {
+		config, _, _ := v.c.View.StorageConfig(ctx, storage)
+		return config.Type == "zfspool" && !bool(config.Sparse), nil
+	})
+	return reserves
+}
+
+// usage is the used space of a volume, or 0 if that is unknown, and its storage.
+type usage struct {
+	used    codec.Size
+	storage NodeStorage
+}
+
+// usageOf also caches a failure, which each clone of a template would repeat: the read needs VM.Config.Disk on it.
+func (v *View) usageOf(ctx context.Context, node, volid string) usage {
+	found, _ := shared(ctx, v, viewKey[usage]{viewID{what: "files", node: node, id: volid}}, func(ctx context.Context) (usage, error) {
+		storages, _ := v.c.View.Storages(ctx, node)
+		found := usage{storage: storages.Named(codec.Disk{Volume: volid}.Storage())}
+		if found.storage.Total > 0 && !strings.HasPrefix(found.storage.Type, "lvm") {
+			found.used, _ = v.c.Storage.UsedSpace(wire.WithoutTimeoutRetry(ctx), node, volid)
+		}
+		return found, nil
+	})
+	return found
+}
+
+// Shortage is a storage's lack of room. The zero value means that everything fits.
+type Shortage struct {
+	Storage string
+	// Text describes it, as a clause.
+	Text string
+	// IsCertain is set if even the least that the copies write is too much. Otherwise it is an estimate.
+	IsCertain bool
+}
+
+// overcommittedShare is the part of an overcommitted storage's free space that an estimate lends to other volumes, so
+// that a small one, such as an EFI disk, causes neither a detour nor a warning.
 const overcommittedShare = 10
 
-// Shortage describes the first of a node's storages that has no room for the volumes that are not wanted there, or
-// returns "". The wanted ones may overcommit a thin storage, which is the user's choice. A storage that reports no size is not judged.
-func (l NodeStorages) Shortage(node string, arrivals []Arrival) string {
+// Shortage returns the worst shortage among a node's storages that get volumes which are not wanted there. The wanted
+// ones alone may overcommit a storage, which is the user's choice. A storage that reports no size is not judged.
+func (l NodeStorages) Shortage(node string, arrivals []Arrival, gauge Gauge) (worst Shortage) {
 	for _, storage := range l {
-		var wanted, others codec.Size
-		var names []string
-		for _, each := range arrivals {
-			switch {
-			case each.Storage != storage.Storage:
-			case each.IsWanted:
-				wanted += each.Size
-			case each.Size > 0:
-				others += each.Size
-				names = append(names, fmt.Sprintf("%s (%s)", each.Slot, inGiB(each.Size)))
-			}
-		}
-		free := codec.Size(storage.Avail)
-		room := free - wanted
-		if room < 0 && !storage.Features().Thick {
-			room = free / overcommittedShare
-		}
-		if storage.Total == 0 || others == 0 || others <= room {
+		here := arrivalsOn(storage.Storage, arrivals)
+		if !slices.ContainsFunc(here, func(a Arrival) bool { return !a.IsWanted && a.Size > 0 }) {
 			continue
 		}
-		slices.Sort(names)
-		shortage := fmt.Sprintf("storage %s on %s has no room for %s: it has %s free", storage.Storage, node, strings.Join(names, ", "), inGiB(free))
-		if wanted > 0 {
-			shortage += fmt.Sprintf(", and also gets %s of volumes that are configured there", inGiB(wanted))
+		if found := storage.Shortage(node, here, gauge); found.IsCertain {
+			return found
+		} else if worst.Text == "" {
+			worst = found
 		}
-		return shortage
 	}
-	return ""
+	return worst
+}
+
+func arrivalsOn(storage string, arrivals []Arrival) []Arrival {
+	return slices.DeleteFunc(slices.Clone(arrivals), func(a Arrival) bool { return a.Storage != storage })
+}
+
+// Shortage judges the arrivals on one storage. It uses the gauge only if their full sizes do not fit.
+func (s NodeStorage) Shortage(node string, arrivals []Arrival, gauge Gauge) Shortage {
+	var full, certain, wanted, others codec.Size
+	for _, each := range arrivals {
+		full += each.Size
+	}
+	free := codec.Size(s.Avail)
+	if s.Total == 0 || full <= free {
+		return Shortage{}
+	}
+	var names []string
+	for _, each := range arrivals {
+		least, most := gauge(each, s)
+		if certain += least; each.IsWanted {
+			wanted += most
+		} else {
+			others += most
+		}
+		names = append(names, fmt.Sprintf("%s (%s)", each.Slot, inGiB(each.Size)))
+	}
+	slices.Sort(names)
+	describe := func(verdict, limit string, need codec.Size) string {
+		return fmt.Sprintf("storage %s on %s %s no room for %s: the copy takes %s %s there, and %s are free",
+			s.Storage, node, verdict, strings.Join(names, ", "), limit, inGiB(need), inGiB(free))
+	}
+	room := free - wanted
+	if room < 0 && !s.Features().Thick {
+		room = free / overcommittedShare
+	}
+	switch {
+	case certain > free:
+		return Shortage{Storage: s.Storage, Text: describe("has", "at least", certain), IsCertain: true}
+	case others > room:
+		return Shortage{Storage: s.Storage, Text: describe("may have", "up to", wanted+others)}
+	}
+	return Shortage{}
 }
 
 func inGiB(size codec.Size) string {

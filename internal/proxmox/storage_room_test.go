@@ -31,9 +31,9 @@ func TestShortageCountsWhatIsNotWanted(t *testing.T) {
 	} {
 		got := storages.Shortage("pve2", []Arrival{
 			{Slot: "scsi0", Storage: each.storage, Size: each.wanted * gib, IsWanted: true}, {Slot: "scsi1", Storage: each.storage, Size: each.others * gib},
-		})
-		if (got != "") != each.isShort {
-			t.Errorf("%+v: got %q", each, got)
+		}, FullSize)
+		if (got.Text != "") != each.isShort || got.IsCertain {
+			t.Errorf("%+v: got %+v", each, got)
 		}
 	}
 }

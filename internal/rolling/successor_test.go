@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -118,8 +119,8 @@ func TestOldGuestStaysWhileItsSuccessorIsCreated(t *testing.T) {
 	}{
 		"VM":                   {vmType, "qmclone", keptForSuccessor, guestNamed(vmType, "db")},
 		"container":            {containerType, "vzcreate", keptForSuccessor, guestNamed(containerType, "db")},
-		"VM that fails":        {vmType, "qmclone", "terraform untaint", merged(guestNamed(vmType, "db"), fails)},
-		"container that fails": {containerType, "vzcreate", "terraform untaint", merged(guestNamed(containerType, "db"), fails)},
+		"VM that fails":        {vmType, "qmclone", "With create_before_destroy, do that", merged(guestNamed(vmType, "db"), fails)},
+		"container that fails": {containerType, "vzcreate", "With create_before_destroy, do that", merged(guestNamed(containerType, "db"), fails)},
 		"template": {"proxmox_template", "qmcreate", keptForSuccessor, object{
 			"name": "db", "disks": object{"scsi0": object{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2"}},
 		}},
@@ -135,6 +136,36 @@ func TestOldGuestStaysWhileItsSuccessorIsCreated(t *testing.T) {
 			r.Tainted = false
 			r.settle(t, config)
 		})
+	}
+}
+
+func TestApplyingAgainReplacesAGuestThatFailedToStart(t *testing.T) {
+	t.Parallel()
+	for resource, task := range map[string]string{vmType: "qmstart", containerType: "vzstart"} {
+		for _, way := range []string{"first guest", "successor", "member", "untainted"} {
+			onFakeClock(t, resource+" "+way, func(t *testing.T) {
+				lab, config := newLab(t), guestNamed(resource, "web")
+				if way == "member" {
+					config["rolling_update"] = object{"group": "web", "allow_replace": true}
+				}
+				r := &createFirst{Resource: lab.Manage(t, resource), lab: lab}
+				if way != "first guest" {
+					r = newCreateFirst(t, lab, resource, config)
+				}
+				for attempt := range 2 {
+					labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: task, Exit: "out of memory", Times: 1})
+					problems := r.apply(t, config, attempt == 0 && way != "first guest")
+					if problems.Single(t, "out of memory"); problems.Contains("beside an unfinished one") {
+						t.Errorf("the error asks for a needless step: %s", problems)
+					}
+					time.Sleep(time.Minute)
+				}
+				wantNoStop(t, lab.Lab, firstVMID)
+				r.Tainted = way != "untainted"
+				r.settle(t, config)
+				r.State.Want(t, object{"status": "running", "provisioned": true})
+			})
+		}
 	}
 }
 

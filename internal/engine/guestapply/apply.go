@@ -207,6 +207,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	err := a.Location.withPlacement(bounded, func(ctx context.Context) error {
 		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.inAllowedState(a.Volumes.withLeftovers(work))))
 	})
+	a.createdGuest.releaseRoom()
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 		a.Power.warnIfLeftStopped(bounded)
@@ -271,8 +272,12 @@ func (a *Apply) untaintAdvice() []string {
 	if !a.created && a.task.IsZero() || a.State.Exists() {
 		return nil
 	}
-	return []string{fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
-		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.Title(), a.Guest.VMID)}
+	advice := fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
+		"To keep it instead, fix the cause, run `terraform untaint` with the resource's address, and apply again.", a.Kind.Title(), a.Guest.VMID)
+	if !a.createdGuest.isNameReleased {
+		advice += " With create_before_destroy, do that or destroy it in Proxmox VE first, because no guest is created beside an unfinished one of the same name."
+	}
+	return []string{advice}
 }
 
 // RecordCreated records a guest that was fully or partly created, and returns err.

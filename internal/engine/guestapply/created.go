@@ -23,21 +23,49 @@ type createdGuest struct {
 	hasNamesake bool
 	// namesakes is their number, in the run that creates it.
 	namesakes int
+	// failedToStart is set if it is fully configured, and its first start has failed.
+	failedToStart bool
+	// isNameReleased is set once [createdGuest.releaseName] has completed its marker.
+	isNameReleased bool
+	// roomDone is the result of [proxmox.Client.AwaitRoom], or nil.
+	roomDone func()
+}
+
+// AwaitRoom waits until a full clone fits on its source's node, beside the other clones of the run.
+func (a *Apply) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string) (err error) {
+	a.createdGuest.roomDone, err = a.Client.AwaitRoom(ctx, source, storage, a.Plan.Node() != "" && a.Plan.Node() != source.Node)
+	return err
+}
+
+// releaseRoom lets the clones go on that wait for this one.
+func (c *createdGuest) releaseRoom() {
+	if c.roomDone != nil {
+		c.roomDone()
+	}
+}
+
+// StartConfigured starts a new guest that has all of its settings and volumes, if it is to run.
+func (a *Apply) StartConfigured(ctx context.Context) error {
+	a.createdGuest.releaseRoom()
+	err := a.Power.StartNew(ctx)
+	a.createdGuest.failedToStart = err != nil
+	return err
 }
 
 // privateNamesake marks an unfinished guest that was created beside a managed guest of the same name. The
 // apply that creates it writes the key for the one that finishes it.
 const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 
-// releaseName completes the marker of a new guest that only failed its wait. The state keeps it as not provisioned. With
+// releaseName completes the marker of a new guest that only failed its start or its wait. The state keeps it as not provisioned. With
 // create_before_destroy, its successor would otherwise mistake it for the leftover of a killed run. An interrupted run
 // may be just that.
 func (c *createdGuest) releaseName(expired context.Context, err error) {
 	reachesState := c.created && !c.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
-	if errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState) {
+	if errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState) || c.failedToStart && reachesState {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 		defer cancel()
-		_, _ = c.Client.Complete(ctx, c.Guest, nil) // If it fails, the error of that create has a remedy.
+		_, err = c.Client.Complete(ctx, c.Guest, nil)
+		c.isNameReleased = err == nil
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -15,11 +17,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 const roomToCheck = "whether the storages that its volumes pass through have room"
 
-// Shortage describes a storage of a node that has no room for the volumes that pass through it, or returns "".
+// Shortage describes a storage of a node that the volumes which pass through it are certain to overfill, or returns "".
+// It warns of one that they may overfill.
 func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, node string, arrivals []proxmox.Arrival) string {
 	if !slices.ContainsFunc(arrivals, func(each proxmox.Arrival) bool { return !each.IsWanted }) {
 		return ""
@@ -31,7 +35,58 @@ func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, n
 		}
 	}
 	f.CouldNotCheck(roomToCheck, err)
-	return storages.Shortage(node, arrivals)
+	shortage := lastingShortage(ctx, c, storages, node, arrivals)
+	if shortage.IsCertain {
+		return shortage.Text
+	}
+	if shortage.Text != "" && !handover.IsRepeated(ctx) {
+		c.Client.Facts.WarnOnce("room on "+node+"/"+shortage.Storage, func() {
+			warning := diag.NewWarningDiagnostic("A copy may fill a storage", "Check that the data fits, or free space: a full storage stops the writes of all its guests. "+
+				"The provider cannot tell exactly how much a clone or migration writes on its way, and "+shortage.Text+".")
+			if c.Creates() && c.Predecessor != 0 && c.Tainted == 0 { // The CLI drops the warnings of a replacement's second plan.
+				c.Data.Deferred().Add(diag.Diagnostics{warning})
+			} else {
+				f.Append(warning)
+			}
+		})
+	}
+	return ""
+}
+
+// lastingShortage returns a shortage that the run does not end by itself.
+func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string, arrivals []proxmox.Arrival) proxmox.Shortage {
+	gauge := c.Client.View.Written(ctx)
+	shortage := storages.Shortage(node, arrivals, gauge)
+	if !shortage.IsCertain || !c.Creates() {
+		return shortage
+	}
+	storages, _ = c.Client.View.FreshStorages(ctx, node) // The apply may just have destroyed the old guest.
+	if c.Client.HasPassingClones() {
+		return proxmox.Shortage{} // The apply waits for them, and judges the room then.
+	}
+	shortage = storages.Shortage(node, arrivals, gauge)
+	shortage.IsCertain = shortage.IsCertain && withoutPredecessor(ctx, c, storages, node).Shortage(node, arrivals, gauge).IsCertain
+	return shortage
+}
+
+// withoutPredecessor returns a node's storages with the most that the destroy of a replaced guest frees, or nil if that is unknown.
+func withoutPredecessor(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string) proxmox.NodeStorages {
+	old, exists, err := c.Client.View.Guest(ctx, cmp.Or(c.Predecessor, c.Tainted))
+	if err == nil && (!exists || old.Node != node) {
+		return storages
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, node, cmp.Or(c.Predecessor, c.Tainted))
+	if err != nil {
+		return nil
+	}
+	storages = slices.Clone(storages)
+	for _, volume := range proxmox.ClonedVolumes(config, "") {
+		if i := slices.IndexFunc(storages, func(s proxmox.NodeStorage) bool { return s.Storage == volume.Storage }); i >= 0 {
+			_, most := c.Client.View.Written(ctx)(volume, storages[i])
+			storages[i].Avail += codec.Int(most)
+		}
+	}
+	return storages
 }
 
 // checkRoom returns a refusal if the migration puts volumes on a storage that is not configured for them, and has no room.
@@ -88,13 +143,15 @@ func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	passing, node := map[string]codec.Size{}, c.Plan.Node()
 	for _, each := range arrivals {
 		if !each.IsWanted {
-			passing[each.Storage] += each.Size
+			storages, _ := c.Client.View.Storages(ctx, node) // The check of the room has reported an error.
+			_, most := c.Client.View.Written(ctx)(each, storages.Named(each.Storage))
+			passing[each.Storage] += most
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(passing)) {
 		storages, _ := c.Client.View.Storages(ctx, node) // The check of the room has reported an error.
 		peak := runfacts.Of[passages](c.Client.Facts).add(nodeStorage{node, name}, c.State.VMID(), passing[name])
-		if storage := storages.Named(name); storage.Total == 0 || peak <= codec.Size(storage.Avail) {
+		if storage := storages.Named(name); storage.Total == 0 || peak == passing[name] || peak <= codec.Size(storage.Avail) {
 			continue
 		}
 		c.Client.Facts.WarnOnce("room on "+node+"/"+name, func() {
@@ -120,34 +177,31 @@ func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestpla
 		return ""
 	}
 	var beside, landed []proxmox.Arrival
-	for slot, volid := range w.Source.Volumes() {
-		if guests.IsDetached(slot) {
-			continue
+	for _, each := range proxmox.ClonedVolumes(w.Source, w.Beside) {
+		if !storages.Named(each.Storage).Shared {
+			beside, each.SentFrom = append(beside, each), each.Storage
 		}
-		own, size := codec.Disk{Volume: volid}.Storage(), guestconfig.SizeIn(w.Source.Get(slot))
-		if storage := cmp.Or(w.Beside, own); !bool(storages.Named(storage).Shared) {
-			beside = append(beside, proxmox.Arrival{Slot: slot, Storage: storage, Size: size})
-		}
-		if isDropped := c.Inherited != nil && c.Inherited.Get(slot) == ""; !isDropped {
-			storage := cmp.Or(w.Landing, own)
-			landed = append(landed, proxmox.Arrival{Slot: slot, Storage: storage, Size: size, IsWanted: w.Stays(slot, storage)})
+		if isDropped := c.Inherited != nil && c.Inherited.Get(each.Slot) == ""; !isDropped {
+			each.Storage = cmp.Or(w.Landing, each.Storage)
+			each.IsWanted = w.Stays(each.Slot, each.Storage)
+			landed = append(landed, each)
 		}
 	}
-	beside = w.withoutSparseCopies(storages, beside)
 	return cmp.Or(Shortage(ctx, c, f, w.Source.Node, beside), Shortage(ctx, c, f, c.Node, landed))
 }
 
-// withoutSparseCopies omits the copies on a storage that has all of their sources, and as much free space as it uses.
-// A clone writes no zeros to a thin storage, so it needs no more than its source does there.
-func (w CloneWay) withoutSparseCopies(storages proxmox.NodeStorages, copies []proxmox.Arrival) []proxmox.Arrival {
-	sources := w.Source.Volumes()
-	return slices.DeleteFunc(slices.Clone(copies), func(each proxmox.Arrival) bool {
-		getsOthers := slices.ContainsFunc(copies, func(other proxmox.Arrival) bool {
-			return other.Storage == each.Storage && codec.Disk{Volume: sources[other.Slot]}.Storage() != each.Storage
-		})
-		storage := storages.Named(each.Storage)
-		return !getsOthers && storage.Total > 0 && storage.Used <= storage.Avail
-	})
+// RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a storage
+// there. That same shortage excludes all other nodes.
+func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage, attribute string) {
+	if c.Source == nil || c.Node != c.Source.Node || !c.IsCandidate() {
+		return
+	}
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // The checks of the other nodes report it.
+	local := slices.DeleteFunc(proxmox.ClonedVolumes(c.Source, storage), func(each proxmox.Arrival) bool { return bool(storages.Named(each.Storage).Shared) })
+	if shortage := lastingShortage(ctx, c, storages, c.Node, local); shortage.IsCertain {
+		f.AddAttributeError(settings.At("node"), fmt.Sprintf("Cannot clone %s %d to %s: its storage has no room", c.Kind, c.Source.VMID, c.Node),
+			fmt.Sprintf("Free space there, or set %s to a storage that has room, such as a shared one. The %s.", attribute, shortage.Text))
+	}
 }
 
 // RoomForClone rejects a new guest whose clone passes through a storage that has no room. attribute names the clone's storage.

@@ -205,14 +205,12 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 	if t.from.Shared {
 		return "a migration copies no volume from a shared storage. " + Detour
 	}
-	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
 	for _, v := range t.volumes {
-		isMirrored := isLive && !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
 		switch {
 		case v.Wanted == t.from.Storage:
 			return v.Slot + " is configured to stay there. Give it a storage of the target node too"
 		case !t.from.CanSend(v.Volume, t.from): // The check of the migration finds what cannot leave at all.
-		case !isMirrored && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
+		case !c.mirrors(v) && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
 			return fmt.Sprintf("Proxmox VE cannot copy %s (%s) from a storage of type %s to one of type %s: it converts only the attached disks of a running VM. %s",
 				v.Slot, v.Volume, t.from.Type, t.to.Type, v.howToDetour())
 		}
@@ -225,6 +223,12 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 		return "HA's migrations cannot change a storage. " + Detour + ". Or take the guest out of HA in the first"
 	}
 	return ""
+}
+
+// mirrors reports whether QEMU copies a volume while the VM runs.
+func (c *Change) mirrors(v StoredVolume) bool {
+	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
+	return isLive && !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
 }
 
 // Detour is the way out of a migration that cannot change a storage.

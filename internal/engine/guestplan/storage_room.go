@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -29,6 +30,7 @@ func (c *Change) Arrivals(ctx context.Context) ([]proxmox.Arrival, error) {
 type sizedVolume struct {
 	StoredVolume
 	size codec.Size
+	node string
 }
 
 // cargo returns the volumes that the migration copies, if any of them changes its storage.
@@ -50,16 +52,15 @@ func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure 
 		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(guests.LeftoversIn(r.Known), v.Volume) {
 			continue
 		}
-		size := guestconfig.SizeIn(r.Device(v.Slot))
+		size, node := guestconfig.SizeIn(r.Device(v.Slot)), r.State.Node()
 		if size == 0 { // The state has none for an unused or held volume.
-			node := r.State.Node()
 			if r.FetchedHolder != nil && r.Held[v.Slot] != "" {
 				node = r.FetchedHolder.Node
 			}
 			listed, _, err := r.Client.Storage.Volume(ctx, node, v.Volume)
 			size, failure = codec.Size(cmp.Or(listed.Size, listed.ApproximateSize, listed.Used)), errors.Join(failure, err)
 		}
-		cargo = append(cargo, sizedVolume{v, size})
+		cargo = append(cargo, sizedVolume{v, size, node})
 	}
 	return cargo, failure
 }
@@ -81,7 +82,13 @@ func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, ma
 			wanted = []string{v.Storage(), own, ofClone}
 		}
 		isWanted := slices.Contains(wanted, storage) || slices.Contains(wanted, predict.Unnamed) // The apply plans again.
-		arrivals = append(arrivals, proxmox.Arrival{Slot: v.Slot, Storage: storage, Size: v.size, IsWanted: isWanted})
+		arrival := proxmox.Arrival{Slot: v.Slot, Storage: storage, Size: v.size, IsWanted: isWanted, Source: v.Volume, SourceNode: v.node, Kind: r.Kind.Kind}
+		if r.mirrors(v.StoredVolume) {
+			arrival.WritesZeros = !slices.Contains(strings.Split(r.Device(v.Slot), ","), "discard=on")
+		} else {
+			arrival.SentFrom = v.Storage()
+		}
+		arrivals = append(arrivals, arrival)
 	}
 	return arrivals
 }
@@ -95,41 +102,53 @@ func (r storageRoutes) hasReplicaOn(ctx context.Context, node, storage string) b
 	return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == r.State.VMID() && job.Target == node })
 }
 
-// mapWithRoom returns the decided map of storages, or another one if that lacks room. If all do, the check of the migration rejects it.
+// mapWithRoom returns the decided map of storages, or another one if that lacks room. It prefers one with room for the full
+// sizes to one that only may fit. If none does, the check of the migration rejects it.
 func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]StoredVolume) proxmox.StorageMap {
 	cargo, _ := r.cargo(ctx) // The check reports what cannot be read.
 	// The map decides where a volume without a configured storage stays. The repeated plan has to agree on that, and
 	// may find less free space. So only the storages' capacities count then.
 	decidesResult := slices.ContainsFunc(cargo, func(v sizedVolume) bool { return v.Wanted == "" && r.Decided.StorageMap[v.Storage()] != "" })
-	hasRoom := func(mapped proxmox.StorageMap) bool {
-		return !slices.ContainsFunc(r.possibleTargets(), func(node string) bool {
-			storages, _ := r.Client.View.Storages(ctx, node)
-			if decidesResult {
-				storages = emptied(storages)
-			}
-			return storages.Shortage(node, r.arrivalsWith(ctx, cargo, mapped, node)) != ""
-		})
+	fits := func(gauge proxmox.Gauge, acceptsDoubt bool) func(proxmox.StorageMap) bool {
+		return func(mapped proxmox.StorageMap) bool {
+			return !slices.ContainsFunc(r.possibleTargets(), func(node string) bool {
+				storages, _ := r.Client.View.Storages(ctx, node)
+				if decidesResult {
+					storages = emptied(storages)
+				}
+				shortage := storages.Shortage(node, r.arrivalsWith(ctx, cargo, mapped, node), gauge)
+				return shortage.IsCertain || shortage.Text != "" && !acceptsDoubt
+			})
+		}
 	}
-	if len(cargo) == 0 || hasRoom(r.Decided.StorageMap) {
+	if len(cargo) == 0 || fits(proxmox.FullSize, false)(r.Decided.StorageMap) {
 		return r.Decided.StorageMap
 	}
+	choices := r.possibleMaps(ctx, bySource)
+	best := slices.IndexFunc(choices, fits(proxmox.FullSize, false))
+	if best < 0 {
+		best = slices.IndexFunc(choices, fits(r.Client.View.Written(ctx), true))
+	}
+	return choices[max(best, 0)]
+}
+
+// possibleMaps returns the decided map of storages, followed by the others.
+func (r storageRoutes) possibleMaps(ctx context.Context, bySource map[string][]StoredVolume) []proxmox.StorageMap {
 	choices := []proxmox.StorageMap{r.Decided.StorageMap}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
 		earlier := choices
 		for _, target := range r.possibleStorages(ctx, bySource[source]) {
 			for _, choice := range earlier {
 				if len(choices) == mapLimit {
-					return r.Decided.StorageMap
+					return choices
 				}
 				choice = maps.Clone(choice)
-				if choice[source] = target; hasRoom(choice) {
-					return choice
-				}
+				choice[source] = target
 				choices = append(choices, choice)
 			}
 		}
 	}
-	return r.Decided.StorageMap
+	return choices
 }
 
 // mapLimit is how many maps of storages a plan tries. Their number grows exponentially with a guest's storages.
@@ -150,4 +169,9 @@ func emptied(storages proxmox.NodeStorages) proxmox.NodeStorages {
 		storages[i].Avail = storages[i].Total
 	}
 	return storages
+}
+
+// IsCandidate reports whether the checked node is one of several among which the apply chooses.
+func (c *Change) IsCandidate() bool {
+	return c.prediction.isForCandidate && len(c.Config.AllowedNodes()) > 1
 }

@@ -26,6 +26,11 @@ func (a *containerApply) clone(ctx context.Context) error {
 	if a.Plan.Values["node"].IsUnknown() { // The source was created in this run.
 		a.Plan.SetNode(guests.NodeOfClone(a.Managed, source.Node))
 	}
+	if !ctmodel.IsLinked(a.Plan) {
+		if err := a.AwaitRoom(ctx, source, ctmodel.StorageOfClone(a.Managed, a.Defaults)); err != nil {
+			return err
+		}
+	}
 	a.Inheritance.CopyFrom(source)
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: ctmodel.IsLinked(a.Plan),

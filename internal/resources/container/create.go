@@ -92,7 +92,7 @@ func (a *containerApply) finish(ctx context.Context) error {
 	if ctmodel.IsTemplate(a.Plan) {
 		return a.convert(ctx)
 	}
-	if err := a.Power.StartNew(ctx); err != nil {
+	if err := a.StartConfigured(ctx); err != nil {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {

@@ -20,6 +20,11 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if !vmmodel.IsLinked(a.Plan) {
+		if err := a.AwaitRoom(ctx, template, way.Storage); err != nil {
+			return err
+		}
+	}
 	a.Inheritance.CopyFrom(template)
 	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
 }

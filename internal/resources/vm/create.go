@@ -84,7 +84,7 @@ func (a *vmApply) finish(ctx context.Context) error {
 	if err := a.drive.regenerate(ctx); err != nil {
 		return err
 	}
-	if err := a.Power.StartNew(ctx); err != nil {
+	if err := a.StartConfigured(ctx); err != nil {
 		return err
 	}
 	if err := a.wait(ctx); err != nil {

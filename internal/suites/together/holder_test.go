@@ -45,7 +45,7 @@ func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
 		node, refusal string
 	}{
 		"a missing storage":          {"sata", 2, "pve1", "pve2 has no storage sata"},
-		"no room on the way back":    {"local-lvm", 500, "pve1", "local-lvm on pve2 has no room"},
+		"no room on the way back":    {"local-thick", 300, "pve1", "local-thick on pve2 has no room"},
 		"a storage missing later on": {"pair", 2, "pve3", "the target node has no storage pair for mp0"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -53,6 +53,7 @@ func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
 			protocol.OnFakeClock(t, func(t *testing.T) {
 				lab := twoNodes(t)
 				objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "pair", "type": "dir", "path": "/mnt/pair", "nodes": "pve1,pve2", "content": "rootdir"})
+				occupy(t, lab, "pve2", lab.DiskStorage("lvm"), 501, 200)
 				guest, release := leaveHolderBehind(t, lab, each.storage, each.gib)
 				refused := guest.Save(t, release("old", each.node)).Planning.Errors()
 				if each.node == "pve3" {
@@ -61,6 +62,9 @@ func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
 					return
 				}
 				refused.Single(t, each.refusal, "migrate container 20000 to pve1")
+				if each.storage == "local-thick" {
+					wantNoSpace(t, lab, "/nodes/pve1/lxc/20001/migrate", byhand.Params{"target": "pve2"})
+				}
 				protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve2/lxc/20000/migrate", byhand.Params{"target": "pve1"}))
 				if said := settle(t, lab, guest, release("old", "pve1")); said.Contains("migrated") {
 					t.Error(said)

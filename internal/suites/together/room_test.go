@@ -1,8 +1,11 @@
 package together
 
 import (
+	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -26,6 +29,42 @@ func mountsOf(firstGiB, secondGiB int) layout {
 		data := objecttest.With(sized(second, secondGiB), o{"path": "/data", "backup": true})
 		return objecttest.With(twoMounts.on(first, second), o{"root_volume": sized(first, firstGiB), "mount_points": o{"mp0": data}, "reboot": "auto"})
 	}}
+}
+
+// fillVolumes gives each of a guest's volumes on pve1 a percentage of data.
+func fillVolumes(t *testing.T, lab *protocol.Lab, vmid int, percent int64) {
+	t.Helper()
+	for _, v := range lab.Volumes() {
+		if v.VMID == vmid {
+			protocol.Must(t, lab.FillVolume("pve1", v.ID, v.Size/100*percent))
+		}
+	}
+	lab.NextRun(t)
+}
+
+// occupy takes space on a storage with the disk of an unmanaged VM.
+func occupy(t *testing.T, lab *protocol.Lab, node, storage string, vmid int, gib int64) {
+	t.Helper()
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), node, vmid, byhand.Params{"scsi0": fmt.Sprint(storage, ":", gib)}))
+	for _, v := range lab.Volumes() {
+		if v.VMID == vmid {
+			protocol.Must(t, lab.FillVolume(node, v.ID, v.Size))
+		}
+	}
+	lab.NextRun(t)
+}
+
+// wantNoSpace shows that a refusal is true: the same copy through the API runs out of space.
+func wantNoSpace(t *testing.T, lab *protocol.Lab, path string, params byhand.Params) {
+	t.Helper()
+	var upid string
+	var log []struct{ T string }
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, path, params, &upid))
+	err := lab.Hand.Wait(t.Context(), upid)
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+strings.Split(upid, ":")[1]+"/tasks/"+upid+"/log", byhand.Params{"limit": 1000}, &log))
+	if err == nil || !regexp.MustCompile("No space left|out of space|insufficient free space").MatchString(fmt.Sprint(log)) {
+		t.Fatalf("%s ended with %v, want it to run out of space: %v", path, err, log)
+	}
 }
 
 func TestMigrationTakesARouteWithRoom(t *testing.T) {
@@ -60,12 +99,12 @@ func TestMigrationWithoutRoomNamesItsSteps(t *testing.T) {
 	for name, each := range map[string]struct {
 		guest             layout
 		from, to, refusal string
-		by                string
+		by, through       string
 	}{
-		"a VM":                         {disksOf(200, 200), "sata sata", "nvme flash", "nvme on pve2", "pve2 shared-nfs shared-nfs"},
-		"a container":                  {mountsOf(200, 200), "sata sata", "nvme flash", "flash on pve2", "pve1 shared-nfs shared-nfs"},
-		"beside an overcommitted disk": {disksOf(300, 200), "sata sata", "nvme flash", "scsi1 (200 GiB)", "pve1 shared-nfs shared-nfs"},
-		"HA keeps the old storage":     {disksOf(500, 2).with(o{"ha": o{}}), "local-lvm local-lvm", "nvme nvme", "local-lvm on pve2", "pve1 shared-nfs shared-nfs"},
+		"a VM":                     {disksOf(200, 200), "sata sata", "nvme flash", "nvme on pve2", "pve2 shared-nfs shared-nfs", "nvme"},
+		"a container":              {mountsOf(200, 200), "sata sata", "nvme flash", "flash on pve2", "pve1 shared-nfs shared-nfs", "flash"},
+		"HA keeps the old storage": {disksOf(500, 2).with(o{"ha": o{}}), "local-lvm local-lvm", "shared-nfs nvme", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", ""},
+		"zeros of a running VM":    {disksOf(500, 2), "local-lvm local-lvm", "shared-nfs local-lvm", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", "local-lvm"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,9 +112,39 @@ func TestMigrationWithoutRoomNamesItsSteps(t *testing.T) {
 				lab := twoNodes(t)
 				guest := lab.Manage(t, "proxmox_"+each.guest.kind)
 				settle(t, lab, guest, each.guest.at("pve1 "+each.from))
+				occupy(t, lab, "pve2", "nvme", 501, 100)
+				occupy(t, lab, "pve2", "flash", 502, 100)
+				fillVolumes(t, lab, 20000, 50)
 				guest.Save(t, each.guest.at("pve2 "+each.to)).Planning.Errors().Single(t, "has no room", each.refusal, "in a second apply")
+				if each.through != "" {
+					wantNoSpace(t, lab, each.guest.onFirstNode().Path()+"/migrate", map[string]byhand.Params{
+						"vm":        {"target": "pve2", "targetstorage": each.through, "online": 1, "with-local-disks": 1},
+						"container": {"target": "pve2", "target-storage": each.through, "restart": 1},
+					}[each.guest.kind])
+				}
 				settle(t, lab, guest, each.guest.at(each.by))
 				settle(t, lab, guest, each.guest.at("pve2 "+each.to))
+			})
+		})
+	}
+}
+
+func TestMigrationOfSparseVolumesFits(t *testing.T) {
+	t.Parallel()
+	discarding := layout{"vm", func(first, second string) o {
+		return o{"name": "user", "disks": o{"scsi0": objecttest.With(sized(first, 500), o{"discard": true}), "scsi1": volume(second)}}
+	}}
+	for name, guest := range map[string]layout{"VM": discarding, "container": mountsOf(500, 2)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := twoNodes(t)
+				managed := lab.Manage(t, "proxmox_"+guest.kind)
+				settle(t, lab, managed, guest.at("pve1 local-lvm local-lvm"))
+				fillVolumes(t, lab, 20000, 10)
+				if said := settle(t, lab, managed, guest.at("pve2 nvme local-lvm")); said.Contains("may fill") {
+					t.Errorf("a needless warning: %s", said)
+				}
 			})
 		})
 	}
@@ -89,8 +158,10 @@ func TestUnusedDiskNeedsRoomToo(t *testing.T) {
 		settle(t, lab, guest, twoDisks.at("pve1 sata sata"))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, path+"/config", byhand.Params{"scsi5": "sata:300"}, nil))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, path+"/config", byhand.Params{"delete": "scsi5"}, nil))
-		lab.NextRun(t)
+		occupy(t, lab, "pve2", "nvme", 501, 100)
+		fillVolumes(t, lab, 20000, 50)
 		guest.Save(t, twoDisks.at("pve2 nvme nvme")).Planning.Errors().Single(t, "has no room", "unused0 (300 GiB)", "delete an unused volume")
+		wantNoSpace(t, lab, path+"/migrate", byhand.Params{"target": "pve2", "targetstorage": "nvme", "online": 1, "with-local-disks": 1})
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, path+"/config", byhand.Params{"delete": "unused0"}, nil))
 		settle(t, lab, guest, twoDisks.at("pve2 nvme nvme"))
 	})
@@ -105,7 +176,9 @@ func TestMigrationsOfOneRunShareTheRoom(t *testing.T) {
 		for name, guest := range guests {
 			mustApply(t, lab, guest, named(name).at("pve1 sata sata"))
 		}
-		lab.NextRun(t)
+		occupy(t, lab, "pve2", "nvme", 501, 60)
+		fillVolumes(t, lab, 20000, 70)
+		fillVolumes(t, lab, 20001, 70)
 		for name, guest := range guests {
 			said = slices.Concat(said, guest.Save(t, named(name).at("pve2 nvme flash")).Planning)
 		}
@@ -113,65 +186,12 @@ func TestMigrationsOfOneRunShareTheRoom(t *testing.T) {
 	})
 }
 
-// withLargeSources adds the VM template 9100 and the container template 9101, whose second volumes have 300 GiB.
-func withLargeSources(t *testing.T, lab *protocol.Lab) {
-	t.Helper()
-	ctx := t.Context()
-	protocol.Must(t, lab.Hand.CreateVM(ctx, "pve1", 9100, byhand.Params{"scsi0": "local-lvm:2", "scsi1": "local-lvm:300"}))
-	protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, "/nodes/pve1/qemu/9100/template", nil))
-	protocol.Must(t, lab.Hand.Task(ctx, http.MethodPost, "/nodes/pve1/lxc", byhand.Params{
-		"vmid": 9101, "ostemplate": osTemplate, "rootfs": "local-lvm:2", "mp0": "local-lvm:300,mp=/data,backup=1", "unprivileged": 1,
-	}))
-	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "small", "type": "dir", "path": "/mnt/small", "content": "images,rootdir"})
-}
-
-func TestCloneForAnotherNodeNeedsRoomOnItsWay(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	vm := layout{"vm", func(first, second string) o {
-		return o{"name": "user", "template": 9100, "storage": first, "disks": o{"scsi1": o{"storage": second}}}
-	}}
-	container := layout{"container", func(first, second string) o {
-		return o{"hostname": "user", "clone_from": 9101, "root_volume": o{"storage": first}, "mount_points": o{"mp0": o{"storage": second, "path": "/data", "backup": true}}}
-	}}
-	for name, each := range map[string]struct {
-		guest               layout
-		to, refusal, wayOut string
-	}{
-		"a VM beside its template":      {vm, "small small", "small on pve1", "shared-nfs small"},
-		"a VM on its node":              {vm, "nvme shared-nfs", "nvme on pve2", "nvme nvme"},
-		"a container beside its source": {container, "small small", "small on pve1", "shared-nfs small"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			protocol.OnFakeClock(t, func(t *testing.T) {
-				lab := twoNodes(t)
-				withLargeSources(t, lab)
-				guest := lab.Manage(t, "proxmox_"+each.guest.kind)
-				guest.Save(t, each.guest.at("pve2 "+each.to)).Planning.Errors().Single(t, "has no room", each.refusal, "(300 GiB)")
-				settle(t, lab, guest, each.guest.at("pve2 "+each.wayOut))
-			})
-		})
-	}
-}
-
-// The template's disk is larger than its thin storage, which is nearly empty.
-func TestCloneBesideItsSourceNeedsOnlyWhatTheStorageUses(t *testing.T) {
-	t.Parallel()
-	protocol.OnFakeClock(t, func(t *testing.T) {
-		lab := twoNodes(t)
-		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 9100, byhand.Params{"scsi0": "local-lvm:500"}))
-		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/9100/template", nil))
-		vm := layout{"vm", func(first, _ string) o { return o{"name": "user", "template": 9100, "storage": first} }}
-		settle(t, lab, lab.Manage(t, "proxmox_vm"), vm.at("pve2 local-lvm local-lvm"))
-	})
-}
-
 func TestTemporaryCloneOfAReinstallNeedsRoom(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := twoNodes(t)
-		withLargeSources(t, lab)
+		addSource(t, lab, "vm", lab.DiskStorage("dir"), 50)
+		occupy(t, lab, "pve2", "nvme", 501, 100)
 		release := func(trigger string) layout {
 			return layout{"vm", func(first, second string) o {
 				disks := o{"scsi0": o{"storage": first}, "scsi1": o{"storage": second}}

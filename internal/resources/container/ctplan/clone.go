@@ -185,7 +185,12 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if ctmodel.IsLinked(c.Config) {
 		checkLinked(ctx, c, f)
 	}
+	root := c.Config.Values["root_volume"]
+	isKnown := !c.HasUnknown("linked_clone") && !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))
 	if c.Node == c.Source.Node {
+		if isKnown && !ctmodel.IsLinked(c.Config) {
+			guestcheck.RoomBesideSource(ctx, c, f, storage, "root_volume.storage")
+		}
 		return
 	}
 	beside, err := c.Client.View.Storages(ctx, c.Source.Node)
@@ -196,8 +201,6 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	case storage != "":
 		clustercheck.FindStorage(ctx, c.Client, beside, c.Source.Node, storage, ctmodel.Kind.Content, settings.At("root_volume"), &f.Diagnostics)
 	}
-	root := c.Config.Values["root_volume"]
-	isKnown := !c.HasUnknown("linked_clone") && !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))
 	if isKnown && !ctmodel.IsLinked(c.Config) {
 		guestcheck.RoomForClone(ctx, c, f, storage, storage, "root_volume.storage")
 	}

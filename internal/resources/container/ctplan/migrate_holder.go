@@ -100,7 +100,10 @@ func describeHolderMigration(ctx context.Context, c *guestplan.Change, f *guestp
 		if !bool(storages.Named(name).Shared) {
 			copied = append(copied, volumes[slot])
 			isWanted := slot != ctmodel.RootSlot && !c.Moves() && c.MayStayOn(slot, name)
-			arrivals = append(arrivals, proxmox.Arrival{Slot: slot, Storage: name, Size: guestconfig.SizeIn(config.Get(slot)), IsWanted: isWanted})
+			arrivals = append(arrivals, proxmox.Arrival{
+				Slot: slot, Storage: name, Size: guestconfig.SizeIn(config.Get(slot)), IsWanted: isWanted,
+				Source: volumes[slot], SourceNode: holder.Node, Kind: config.Kind, SentFrom: name,
+			})
 		}
 	}
 	if refusal, err = unmigratableVolume(ctx, c, holder, slices.Collect(maps.Values(volumes)), storages); refusal != "" || err != nil {

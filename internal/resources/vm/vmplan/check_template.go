@@ -58,6 +58,9 @@ func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *gue
 	checkPassthrough(c, f, template)
 	switch {
 	case c.Node == "" || c.Node == template.Node:
+		if !vmmodel.IsLinked(c.Plan) && !c.HasUnknown("linked_clone") && !c.HasUnknown("storage") {
+			guestcheck.RoomBesideSource(ctx, c, f, targetStorage(c), "storage")
+		}
 	case clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics):
 		checkCrossNodeClone(ctx, c, f, template)
 	default:
