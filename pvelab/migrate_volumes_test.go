@@ -133,6 +133,8 @@ func TestMigrationNeedsRoomOnAThickStorage(t *testing.T) {
 	a.wantError(migrate+"local-thick", "insufficient free space")
 	a.must("POST qemu/100/status/start")
 	a.wantError(migrate+"local-thick", "insufficient free space")
+	a.wantError(migrate+"local-lvm", "No space left") // The mirror writes the zeros.
+	a.must("POST qemu/100/status/stop")
 	a.must("POST /nodes/pve2/qemu vmid=101&scsi0=local-thick:400", migrate+"local-lvm") // No copy was left, and a thin pool takes more than its size.
 }
 
