@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -172,13 +173,27 @@ func (p *hotplugPass) usb() error {
 	return pendingIf(!p.features["usb"] || !modern)
 }
 
+// isOnRootBus reports whether a device is on pcie.0 of an ARM VM, on which QEMU neither adds nor removes one.
+func (p *hotplugPass) isOnRootBus(key string) bool {
+	bus := strings.TrimRight(key, "0123456789")
+	return p.c.lab.vmArch(p.g.conf, p.g.node) == archARM && (bus == "net" || bus == "virtio") && parseCount(key[len(bus):]) < 6
+}
+
+// plug adds a device. PVE ignores QEMU's response, and only notices that the device is missing.
+func (p *hotplugPass) plug(key string) error {
+	if p.isOnRootBus(key) {
+		return fail("error on hotplug device '%s'", key)
+	}
+	return nil
+}
+
 // unplug removes a device. The guest OS must be running, because PCI devices are removed only when
 // it releases them.
 func (p *hotplugPass) unplug(key string) error {
 	if slices.Contains(p.g.bootDisks(), key) && guestconf.IsDriveSlot(key) {
 		return fail("can't unplug bootdisk '%s'", key)
 	}
-	if p.guestReleases() {
+	if p.guestReleases() && !p.isOnRootBus(key) {
 		if guestconf.IsNet(key) {
 			p.c.lab.disconnect(p.g, key)
 		}
@@ -261,6 +276,9 @@ func (p *hotplugPass) changeNet(key string, n guestconf.NIC) error {
 	if !p.features["network"] {
 		return errStaysPending
 	}
+	if err := p.plug(key); err != nil {
+		return err
+	}
 	if !p.c.lab.connect(p.g, key, n["bridge"]) {
 		return fail("VM %d qmp command 'netdev_add' failed - network script "+
 			"/usr/libexec/qemu-server/pve-bridge-hotplug failed with status 512", p.g.vmid)
@@ -294,7 +312,7 @@ func (p *hotplugPass) changeDrive(key string, d guestconf.Drive) error {
 	}
 	value, ok := p.g.conf[key]
 	if !ok {
-		return pendingIf(!p.features["disk"] || !pluggableSlot(key))
+		return cmp.Or(pendingIf(!p.features["disk"] || !pluggableSlot(key)), p.plug(key))
 	}
 	old := guestconf.ParseDrive(value)
 	if old.IsCDROM() != d.IsCDROM() {

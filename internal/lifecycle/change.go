@@ -31,6 +31,7 @@ func configure(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error), restarts bool,
 ) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
+	var first *guestconfig.Config // It precedes the first attempt that may have had an effect.
 	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
@@ -38,12 +39,31 @@ func configure(
 			return err
 		}
 		tried = update
-		return WriteTracked(ctx, t, own, update)
+		err = WriteTracked(ctx, t, own, update)
+		if first == nil && !apierrors.IsDigestMismatch(err) {
+			first = own.Config()
+		}
+		return ignoreRootBus(ctx, c, own.Config(), err)
 	})
 	if restarts && apierrors.NeedsRestart(err) {
 		err = nil
 	}
+	if err != nil && before != nil && first != nil {
+		before = first
+	}
 	return before, t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
+}
+
+// ignoreRootBus drops the error for devices that a running ARM VM can neither add nor remove. PVE tries that anyway,
+// and then leaves them pending, like any other change that needs a restart.
+func ignoreRootBus(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, err error) error {
+	if !apierrors.FailsOnlyToPlug(err, guestconfig.IsOnRootBus) {
+		return err
+	}
+	if own := config.Get("arch"); proxmox.ArchitectureNamed(own) == proxmox.ARM || own == "" && c.View.IsARMNode(ctx, config.Node) {
+		return nil
+	}
+	return err
 }
 
 // withStillPending adds to a retry what its failed attempt has left pending. PVE applies to a running guest only the

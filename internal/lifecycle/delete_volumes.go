@@ -38,7 +38,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		if len(tried.Delete) == 0 {
 			return nil
 		}
-		return DeleteTracked(ctx, t, own, list, tried)
+		return ignoreRootBus(ctx, c, own.Config(), DeleteTracked(ctx, t, own, list, tried))
 	})
 	err = t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {

@@ -117,11 +117,16 @@ func (r *run) waitsInVM(key string, current, value Value) Fact {
 	case name == "usb":
 		return min(r.hotplugs("usb"), r.plugsUSB()).Not()
 	case name == "net":
-		return min(r.hotplugs("network").Not(), replugsNIC(current, value))
+		return min(max(r.hotplugs("network").Not(), r.hasFixedBus(key)), replugsNIC(current, value))
 	case guestconfig.DiskSlots.Has(key):
 		return r.driveWaits(key, current, value)
 	}
 	return Yes
+}
+
+// hasFixedBus tells whether a slot is on a bus without hotplug.
+func (r *run) hasFixedBus(slot string) Fact {
+	return Known(r.steps.IsARM && guestconfig.IsOnRootBus(slot))
 }
 
 // plugsUSB tells whether a VM has the USB controller that hotplug needs. That takes machine version 7.1.
@@ -148,7 +153,7 @@ func replugsNIC(current, value Value) Fact {
 }
 
 func (r *run) driveWaits(slot string, current, value Value) Fact {
-	isPluggable := r.course.hotplugsDisks && (slotName(slot) == "scsi" || slotName(slot) == "virtio")
+	isPluggable := r.course.hotplugsDisks && r.hasFixedBus(slot) != Yes && (slotName(slot) == "scsi" || slotName(slot) == "virtio")
 	switch {
 	case current.Exists() == Maybe:
 		return Maybe

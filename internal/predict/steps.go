@@ -46,6 +46,8 @@ type Steps struct {
 	RebootsFor func(key string) bool
 	// StopsLast tells whether HA shuts it down in the end.
 	StopsLast Fact
+	// IsARM is set if a VM runs as an ARM VM.
+	IsARM bool
 	// Major is the major version of Proxmox VE, or 0 if it is unknown.
 	Major int
 }

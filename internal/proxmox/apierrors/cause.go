@@ -221,12 +221,24 @@ func IsPaused(err error) bool { return matchesAny(reasons(err), textPaused) }
 
 // NeedsRestart reports whether PVE stored a change of a running VM as pending, and everything that
 // failed in its hotplug is applied by a restart: mostly, the guest did not release a device.
-func NeedsRestart(err error) bool {
+func NeedsRestart(err error) bool { return hasOnlyHotplugProblems(err, textNeedsRestart.MatchString) }
+
+// FailsOnlyToPlug reports whether all that failed of a change is that QEMU did not add or remove devices in certain slots.
+func FailsOnlyToPlug(err error, isMeant func(slot string) bool) bool {
+	return hasOnlyHotplugProblems(err, func(text string) bool {
+		match := textNotPlugged.FindStringSubmatch(text)
+		return match != nil && isMeant(match[1])
+	})
+}
+
+var textNotPlugged = lazyregexp.New(`^error on hot(?:plug|-unplugging) device '(\w+)'`)
+
+func hasOnlyHotplugProblems(err error, matches func(text string) bool) bool {
 	var problems []string
 	for _, text := range reasons(err) {
 		problems = append(problems, strings.Split(text, "hotplug problem - ")[1:]...)
 	}
-	return len(problems) > 0 && !slices.ContainsFunc(problems, func(text string) bool { return !textNeedsRestart.MatchString(text) })
+	return len(problems) > 0 && !slices.ContainsFunc(problems, func(text string) bool { return !matches(text) })
 }
 
 // FailedPlugs returns the sorted slots of the network devices that PVE could not connect to a running guest.

@@ -95,3 +95,9 @@ func ParseDevice(kind Kind, slot, value string) (link Link, ok bool) {
 	link.LinkDown, _ = codec.ParseBool(down)
 	return link, true
 }
+
+// IsOnRootBus reports whether a VM's network device or disk is on its first PCI bus, which has no hotplug in an ARM VM.
+func IsOnRootBus(slot string) bool {
+	name := strings.TrimRight(slot, "012345")
+	return (name == "net" || name == "virtio") && len(slot) == len(name)+1
+}

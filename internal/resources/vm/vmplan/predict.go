@@ -74,6 +74,11 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 			v.removeDisplacedDrive(c, values, before)
 		}
 	}
+	own, isKnown := start.Current.Get(vmsettings.ArchitectureKey).Plain()
+	if !isKnown {
+		own = v.architecture
+	}
+	steps.IsARM = vmsettings.IsARM(own, c.IsOnARMNode())
 	steps.KeepsBootOrder = !settings.IsNull(c.Config.Values["boot_order"]) || c.Applied.Has(settings.At("boot_order"))
 	switch {
 	case steps.RebootsFor == nil:
