@@ -35,11 +35,11 @@ func (a *containerApply) restoreGateways(values map[string]string) (err error) {
 
 // postponeGateways takes the gateways out of an update that a running container has to get last, to keep its default
 // routes. Proxmox VE sets a route only for a gateway that changes, so one that stays is removed for that moment.
-func (a *containerApply) postponeGateways(config *guestconfig.Config, after map[string]string, update *proxmox.ConfigUpdate) predict.Gateways {
+func (a *containerApply) postponeGateways(before, after map[string]string, update *proxmox.ConfigUpdate) predict.Gateways {
 	if a.Power.Status() != guests.PowerRunning {
 		return nil
 	}
-	postponed := ctmodel.GatewaysIn(a.Managed).Postpone(config.Current, after)
+	postponed := ctmodel.GatewaysIn(a.Managed).Postpone(before, after)
 	set := map[string]string{}
 	maps.Copy(set, update.Set)
 	for _, gateway := range postponed {
@@ -56,21 +56,27 @@ func (a *containerApply) writeGateways(ctx context.Context, postponed predict.Ga
 		return nil
 	}
 	err := a.Configure(proxmox.Recovering(ctx), func(config *guestconfig.Config) (update proxmox.ConfigUpdate, err error) {
-		update.Set = map[string]string{}
-		for _, gateway := range postponed {
-			place, device := settings.Prop{Name: gateway.Property}, cmp.Or(update.Set[gateway.Slot], config.Get(gateway.Slot))
-			address, isWanted := place.Get(from[gateway.Slot])
-			if _, has := place.Get(device); has || !isWanted || device == "" {
-				continue
-			}
-			if update.Set[gateway.Slot], err = place.Put(device, address); err != nil {
-				break
-			}
-		}
+		update.Set, err = withGateways(config.Current, postponed, from)
 		return update, err
 	})
 	if err != nil {
 		return fmt.Errorf("the container may have no default route until the next apply, because the gateway of %s was not set: %w", postponed[0].Slot, err)
 	}
 	return nil
+}
+
+// withGateways returns the interfaces that lack one of the gateways, each with that of another configuration.
+func withGateways(values map[string]string, gateways predict.Gateways, from map[string]string) (changed map[string]string, err error) {
+	changed = map[string]string{}
+	for _, gateway := range gateways {
+		place, device := settings.Prop{Name: gateway.Property}, cmp.Or(changed[gateway.Slot], values[gateway.Slot])
+		address, isWanted := place.Get(from[gateway.Slot])
+		if _, has := place.Get(device); has || !isWanted || device == "" {
+			continue
+		}
+		if changed[gateway.Slot], err = place.Put(device, address); err != nil {
+			return nil, err
+		}
+	}
+	return changed, nil
 }

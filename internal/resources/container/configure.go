@@ -51,15 +51,21 @@ func (a *containerApply) configure(ctx context.Context) error {
 // write writes the configuration, and records what a running container does not take of it. before is its
 // configuration at the start of the update.
 func (a *containerApply) write(ctx context.Context, before *guestconfig.Config) error {
-	var after map[string]string
+	var first, after map[string]string
 	var postponed predict.Gateways
 	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if first == nil { // A retry may find the changes of an earlier attempt, without the gateways that it has postponed.
+			first = config.Current
+		}
 		update, err := a.compare(config)
+		earlier := after
 		after = config.WantedValues()
 		maps.Copy(after, update.Set)
 		maps.DeleteFunc(after, func(key, _ string) bool { return slices.Contains(update.Delete, key) })
-		postponed = a.postponeGateways(config, after, &update)
-		return update, err
+		restored, unrestored := withGateways(after, postponed, earlier)
+		maps.Copy(after, restored)
+		postponed = a.postponeGateways(first, after, &update)
+		return update, errors.Join(err, unrestored)
 	})
 	if err != nil {
 		return errors.Join(err, a.writeGateways(ctx, postponed, before.Current))

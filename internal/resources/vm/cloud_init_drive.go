@@ -224,8 +224,11 @@ func (a *vmApply) withFallbackMAC(image guests.CloudInitChange) guests.CloudInit
 
 // recordWrite records what an update changes in the drive.
 func (d *cloudInitDrive) recordWrite(config *guestconfig.Config, update proxmox.ConfigUpdate) {
-	if written := cloudInitUpdate(config, update); len(written.Keys) > 0 {
-		d.written = written
+	written := cloudInitUpdate(config, update)
+	maps.Copy(written.Keys, d.written.Keys) // A retry lacks what an earlier attempt has written.
+	maps.Copy(written.Addresses, d.written.Addresses)
+	if d.written = written; d.withoutUpgrade {
+		delete(written.Keys, upgradeKey)
 	}
 	d.isOutdated = d.isOutdated || outdatesImage(config, update)
 }

@@ -69,6 +69,9 @@ func TestAContainerKeepsItsDefaultRoute(t *testing.T) {
 				}
 			}, routesThrough(test.want...), awaitsStart())
 		})
+		t.Run(name+" with a lost response", func(t *testing.T) {
+			story(t, container, test.first, apply, later, test.edit, losesResponseToWrite, apply, routesThrough(test.want...), awaitsStart(), isSettled)
+		})
 	}
 }
 
