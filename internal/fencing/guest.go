@@ -204,6 +204,9 @@ func beforeStop(ctx context.Context, c *proxmox.Client, f Request, config *guest
 		return Before{}, reject(CheckOnBoot, "require_durable is set, but VM %d has onboot enabled and would start again when its node boots. "+
 			onBootRemedy+", or remove require_durable", f.VMID)
 	}
+	if f.checksDurabilityFirst() && startsOnceArmed(ctx, c, f.VMID) {
+		return Before{}, reject(CheckHA, msgStartsOnceArmed, f.guest())
+	}
 	var before Before
 	if shouldRestart(ha, a.Power != proxmox.StatusStopped) {
 		before.Guests = []Guest{{Kind: guestconfig.KindVM, VMID: f.VMID, HA: ha.Requested}}
@@ -357,6 +360,9 @@ func provePreviousNode(ctx context.Context, c *proxmox.Client, f Request, proof 
 	}
 	return err
 }
+
+const msgStartsOnceArmed = "require_durable is set, but HA is disarmed, and would start %s again once it is armed. " +
+	"Arm HA with `ha-manager crm-command arm-ha`, or remove require_durable"
 
 // startsOnceArmed reports whether a guest that seems to be without HA is only ignored by a disarmed one, which wants it to run.
 func startsOnceArmed(ctx context.Context, c *proxmox.Client, vmid int) bool {

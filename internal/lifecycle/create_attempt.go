@@ -184,7 +184,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	switch {
 	case s.Ownership().Owned() && IsUnsettled(s): // No task is running.
 		left := fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
-		return 0, &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), Err: left}
+		return 0, &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), IsIncomplete: true, Err: left}
 	case s.Ownership().Owned() && s.Config().Lock() != "":
 		return 0, fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
 	case s.Ownership().Owned() && !passing && errors.As(cause, &failed):

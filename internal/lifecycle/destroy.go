@@ -325,7 +325,7 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 		return false, fmt.Errorf("%w: %w", err, cause)
 	}
 	if IsUnsettled(s) {
-		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, Err: cause}
+		return false, &StaleLockError{Kind: d.guest.GuestKind(), VMID: d.guest.VMID, Node: node, IsIncomplete: !s.Ownership().Owned() || leavesIncomplete(s.Config().Lock()), Err: cause}
 	}
 	return true, cause
 }

@@ -21,6 +21,8 @@ type StaleLockError struct {
 	Kind guestconfig.Kind
 	VMID int
 	Node string
+	// IsIncomplete is set if the lock is that of a creation or a destroy.
+	IsIncomplete bool
 	// Err describes the state in which the guest was found.
 	Err error
 }
@@ -32,6 +34,10 @@ func (e *StaleLockError) Error() string {
 
 // Unwrap returns Err.
 func (e *StaleLockError) Unwrap() error { return e.Err }
+
+func leavesIncomplete(lock string) bool {
+	return lock == "create" || lock == "clone" || lock == "destroyed"
+}
 
 func lockOf(guest proxmox.Guest, lock string) *proxmox.LockedError {
 	return &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, Lock: lock}
@@ -57,7 +63,7 @@ func (w *lockWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.
 	}
 	isIdle := isProvenIdle(ctx, c, guest, lock)
 	if isIdle && w.wasIdle {
-		return &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, Err: lockOf(guest, lock)}
+		return &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, IsIncomplete: leavesIncomplete(lock), Err: lockOf(guest, lock)}
 	}
 	w.wasIdle = isIdle
 	return nil

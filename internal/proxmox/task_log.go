@@ -124,3 +124,10 @@ func (l TaskLog) Volumes() VolumeReport {
 	}
 	return r
 }
+
+var failedQEMUCommand = lazyregexp.New(`(start failed: command '\S+) .*(' failed: )`)
+
+// withoutQEMUArguments shortens the error of a start that has timed out, which has the whole command line before the cause.
+func withoutQEMUArguments(text string) string {
+	return failedQEMUCommand.ReplaceAllString(text, "$1 ...$2")
+}

@@ -187,7 +187,10 @@ func (w *waiter) finish(ctx context.Context, exitStatus string) (TaskResult, err
 	}
 	count, warned := strings.CutPrefix(exitStatus, "WARNINGS: ")
 	if exitStatus != "OK" && !warned {
-		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: exitStatus, Log: result.Log, LogTail: result.Log.Tail()}
+		for i, line := range result.Log {
+			result.Log[i] = withoutQEMUArguments(line)
+		}
+		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: withoutQEMUArguments(exitStatus), Log: result.Log, LogTail: result.Log.Tail()}
 	}
 	failures.add(w.upid, result.Log)
 	if !warned {

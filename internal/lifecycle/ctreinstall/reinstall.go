@@ -157,7 +157,7 @@ func (r *reinstallation) resume(ctx context.Context) error {
 	case s.Ownership() == proxmox.Gone:
 		return r.build(ctx)
 	case lifecycle.IsUnsettled(s):
-		return &lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), Err: r.c.Gate.Refusal(r.guest, s)}
+		return &lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), IsIncomplete: true, Err: r.c.Gate.Refusal(r.guest, s)}
 	}
 	return r.c.Gate.Refusal(r.guest, s)
 }

@@ -21,7 +21,7 @@ import (
 const maxNamed = 10
 
 // unlessDeliberate ends the warnings about a failover.
-const unlessDeliberate = "If that is deliberate, set the guests' ha.check_failover = false."
+const unlessDeliberate = " If that is deliberate, set the guests' ha.check_failover = false."
 
 // warnOfFailover warns if the changed or deleted rule or group leaves its guests, or its former ones, without a
 // node on which they can start.
@@ -65,7 +65,7 @@ func (c *cluster) warnOfNewGuests(ctx context.Context, diags *diag.Diagnostics, 
 	if rule := c.after[0]; err == nil && !rule.Disabled {
 		c.warnOfNoFreeNode(diags, checker, count)
 		if permitted := checker.Permitted(failover.Guest{}, rule); len(permitted) == 1 && rule.Strict && c.checksNewGuests() {
-			warnOfSingleNode(diags, rule, permitted[0])
+			warnOfSingleNode(diags, rule, permitted[0], unlessDeliberate)
 		}
 	}
 }
@@ -83,13 +83,13 @@ func (c *cluster) warnOfNoFreeNode(diags *diag.Diagnostics, checker *failover.Cl
 	count, nodes := len(running)+unlisted, checker.Permitted(failover.Guest{}, proxmox.HARule{})
 	if count >= len(nodes) && (slices.ContainsFunc(running, c.isChecked) || unlisted > 0 && c.checksNewGuests()) {
 		diags.AddWarning(noOtherNode, fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
-			"To let it fail over, add a node, or take a guest out of the rule. %s", rule.Name, count, len(nodes), unlessDeliberate))
+			"To let it fail over, add a node, or take a guest out of the rule.%s", rule.Name, count, len(nodes), unlessDeliberate))
 	}
 }
 
-func warnOfSingleNode(diags *diag.Diagnostics, rule proxmox.HARule, node string) {
+func warnOfSingleNode(diags *diag.Diagnostics, rule proxmox.HARule, node, advice string) {
 	diags.AddWarning(noOtherNode, fmt.Sprintf("%q permits only %s, so its guests stay down while that node is. "+
-		"To let them fail over, permit a second node. %s", rule.Name, node, unlessDeliberate))
+		"To let them fail over, permit a second node.%s", rule.Name, node, advice))
 }
 
 // checksNewGuests reports whether all new HA guests want the warnings about a failover. Nothing tells which of them a rule has.
@@ -107,16 +107,21 @@ func isSame(a, b proxmox.HARule) bool {
 // that can start on no other node has the warning of its own plan.
 func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, checker *failover.Cluster, guests []failover.Guest) {
 	var lines []string
+	advice := unlessDeliberate
 	for _, g := range guests {
+		var former []string
+		if g.Group == c.after[0].Name { // The CLI plans a group before its guests, so their check_failover is unknown.
+			advice, former = "", checker.Permitted(failover.Guest{}, proxmox.HARules(c.before).NodeRuleOf(g.VMID, g.Group))
+		}
 		rule := proxmox.HARules(c.after).InEffect().NodeRuleOf(g.VMID, g.Group)
 		switch risk, permitted := checker.Judge(ctx, g), checker.Permitted(failover.Guest{}, rule); {
-		case len(risk.Fit) == 0 && risk.IsFinal:
+		case len(risk.Fit) == 0 && risk.IsFinal, len(permitted) == 1 && slices.Equal(permitted, former):
 		case risk.NeedsRule:
 			usable := append([]string{g.Node}, without(checker.Online(risk.Fit), c.status.InMaintenance)...)
 			lines = append(lines, fmt.Sprintf("Guest %d can start only on %s. %s", g.VMID, strings.Join(usable, ", "), strings.Join(risk.Problems, " ")))
 		case len(permitted) == 1 && rule.Strict && !runfacts.ConfinedByGuest.Has(c.client.Facts, strconv.Itoa(g.VMID)):
 			runfacts.ConfinedByRule.Add(c.client.Facts, strconv.Itoa(g.VMID))
-			warnOfSingleNode(diags, rule, permitted[0])
+			warnOfSingleNode(diags, rule, permitted[0], advice)
 		}
 	}
 	if len(lines) > maxNamed {
@@ -126,7 +131,7 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 		diags.AddWarning("HA may move guests to nodes where they cannot start",
 			fmt.Sprintf("After this apply, %q does not keep these guests on the nodes that have what they need. Provide that on the other nodes, "+
 				"or keep the guests in a rule that selects only those nodes and has strict = true "+
-				"(for a group, restricted = true). %s\n\n%s", c.after[0].Name, unlessDeliberate, strings.Join(lines, "\n\n")))
+				"(for a group, restricted = true).%s\n\n%s", c.after[0].Name, advice, strings.Join(lines, "\n\n")))
 	}
 }
 

@@ -190,3 +190,18 @@ func TestLabDiscardsTheStopOfAFrozenGuest(t *testing.T) {
 		}
 	})
 }
+
+func TestStaleLockAdvisesNoDestroyAfterABackup(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, nil, func(w *world) {
+		w.do("PUT", w.path("config"), params{"lock": "backup"})
+		w.set(o{"description": "edited"})
+		said := w.try()
+		if said.Single(w.t, "stale lock"); said.Contains("destroy") {
+			w.t.Error(said)
+		}
+		w.follow(said)
+		w.apply()
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}

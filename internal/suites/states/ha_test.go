@@ -187,3 +187,23 @@ func TestGuestThatHACannotRecoverCanBeDestroyed(t *testing.T) {
 		}
 	}
 }
+
+func TestDurableFenceStopsNothingThatADisarmedHAWouldStart(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, o{"ha": o{}}, func(w *world) {
+		w.do("POST", "/cluster/ha/status/disarm-ha", params{"resource-mode": "ignore"})
+		time.Sleep(round)
+		request := o{"action": "vm.stop", "node": home, "vmid": vmid, "require_durable": true}
+		if w.kind == container {
+			request = o{"action": "node.stop-guests", "node": home, "foreign": true, "require_durable": true}
+		}
+		said := w.invoke("proxmox_fence", request).Errors()
+		if !w.isUp() {
+			w.t.Fatalf("the guest was stopped: %s", said)
+		}
+		w.follow(said)
+		if said = w.invoke("proxmox_fence", request).Errors(); len(said) > 0 || w.isUp() {
+			w.t.Errorf("the guest is not fenced: %s", said)
+		}
+	})
+}

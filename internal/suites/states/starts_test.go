@@ -3,6 +3,7 @@ package states
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -11,14 +12,14 @@ import (
 )
 
 // failStarts lets starts fail after the guest was reported as running, and returns their error. A negative number
-// means all starts until the repair.
-func (w *world) failStarts(times int) (cause string, repair func()) {
+// means all starts.
+func (w *world) failStarts(times int) (cause string) {
 	cause = "start failed: QEMU exited with code 1"
 	if w.kind == container {
 		cause = fmt.Sprintf("startup for container '%d' failed", vmid)
 	}
-	fault := labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{Type: "qmstart|vzstart", Exit: cause, Times: times})
-	return cause, func() { w.Faults().Remove(fault) }
+	labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{Type: "qmstart|vzstart", Exit: cause, Times: times})
+	return cause
 }
 
 // try returns the errors of an apply.
@@ -53,7 +54,7 @@ func TestFailedStartFailsTheApply(t *testing.T) {
 			t.Parallel()
 			forBothKinds(t, c.before, func(w *world) {
 				c.change(w)
-				cause, _ := w.failStarts(-1)
+				cause := w.failStarts(-1)
 				w.try().Single(w.t, cause)
 			})
 		})
@@ -90,7 +91,7 @@ func TestReinstallThatHACannotStartIsRolledBack(t *testing.T) {
 	t.Parallel()
 	inWorld(t, vm, o{"ha": o{}, "reinstall": o{"trigger": "1", "rollback": true}}, func(w *world) {
 		config, disk := w.config, w.current("scsi0")
-		cause, _ := w.failStarts(4)
+		cause := w.failStarts(4)
 		w.set(o{"reinstall": o{"trigger": "2", "rollback": true}})
 		if w.try().Single(w.t, "and was rolled back", cause); !w.isUp() || w.current("scsi0") != disk {
 			w.t.Fatalf("the VM is down, or has the disk %s instead of %s", w.current("scsi0"), disk)
@@ -104,13 +105,12 @@ func TestReinstallThatHACannotStartIsRolledBack(t *testing.T) {
 func TestUnfinishedReinstallKeepsTheOldDiskDuringAFailingStart(t *testing.T) {
 	t.Parallel()
 	inWorld(t, vm, nil, func(w *world) {
-		cause, _ := w.failStarts(-1)
+		cause, old := w.failStarts(-1), w.current("scsi0")
 		w.set(o{"reinstall": o{"trigger": "2"}})
 		w.try().Single(w.t, cause)
-		old := w.current("unused0")
 		protocol.Must(w.t, w.Hand.Call(w.t.Context(), http.MethodPost, w.path("status/start"), nil, nil))
 		w.until(func() bool { return w.status() == "running" })
-		if w.try().Single(w.t, cause); w.current("unused0") != old {
+		if w.try().Single(w.t, cause); !w.hasUnused(old) {
 			w.t.Errorf("the old disk %s is gone", old)
 		}
 	})
@@ -119,4 +119,24 @@ func TestUnfinishedReinstallKeepsTheOldDiskDuringAFailingStart(t *testing.T) {
 func (w *world) status() any {
 	status, _ := w.do("GET", w.path("status/current"), nil).(map[string]any)
 	return status["status"]
+}
+
+func TestTimeoutOfAStartOmitsTheCommandLine(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, o{"power": "stopped"}, func(w *world) {
+		labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{
+			Type: "qmstart", Exit: "start failed: command '/usr/bin/kvm -id 20000 -name 'app,debug-threads=on' -machine 'type=pc+pve0'' failed: got timeout",
+		})
+		w.set(o{"power": "running"})
+		said := w.try()
+		if said.Single(w.t, "command '/usr/bin/kvm ...' failed: got timeout"); said.Contains("-machine") {
+			w.t.Error(said)
+		}
+	})
+}
+
+// hasUnused reports whether the volume of a disk is one of the VM's unused disks.
+func (w *world) hasUnused(disk string) bool {
+	volid, _, _ := strings.Cut(disk, ",")
+	return w.current("unused0") == volid || w.current("unused1") == volid
 }

@@ -213,7 +213,7 @@ func TestAddError(t *testing.T) {
 		},
 		"a protected guest": {lifecycle.ErrProtected, []string{"protected"}, []string{"Nothing was stopped", "protection = false"}},
 		"a container with a stale lock": {
-			&lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", Err: errors.New("it is locked")},
+			&lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: 20007, Node: "pve1", IsIncomplete: true, Err: errors.New("it is locked")},
 			[]string{"stale lock"},
 			[]string{"pct unlock 20007", "pct destroy 20007"},
 		},

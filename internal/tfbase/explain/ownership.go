@@ -25,12 +25,14 @@ func ownership(err error) (explanation, bool) {
 		}, true
 	}
 	if errors.As(err, &abandoned) {
+		remedy := fmt.Sprintf("An API token cannot remove this lock. As root on node %s, run `%s unlock %d`", abandoned.Node, abandoned.Kind.Tool(), abandoned.VMID)
+		if abandoned.IsIncomplete {
+			remedy += fmt.Sprintf("; if the guest is incomplete and not needed, also run `%s destroy %d`", abandoned.Kind.Tool(), abandoned.VMID)
+		}
 		return explanation{
 			cause:   "the guest has a stale lock from a task that is no longer running",
 			message: Sentence(abandoned.Error()),
-			remedy: fmt.Sprintf("An API token cannot remove this lock. As root on node %[1]s, run `%[2]s unlock %[3]d`; if the guest is incomplete and not needed, also "+
-				"run `%[2]s destroy %[3]d`. Then apply again.",
-				abandoned.Node, abandoned.Kind.Tool(), abandoned.VMID),
+			remedy:  remedy + ". Then apply again.",
 		}, true
 	}
 	if !errors.As(err, &refusal) {
