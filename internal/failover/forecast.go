@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // Forecast is what becomes of a guest if its node fails now.
@@ -115,7 +116,7 @@ func (f *forecaster) checkService(guest proxmox.Resource) obstacle {
 	case service.Requested == "":
 		return problem("HA does not manage it. Set ha = {}.")
 	case service.State == proxmox.HAError:
-		return problem("It is in HA's error state. Apply ha.state = \"disabled\", fix the cause, and apply \"started\".")
+		return problem("It is in HA's error state. " + gueststate.HAErrorRemedy + ".")
 	case service.Requested == proxmox.HADisabled, service.Requested == proxmox.HAIgnored:
 		return problem("HA does not recover a guest in the state %s. Change ha.state.", service.Requested)
 	case service.State == proxmox.HARecovery:

@@ -176,8 +176,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	}
 	switch {
 	case errors.Is(err, gaveUp):
-		err = fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\". "+
-			"Apply ha = { state = \"disabled\" } to clear the error, and fix the cause", guest, want)
+		err = fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\". %s", guest, want, gueststate.HAErrorRemedy)
 	case errors.Is(err, late) && state == proxmox.HAFreeze: // That is waited for, because an update of its node ends it soon.
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
@@ -188,7 +187,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		return err
 	}
 	if failure := lastFailure(ctx, c, guest, haAgentTasks, time.Time{}); failure != nil {
-		return fmt.Errorf("%w: %w", err, failure)
+		return fmt.Errorf("%w. The last failure: %w", err, failure)
 	}
 	return err
 }

@@ -134,7 +134,8 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return used.Completion(), nil
 }
 
-// Stop stops a guest. It ignores PVE's error for a container that is already stopped.
+// Stop stops a guest. It ignores PVE's error for one that is already stopped, which it returns for a container, and in
+// HA's error state.
 func Stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop
@@ -146,6 +147,11 @@ func Stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	used, err := command(ctx, c, guest, own, o, halt)
 	if apierrors.IsStopped(err) {
 		err = nil
+	}
+	if apierrors.HAResourceInError(err) != "" {
+		if status, _, _ := statusAnywhere(ctx, c, guest); status.Status == proxmox.StatusStopped {
+			err = nil
+		}
 	}
 	return used.Config(), err
 }

@@ -32,7 +32,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	swap, _ := vmreinstall.SwapOf(config)
 	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
-	swap.Stopped = swap.Stopped || s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped
+	swap.Stopped = swap.Stopped || s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped || s.mustStayStopped()
 	if !vmreinstall.HasStaged(config) && !s.Decided.RestoresOldDisks {
 		return swap, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -108,8 +109,8 @@ func (c *Change) NeedsNode() bool {
 }
 
 // planMigration plans the node that the guest migrates to. While that node is offline, as after an
-// HA failover, the guest stays where it is: an error here would block every other change, including
-// a destroy.
+// HA failover, or HA has given up on the guest, it stays where it is: an error here would block every other
+// change, including a destroy and the way out of HA's error state.
 func (n nodePlan) planMigration() {
 	node, targets := n.Config.Node(), n.Config.AllowedNodes() // The best target is first.
 	if node == n.State.Node() {
@@ -119,7 +120,13 @@ func (n nodePlan) planMigration() {
 		targets = []string{node}
 	}
 	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(n.offline, node) })
-	switch {
+	switch judged := n.Kind.Found(n.State, n.states).Judge(gueststate.Only(gueststate.Migrate)); {
+	case judged.Verdict == gueststate.Pending:
+		detail := fmt.Sprintf("%s stays on %s until a plan finds that state ended.", n.Kind.Describe(n.State), n.State.Node())
+		if guests.HAPower(n.Config) != guests.PowerStopped {
+			detail += " " + judged.Remedy
+		}
+		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its HA resource is in the error state", detail)
 	case len(online) > 0 && len(targets) > 1 && guests.Spreads(n.Config) && !n.Unfinished():
 		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
 		n.Targets = online
@@ -127,9 +134,13 @@ func (n nodePlan) planMigration() {
 	case len(online) > 0:
 		n.Plan.SetNode(online[0])
 	case len(targets) > 0:
+		condition := "is online again and out of maintenance mode"
+		if guests.Recovers(n.State) && len(n.Config.AllowedNodes()) > 1 {
+			condition += ", no negative HA rule keeps the guest off that node"
+		}
 		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
-			fmt.Sprintf("%s stays on %s until %s is online again and out of maintenance mode, and a plan refreshes the guest. If it works on its current node and should stay there, %s.",
-				n.Kind.Describe(n.State), n.State.Node(), strings.Join(targets, " or "), n.HowToStay()))
+			fmt.Sprintf("%s stays on %s until %s %s, and a plan refreshes the guest. If it works on its current node and should stay there, %s.",
+				n.Kind.Describe(n.State), n.State.Node(), strings.Join(targets, " or "), condition, n.HowToStay()))
 	}
 }
 

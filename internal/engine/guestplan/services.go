@@ -26,5 +26,5 @@ func (d *Draft) checkHAPower() {
 		return
 	}
 	d.Diags.AddAttributeError(settings.At(guestschema.HA.Name).AtName("state"), "ha.state conflicts with power: HA would keep the guest "+want,
-		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows the power attribute.", power))
+		fmt.Sprintf("power is %q. Remove ha.state, so that HA follows the power attribute, or set power = %q.", power, want))
 }

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -59,8 +60,8 @@ func (f *Refresh) warnOfHAState(ctx context.Context, state settings.Document) bo
 	switch who := f.kind.Describe(state); listed.HAState {
 	case proxmox.HAError:
 		f.Diags.AddWarning("A guest is in HA's error state",
-			fmt.Sprintf("HA has given up on %s, and neither starts nor recovers it. The log of its last task on %s has the cause.\n\n"+
-				"Apply ha = { state = \"disabled\" } to clear the error, fix the cause, and then apply ha = { state = \"started\" }.", who, listed.Node))
+			fmt.Sprintf("HA has given up on %s, and neither starts nor recovers it. The log of its last task on %s has the cause.\n\n%s.",
+				who, listed.Node, gueststate.HAErrorRemedy))
 	case proxmox.HARecovery:
 		f.Diags.AddWarning("A guest is down, because HA has found no node to recover it on",
 			fmt.Sprintf("%s has failed, and %s stays in HA's recovery state.\n\n%s", listed.Node, who, failover.AdviseRecovery(ctx, f.Client, listed)))

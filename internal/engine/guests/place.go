@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -27,14 +28,31 @@ func MemoryOf(values map[string]attr.Value) int64 {
 
 // saveOfflineNodes records the offline nodes for the plan. A saved plan contains that record, so the
 // plan that its apply repeats chooses the same node, whichever are offline by then. For an HA guest,
-// a node in maintenance mode counts as offline.
-func saveOfflineNodes(ctx context.Context, client *proxmox.Client, vmid int, to PrivateState, diags *diag.Diagnostics) {
+// a node in maintenance mode counts as offline, and so do the [nodesOfPartners].
+func saveOfflineNodes(ctx context.Context, client *proxmox.Client, state settings.Document, to PrivateState, diags *diag.Diagnostics) {
 	inventory, _ := client.View.Inventory(ctx) // The migration check reports any error.
 	offline := inventory.OfflineNodes
-	if listed, _ := inventory.Guest(vmid); listed.HAState != "" {
+	if listed, _ := inventory.Guest(state.VMID()); listed.HAState != "" {
 		offline = slices.Concat(offline, client.View.NodesInMaintenance(ctx))
+		if !slices.Contains(inventory.OfflineNodes, listed.Node) {
+			offline = append(offline, nodesOfPartners(ctx, client, listed, state.AllowedNodes())...)
+		}
 	}
 	PrivateOfflineNodes.SetOrDrop(ctx, to, offline, diags)
+}
+
+// nodesOfPartners returns the allowed nodes to which a negative HA rule does not let a guest return after a failover.
+// If that is all of them, it returns none, so that the check of the migration reports the conflict.
+func nodesOfPartners(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, allowed []string) []string {
+	if len(allowed) < 2 || slices.Contains(allowed, guest.Node) {
+		return nil
+	}
+	affinity, _ := client.HA.Affinity(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID) // The migration check reports any error.
+	taken := slices.DeleteFunc(slices.Clone(allowed), func(node string) bool { return len(affinity.Blockers[node]) == 0 })
+	if len(taken) == len(allowed) {
+		return nil
+	}
+	return taken
 }
 
 // NodeOfClone returns the node of a clone that has none from its configuration or the provider's

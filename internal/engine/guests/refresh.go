@@ -81,7 +81,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	}
 	failover.Standings.Delete(client.Facts, state.VMID())
 	SaveOwnership(ctx, resp.Private, inspection.Ownership, diags)
-	saveOfflineNodes(ctx, client, state.VMID(), resp.Private, diags)
+	saveOfflineNodes(ctx, client, state, resp.Private, diags)
 	SaveIdentity(ctx, resp.Identity, state, diags)
 	f := &Refresh{
 		Client: client, Diags: diags, State: state, Guest: guest, Inspection: inspection, Private: resp.Private,

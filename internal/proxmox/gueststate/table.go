@@ -33,6 +33,10 @@ const (
 	InMaintenance = "maintenance"
 )
 
+// HAErrorRemedy is the way out of HA's error state that needs only Terraform.
+const HAErrorRemedy = `To clear the error, apply ha = { state = "disabled" }, with power = "stopped" if power is set. ` +
+	`Then fix the cause, and apply ha = { state = "started" } with the former power`
+
 // Row has the states of one source that have the same effect.
 type Row struct {
 	Source Source
@@ -155,7 +159,7 @@ var table = []Row{
 		Source: HA, Values: []string{"error"},
 		Cause:    "its HA resource is in the error state",
 		Remedy:   "Clear the error with `ha-manager set <sid> --state disabled`, which also stops the guest, and correct the cause, which its task history shows.",
-		verdicts: with(withoutManager, DisableHA, Proceed), inContainer: containerWithoutManager,
+		verdicts: with(with(withoutManager, DisableHA, Proceed), Migrate, Pending), inContainer: containerWithoutManager,
 	},
 	{
 		// The guest will be on another node than any plan of this moment shows.

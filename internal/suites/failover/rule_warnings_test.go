@@ -86,3 +86,37 @@ func TestRemovalOfAMemberFreesANode(t *testing.T) {
 		wantNone(t, guests[0].Save(t, protocol.Step{Config: haGuest(vm, 0)}).Planning, mayNotStart)
 	})
 }
+
+func TestGuestIsNotMigratedToTheNodeOfItsPartner(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{vm, container} {
+		onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
+			guest, config := c.Manage(t, kind), with(haGuest(kind, 1), o{"node": nil, "allowed_nodes": []any{"pve1", "pve2"}})
+			c.apply(c.Manage(t, kind), with(haGuest(kind, 0), o{"node": "pve1"}))
+			c.apply(guest, with(config, o{"node": "pve2"}))
+			c.apply(c.Manage(t, "proxmox_ha_rule"), o{"name": "apart", "guests": []any{20000, 20001}, "affinity": "negative"})
+			protocol.Must(t, c.Faults().NodeOffline("pve2"))
+			time.Sleep(settling)
+			c.wantNoChanges(guest, config).WantContains(t, "stays on pve3", "negative HA rule")
+
+			protocol.Must(t, c.Faults().NodeOnline("pve2"))
+			time.Sleep(settling)
+			c.apply(guest, config)
+			guest.State.Want(t, o{"node": "pve2"})
+		})
+	}
+}
+
+// The CLI plans a group before its guests, so their check_failover cannot turn its warning off.
+func TestGroupWarnsOnlyWhenItIsNarrowedToOneNode(t *testing.T) {
+	t.Parallel()
+	onCluster(t, pvelab.Options{Version: "8.4"}, func(t *testing.T, c cluster) {
+		group, config := c.Manage(t, "proxmox_ha_group"), o{"name": "home", "nodes": o{"pve2": 1, "pve3": 1}, "restricted": true}
+		c.apply(group, config)
+		c.apply(c.Manage(t, vm), with(onStorage(vm, "shared-nfs"), o{"ha": o{"group": "home", "check_failover": false}}))
+		narrowed := c.apply(group, with(config, o{"nodes": o{"pve3": 1}}))
+		narrowed.WantContains(t, "permits only pve3")
+		wantNone(t, narrowed, "check_failover")
+		wantNone(t, c.plan(group, with(config, o{"nodes": o{"pve3": 2}})).Planning, "permits only")
+	})
+}

@@ -90,7 +90,7 @@ func TestGuests(t *testing.T) {
 			{"or list size_gib in lifecycle", do(withData, apply, grown(g.slot)), either(set(size, 20), ignore(size))},
 			{"To skip that plan", do(withData, apply, grown(g.slot), set("pool", "missing"), inDestroy), either(do(refreshOnly, remove, noRefresh))},
 			{"If you need that flag", do(withData, apply, grown(g.slot), remove, noRefresh), either(apply, do(refreshOnly, noRefresh))},
-			{"Remove ha.state, so that HA follows", do(stopped, set("ha.state", "started")), either(omit("ha.state"))},
+			{"Remove ha.state, so that HA follows", do(stopped, set("ha.state", "started")), either(omit("ha.state"), set("power", "running"))},
 			{"and remove ha.group", set("ha.group", "old"), either(omit("ha.group"))},
 			{
 				"Move it to a ZFS storage, or set replicate = false",
