@@ -19,7 +19,7 @@ const (
 )
 
 // latest is the last release, of which a short run tests everything.
-const latest = "92a7cd11"
+const latest = "cf7fba03"
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 

@@ -62,3 +62,15 @@ func endReinstall(trigger, deleted, stays string) func(*testing.T, *stage) {
 		}
 	}
 }
+
+// revertWithRecord checks that a deleted line returns to the recorded value, whatever the template has now.
+func revertWithRecord(t *testing.T, s *stage) {
+	s.byHand(t, http.MethodPut, "/nodes/pve1/qemu/9000/config", "cores=1")
+	s.set(t, "cores", "0")
+	s.apply(t)
+	config, err := s.Hand.Config(t.Context(), oldVM)
+	acctest.Must(t, err)
+	if config["cores"] != "2" {
+		t.Errorf("the VM has %s cores, want its former 2", config["cores"])
+	}
+}

@@ -23,6 +23,7 @@ var scenarios = map[string]scenario{
 	"recovered VM":           {file: "recovery.tf", holds: "earlier_uids.0=", begin: recoverVM, finish: restoreByHand},
 	"inherited hotplug":      {file: "hotplug.tf", holds: "hotplug_inputs=", begin: create, finish: addMemory},
 	"line without a record":  {file: "revert.tf", holds: "reverted.cpu.cores=", onlyIn: "92a7cd11", begin: revertCores, finish: revertWithoutRecord},
+	"line with a record":     {file: "revert.tf", holds: `inherited={"start":"copy"`, begin: create, finish: revertWithRecord},
 	"finished reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", onlyIn: "92a7cd11", begin: failReinstall, finish: endReinstall("2", oldDisk, otherDisk)},
 	"reverted reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", onlyIn: "92a7cd11", begin: failReinstall, finish: endReinstall("1", otherDisk, oldDisk)},
 	"option of others":       {file: "options.tf", holds: "foreign_values=", begin: takeOverOption, finish: contestOption},
