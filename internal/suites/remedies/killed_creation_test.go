@@ -1,17 +1,32 @@
 package remedies
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const leftUnfinished = `"web" unfinished`
 
 // killedCreation leaves a guest whose creation has ended before its start, and no state of it.
-var killedCreation = do(failsOnce(http.MethodPost, ".*/status/start"), loseState)
+var killedCreation = do(endsBeforeStart, loseState)
+
+// endsBeforeStart leaves a configured guest that is marked as unfinished. A failed start alone completes the marker.
+func endsBeforeStart(u *user) {
+	failsOnce(http.MethodPost, ".*/status/start")(u)
+	guests, err := u.lab.Hand.Guests(u.t.Context())
+	protocol.Must(u.t, err)
+	for _, guest := range guests {
+		if fmt.Sprint(guest.VMID) == u.managed.State["id"] {
+			marker := records.Marker{UID: fmt.Sprint(u.managed.State["uid"]), VMID: guest.VMID, Creating: true}
+			inPVE(http.MethodPut, guest.Path()+"/config", params{"description": marker.String()})(u)
+		}
+	}
+}
 
 // pastesImport imports the guest with the id in the plan's import block.
 func pastesImport(u *user) {
@@ -42,7 +57,7 @@ func TestAnUnfinishedGuestInTheStateIsNoObstacle(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {
 		for _, flags := range []action{do(), noRefresh} {
-			story(t, g.subject, failsOnce(http.MethodPost, ".*/status/start"), later, flags, isNotTold(leftUnfinished), apply, isSettled)
+			story(t, g.subject, endsBeforeStart, later, flags, isNotTold(leftUnfinished), apply, isSettled)
 		}
 	})
 }

@@ -251,7 +251,7 @@ func TestADefaultIsWrittenBesideAPrimaryGPU(t *testing.T) {
 
 func TestAnUnfinishedGuestHasNoImportedValues(t *testing.T) {
 	t.Parallel()
-	story(t, vm, set("network.net0.vlan", 20), failsOnce(http.MethodPost, ".*/status/start"), reimported, apply, later,
+	story(t, vm, set("network.net0.vlan", 20), endsBeforeStart, reimported, apply, later,
 		omit("network"), ends, stores("net0", "virtio=[^,]+,bridge=vmbr0"))
 }
 

@@ -219,7 +219,7 @@ func TestVMAfterAnOperatorOrAFailure(t *testing.T) {
 	detached := do(stopped, applied("disks.scsi1", unreplicated), omit("disks"), apply)
 	follow(t, vm, []remedy{
 		{"To keep it instead, fix the cause", failing("status/start"), either(untaint)},
-		{"To finish it:", do(failing("status/start"), isTold("Cannot create"), loseState), either(imports("20000"), inPVE(http.MethodDelete, "", nil))},
+		{"To finish it:", killedCreation, either(imports("20000"), inPVE(http.MethodDelete, "", nil))},
 		{"Choose another vmid, or omit it to get a free one", do(applied("vmid", 20000), loseState), either(omit("vmid"), set("vmid", 20001), imports("20000"))},
 		{
 			"To leave it as it is, remove this attribute",
