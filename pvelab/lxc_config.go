@@ -189,7 +189,7 @@ func (ch *ctChange) pendDelete(key string) error {
 func (ch *ctChange) rewrite(key, value string) (string, error) {
 	switch {
 	case isMount(key):
-		return value, ch.checkMountStorage(key, value)
+		return value, cmp.Or(ch.checkMountStorage(key, value), checkIDMap(value))
 	case guestconf.IsNet(key) && checkHostManaged(key, value) != nil:
 		return "", fail("%s.", checkHostManaged(key, value))
 	case guestconf.IsNet(key):

@@ -82,6 +82,9 @@ func (l *Lab) applyCTPending(g *guest) {
 // checkCTHardware fails if a volume or a bridge is missing on the node.
 func (l *Lab) checkCTHardware(g *guest) error {
 	for _, key := range g.conf.mounts() {
+		if checkIDMap(g.conf[key]) != nil {
+			return fail("startup for container '%d' failed", g.vmid)
+		}
 		m := guestconf.ParseMount(g.conf[key])
 		if m.Kind() != "volume" {
 			continue

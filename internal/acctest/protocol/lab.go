@@ -163,6 +163,14 @@ func (l *Lab) LoginAsRoot(t testing.TB) {
 	l.NextRun(t)
 }
 
+// Reconfigure changes attributes of the provider block, in this run and the next ones.
+func (l *Lab) Reconfigure(t testing.TB, attributes Object) {
+	t.Helper()
+
+	maps.Copy(l.config, attributes)
+	l.NextRun(t)
+}
+
 // LoginWithToken makes the provider use a token, in this run and the next ones.
 func (l *Lab) LoginWithToken(t testing.TB, id, secret string) {
 	t.Helper()

@@ -36,6 +36,9 @@
 // source. [Change.Read] reads the guest for a check that is worth a call. If a read fails, call
 // [Findings.CouldNotCheck], or explain in a comment why the check is silent.
 //
+// Report what Proxmox VE will probably reject with [Findings.Forecast], and show that it is true with a case of
+// TestForecastsAreTrue. A plain error is a guard, which also stops a replacement whose old guest is destroyed.
+//
 // A check for all kinds of guests belongs in package guestcheck. It runs once it is listed in
 // resources/vm/vmplan/checks.go or resources/container/ctplan/checks.go, or is called by one that is
 // listed there, such as guestcheck.Groups for rolling updates.

@@ -74,7 +74,8 @@ var vmCases = []planCase{
 	{with(hotplug, memory(1024), o{"cpu": nil}), "requires NUMA"},
 	{with(hotplug, memory(1024), node(o{"memory_mib": 1024})), "not work with numa_nodes"},
 	{with(hotplug, memory(1024), o{"virtiofs": o{"virtiofs0": o{"mapping": "share"}}}), "not work with virtiofs"},
-	{o{"memory": o{"balloon_mib": 1024}}, "balloon_mib is 1024, but memory.mib is 512"},
+	// PVE checks this in each update, so a clone fails at once, and a blank VM at the next change of its memory.
+	{o{"template": 9000, "memory": o{"mib": 512, "balloon_mib": 1024}}, "balloon_mib is 1024, but memory.mib is 512"},
 	{o{"memory": o{"hugepages": "2"}}, "Huge pages require NUMA"},
 	{with(numa, o{"memory": o{"hugepages": "any"}}), ""},
 	{o{"cpu": o{"numa": true, "sockets": 2}, "memory": o{"mib": 3072, "hugepages": "1024"}}, "Each socket gets 1536 MiB"},
@@ -228,12 +229,11 @@ func TestEachRefusalIsTrue(t *testing.T) {
 					if len(refusal) == 0 {
 						return
 					}
-					lab.Configure(t, with(lab.Block(), o{"ignore_checks": []any{"settings"}}))
+					lab.Reconfigure(t, o{"ignore_checks": []any{"settings"}})
 					run := lab.Manage(t, resource).Run(t, step)
 					if len(run.Applying.Errors()) == 0 {
 						t.Errorf("%v: the plan is %s, and the lab accepts it despite %q", test.config, run.Verb, refusal[0].Summary)
 					}
-					t.Logf("DEBUG %s => %.190q", refusal[0].Summary, run.Applying.Errors())
 				})
 			})
 		}

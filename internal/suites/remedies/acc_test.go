@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/proxy"
 )
 
 // TestAccFleet checks what depends on the CLI: it folds warnings by their summaries, and plans the
@@ -80,4 +81,26 @@ func TestAccMessagesFitTheCommand(t *testing.T) {
 			t.Errorf("plan %s: want an error, with the hint at a destroy: %t\n%s", flag, wantsHint, said)
 		}
 	}
+}
+
+// TestAccReplacement_failedRead checks that the CLI lets the destroy tell the plan of its own replacement, also for a tainted guest.
+func TestAccReplacement_failedRead(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t)
+	workspace := target.Workspace(t)
+	acctest.Must(t, workspace.Write(target.Provider()+target.Translate(`resource "proxmox_vm" "a" {
+  count    = 2
+  name     = "acc-${count.index}"
+  template = 9000
+  power    = "stopped"
+  cpu      = { type = "qemu64" }
+}
+`)))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.MustRun(t, workspace, "taint", "proxmox_vm.a[0]")
+	acctest.MustRun(t, workspace, "plan", "-replace=proxmox_vm.a[1]", "-out=saved")
+	target.Proxy.Inject(proxy.Fault{Path: "/nodes/[^/]+/capabilities/qemu/cpu", Status: http.StatusInternalServerError, Text: "cannot list", Times: -1})
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "saved"), "2 added, 0 changed, 2 destroyed", "A guest is created although")
+	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }

@@ -19,7 +19,7 @@ func ignoresChecks(checks ...forecast.Check) action {
 		for _, check := range checks {
 			names = append(names, string(check))
 		}
-		u.must(u.lab.Configure(u.t, u.lab.Block().With(u.t, "ignore_checks", names)))
+		u.lab.Reconfigure(u.t, object{"ignore_checks": names})
 	}
 }
 
@@ -95,7 +95,8 @@ func TestForecastsAreTrue(t *testing.T) {
 		untested = slices.DeleteFunc(untested, func(check forecast.Check) bool { return check == test.check })
 		t.Run(test.resource+"/"+test.says, func(t *testing.T) {
 			t.Parallel()
-			story(t, test.subject, test.situation, isForecast(test.check, test.says), ignoresChecks(test.check), func(u *user) {
+			story(t, test.subject, test.situation, isForecast(test.check, test.says))
+			story(t, test.subject, ignoresChecks(test.check), test.situation, func(u *user) {
 				saved := u.plan()
 				u.must(saved.Planning)
 				saved.Planning.WantContains(u.t, test.says, "The ignored check")
@@ -135,20 +136,21 @@ func withListedBridge(node string) action {
 func TestIgnoredForecastSkipsNoGuard(t *testing.T) {
 	t.Parallel()
 	isRejected := func(words string) action {
-		return do(ignoresChecks(forecast.Checks...), func(u *user) {
+		return func(u *user) {
 			if failed := u.plan().Planning.Errors(); !failed.Contains(words) || failed.Contains("ignore_checks") {
 				u.t.Errorf("got %s, want a guard that says %q", failed, words)
 			}
-		})
+		}
 	}
+	ignoresAll := ignoresChecks(forecast.Checks...)
 	only := func(privileges string) action {
 		return func(u *user) { u.lab.Restrict(u.t, map[string]string{"/": privileges}) }
 	}
 	for _, s := range []subject{vm, template, container} {
-		story(t, s, only("VM.Audit Sys.Audit Datastore.Audit"), set("vmid", 500), isRejected("outside the provider's VMID range"))
-		story(t, s, only("VM.Allocate Sys.Audit Datastore.Audit"), isRejected("VM.Audit"))
+		story(t, s, ignoresAll, only("VM.Audit Sys.Audit Datastore.Audit"), set("vmid", 500), isRejected("outside the provider's VMID range"))
+		story(t, s, ignoresAll, only("VM.Allocate Sys.Audit Datastore.Audit"), isRejected("VM.Audit"))
 	}
-	story(t, vm, applied("storage", "local-lvm", "cdrom.ide0.volume_id", installer),
+	story(t, vm, ignoresAll, applied("storage", "local-lvm", "cdrom.ide0.volume_id", installer),
 		inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": "500", "scsi0": "local-lvm:vm-20000-disk-0"}), later, set("node", "pve2"), isRejected("VM 500"))
 }
 
