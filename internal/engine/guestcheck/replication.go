@@ -241,6 +241,7 @@ func staysReplicated(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	if len(guests.ReplicaTargets(c.Plan)) > 0 {
 		return true
 	}
-	targets, err := ReplicationTargets(ctx, c)
-	return !f.CouldNotCheck("whether the guest is replicated", err) && len(targets) > len(guests.ReplicaTargets(c.State))
+	jobs, err := c.Client.View.ReplicationJobs(ctx)
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(job proxmox.ReplicationJob) bool { return int(job.Guest) != c.State.VMID() || job.Removing != "" })
+	return !f.CouldNotCheck("whether the guest is replicated", err) && len(jobs) > len(managedJobs(c, jobs))
 }

@@ -178,6 +178,9 @@ func (o *oldGuest) whyNotServing(ctx context.Context, config *guestconfig.Config
 	if !status.Running() {
 		return reasonStopped
 	}
+	if !status.HasStarted() {
+		return "it has not finished starting"
+	}
 	_, tags := records.SplitTags(config.Wanted(guests.TagsName))
 	wasCheckedAtCreation := guest.Name == o.policy.Name && tags.Group == o.policy.Group
 	if isDue := guest.IsUnchecked && !wasCheckedAtCreation && tags.Checks != ""; isDue || tags.NotReady {

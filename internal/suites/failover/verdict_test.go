@@ -238,9 +238,11 @@ func TestADisabledJobMayHaveAnOfflineTarget(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
 		c.kill("pve2")
-		guest.Run(t, protocol.Step{Config: config}).Planning.Errors().Single(t, "pve2 is offline")
+		c.plan(guest, config).Planning.Warnings().WantContains(t, "has no replica until")
 		config = with(config, o{"replication": o{"pve2": o{"enabled": false}}})
-		c.apply(guest, config)
+		if said := c.apply(guest, config); said.Contains("has no replica until") {
+			t.Errorf("a disabled job gets a warning: %s", said)
+		}
 		c.wantNoChanges(guest, config)
 	})
 }

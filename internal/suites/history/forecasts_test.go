@@ -89,7 +89,6 @@ func checkForecasts(t *testing.T, r result, counted counts) result {
 			return again
 		case again.failure.kind != refusedByAGuard:
 			counted[trueForecasts]++
-			counted[trueForecasts+": "+digits.ReplaceAllString(string(each.errors), "N")]++
 		}
 	}
 	return r

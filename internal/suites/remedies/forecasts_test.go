@@ -231,3 +231,10 @@ func TestIgnoredCheckDoesNotStopTheDestroy(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyQcow2DiskOnBtrfsOnlyWarns(t *testing.T) {
+	t.Parallel()
+	disk := object{"storage": "local-btrfs", "format": "qcow2", "size_gib": 4}
+	story(t, vm, func(u *user) { u.lab.DiskStorage("btrfs") }, set("disks.scsi1", disk), planSays("cannot keep its format"), apply, isSettled,
+		set("disks.scsi0", disk), isForecast(forecast.Storage, "does not support the format"))
+}

@@ -33,7 +33,9 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			return
 		}
 		if !exists {
-			checkFormat(ctx, c, f, at, volume, storageOfNew(c, slot))
+			mayBeInherited := c.Creates() && inherits(c.Plan) && (c.Inherited == nil || c.Inherited.Get(slot) != "")
+			isEmpty := guestconfig.DiskSlots.Has(slot) && !mayBeInherited && settings.IsNull(volume["import_from"]) && settings.IsNull(volume["attach"])
+			checkFormat(ctx, c, f, at, volume, storageOfNew(c, slot), isEmpty)
 			return
 		}
 		if size := volume["size_gib"]; settings.IsKnown(size) && actual.Size != nil && settings.BytesOf(size) > *actual.Size {
@@ -51,7 +53,7 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		}
 		if !guestcheck.RejectForeign(c, f, cause, slot, action) {
 			moves[slot] = cause
-			checkFormat(ctx, c, f, at, volume, actual.Storage())
+			checkFormat(ctx, c, f, at, volume, actual.Storage(), false)
 			checkLiveMove(ctx, c, f, cause, slot, actual, settings.TextOf(volume["storage"]))
 		}
 	})
@@ -76,8 +78,8 @@ func devicesAsConfig(c *guestplan.Change) *guestconfig.Config {
 
 // checkFormat rejects a format that the volume's storage does not support: on every apply, Proxmox
 // VE would copy the disk into the storage's default format. otherwise is the storage to use if the
-// volume specifies none.
-func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volume map[string]attr.Value, otherwise string) {
+// volume specifies none. Btrfs does create an empty disk in a format that it does not list.
+func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volume map[string]attr.Value, otherwise string, isEmpty bool) {
 	format := settings.TextOf(volume["format"])
 	if format == "" || settings.IsUnknown(volume["storage"]) {
 		return
@@ -88,9 +90,15 @@ func checkFormat(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	storage := storages.Usable(cmp.Or(settings.TextOf(volume["storage"]), otherwise))
-	if storage.Type != "" && storage.Allows(vmmodel.Kind.Content) && !slices.Contains(storage.Formats.Supported(), format) {
-		f.Forecast(forecast.Storage.Finds(at.AtName("format"), fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format),
-			fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", "))))
+	if storage.Type == "" || !storage.Allows(vmmodel.Kind.Content) || slices.Contains(storage.Formats.Supported(), format) {
+		return
+	}
+	summary := fmt.Sprintf("Storage %s does not support the format %s", storage.Storage, format)
+	detail := fmt.Sprintf("It is of type %s and supports %s. Remove the format attribute, or choose another storage.", storage.Type, strings.Join(storage.Formats.Supported(), ", "))
+	if isEmpty && storage.Type == "btrfs" {
+		f.AddAttributeWarning(at.AtName("format"), "A disk cannot keep its format when it is copied or restored", summary+". "+detail)
+	} else {
+		f.Forecast(forecast.Storage.Finds(at.AtName("format"), summary, detail))
 	}
 }
 

@@ -259,7 +259,7 @@ func (v *vmFacts) checkNewDisks(ctx context.Context, c *guestplan.Change, f *gue
 				reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
 			}
 		}
-		checkFormat(ctx, c, f, at, given, storage)
+		checkFormat(ctx, c, f, at, given, storage, source == "")
 		if from := v.reinstallFrom; from != nil && codec.VolumeOwner(source) == from.VMID {
 			if disk := from.Disks()[from.SlotOf(source)]; disk.Size != nil {
 				checkGrowth(c, f, at, slot, given["size_gib"], *disk.Size, "of "+origin(from)+" is")
