@@ -179,7 +179,7 @@ func (o *oldGuest) whyNotServing(ctx context.Context, config *guestconfig.Config
 		return reasonStopped
 	}
 	if !status.HasStarted() {
-		return "it has not finished starting"
+		return "It has not finished starting. Check its start task"
 	}
 	_, tags := records.SplitTags(config.Wanted(guests.TagsName))
 	wasCheckedAtCreation := guest.Name == o.policy.Name && tags.Group == o.policy.Group
