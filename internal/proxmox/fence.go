@@ -79,7 +79,7 @@ func (g *Gate) FenceTarget(ctx context.Context, guest Guest) (*FenceTarget, erro
 		return nil, g.Refusal(guest, s)
 	}
 	f := fenceTarget(s.config.Kind, s.config.Node, s.config.VMID)
-	f.permission.grant.digest, f.permission.grant.read = s.config.Digest, g.c.Clock.Now()
+	f.permission.grant.digest, f.permission.grant.read, f.permission.grant.gate = s.config.Digest, g.c.Clock.Now(), g
 	f.config = s.config
 	return f, nil
 }

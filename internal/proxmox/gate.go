@@ -65,6 +65,8 @@ type grant struct {
 	digest string
 	// read is when the gate read the guest, or zero if that does not matter.
 	read time.Time
+	// gate has read the guest. It is set along with read.
+	gate *Gate
 	// fence marks a permission that also applies to unmanaged guests. It allows only stopping,
 	// starting and changing links.
 	fence bool
@@ -104,7 +106,7 @@ const permissionLifetime = 2 * time.Second
 // Owned permits one mutation of one guest that has our marker. Only the gate can create a valid
 // one, and it must be used right after the gate's read. If PVE takes a digest, the call includes
 // it. Otherwise the guest could change between the read and the call, and permissionLifetime limits that
-// window.
+// window: see [Gate.renew].
 type Owned struct {
 	permission permission
 	config     *guestconfig.Config
@@ -190,8 +192,19 @@ func (g *Gate) Grant(ctx context.Context, guest Guest, s Observation) (*Owned, e
 		return nil, err
 	}
 	seen := s.seen
-	seen.read = s.read
+	seen.read, seen.gate = s.read, g
 	return permit(seen, s.config), nil
+}
+
+// renew returns when a grant's guest was last seen as the gate read it. It reads the guest again if the grant has expired.
+// On a slow node, any read between the gate's and the call outlasts the permission, and would do so in each retry.
+func (g *Gate) renew(ctx context.Context, seen grant) time.Time {
+	if g.c.Clock.Now().Sub(seen.read) > permissionLifetime && seen.digest != "" {
+		if config, err := g.c.Pending(ctx, seen.kind, seen.node, seen.vmid); err == nil && config.Digest == seen.digest {
+			return g.c.Clock.Now()
+		}
+	}
+	return seen.read
 }
 
 // grantFor returns the grant for the guest whose configuration was read.

@@ -283,6 +283,24 @@ func TestObservationPermitsOneChange(t *testing.T) {
 	}
 }
 
+func TestExpiredPermissionIsRenewedOnlyForAnUnchangedGuest(t *testing.T) {
+	t.Parallel()
+	ours := pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}))
+	other := pvetest.On(pvetest.ReadGuest).Data([]any{map[string]any{"key": "digest", "value": "another"}})
+	stopped := pvetest.On("POST /nodes/pve1/qemu/10000/status/stop").Data(pvetest.UPIDOf("qmstop", "10000"))
+	for name, later := range map[string][]pvetest.Step{
+		"unchanged": {ours, stopped}, "replaced": {other}, "unreadable": {pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit)},
+	} {
+		c := script(t, pvetest.Steps(ours, later)...)
+		own, err := c.Gate.Own(t.Context(), ourGuest())
+		pvetest.NoError(t, err)
+		pvetest.NoError(t, c.Clock.Sleep(t.Context(), 2*permissionLifetime))
+		if _, err = c.VMs.Stop(t.Context(), own); (err == nil) != (name == "unchanged") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
 // TestQueuedTaskRenewsExpiredPermission checks that a heavy task does not use a permission that expired while it
 // waited, even if the call has a digest.
 func TestQueuedTaskRenewsExpiredPermission(t *testing.T) {

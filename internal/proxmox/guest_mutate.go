@@ -242,7 +242,7 @@ func (g grant) guard(ctx context.Context, params url.Values) context.Context {
 	if params.Has(digestParam) || g.read.IsZero() {
 		return wire.Guarded(ctx)
 	}
-	return wire.GuardedUntil(ctx, g.read.Add(permissionLifetime))
+	return wire.GuardedUntil(ctx, g.gate.renew(ctx, g).Add(permissionLifetime))
 }
 
 func (g grant) params(params url.Values, use digestUse) url.Values {
