@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -124,13 +125,16 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 		},
 		"on an offline node: one warning and one request": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),
-				pvetest.On("GET /nodes/pve3/qemu/10004/pending").Fail(595, "No route to host"), ends), 1, "",
+				pvetest.On("GET /nodes/pve3/qemu/10004/pending").Fail(595, "No route to host"),
+				pvetest.On("GET /nodes").Data([]proxmox.Node{{Node: "pve1"}, {Node: "pve2"}, {Node: "pve3", Status: "offline"}}), ends), 1, "",
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			created, err := CreateClone(t.Context(), clienttest.Script(t, test.steps...), webSpec())
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // Without a deadline, this client does not consider a retry.
+			defer cancel()
+			created, err := CreateClone(ctx, clienttest.Script(t, test.steps...), webSpec())
 			if err != nil || created.Guest.VMID != 10006 || len(created.Warnings) != test.warnings || strings.Join(created.SameName, "; ") != test.namesakes {
 				t.Errorf("got %+v, %v with warnings %v and guests of the same name %v", created.Guest, err, created.Warnings, created.SameName)
 			}

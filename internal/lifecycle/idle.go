@@ -141,14 +141,15 @@ var errBusy = errors.New("another operation is running on the guest")
 func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
+	checksTasks := w.tasks
 	for {
 		used, err := performUnlocked(ctx, c, at, guest, own, func(own *proxmox.Owned) error {
 			if err := checkIdle(ctx, c, own.Config(), w.tasks); err != nil {
 				return err
 			}
 			err := call(own)
-			// At the next attempt, the lock may be gone while its task still runs.
-			w.tasks = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
+			// At the next attempt, the lock may be gone while its task still runs, or the call's own task may not have taken it yet.
+			w.tasks = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) || checksTasks && apierrors.IsLostResponse(err)
 			return err
 		})
 		if !errors.Is(err, errBusy) {

@@ -69,6 +69,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		return nil
 	})
+	if restarts {
+		ctx = proxmox.WhileDown(ctx, guest.Node, target)
+	}
 	for _, container := range startedByHA {
 		if err == nil {
 			container.Node = target

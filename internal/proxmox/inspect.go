@@ -48,7 +48,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	if listed && resource.Type == string(guest.GuestKind()) {
 		guest.Node = resource.Node
 	}
-	if listed && c.isUnresponsive(guest.Node) {
+	if listed && c.wire.IsUnresponsive(ctx, guest.Node) {
 		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request", NodeRemoved: c.View.IsRemoved(ctx, guest.Node)}, nil
 	}
 	s, err := c.Gate.Observe(ctx, guest)
@@ -66,20 +66,14 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 }
 
 // liveStatus returns a guest's status from its node's cached list, or reads it directly if that
-// list predates the guest's arrival.
+// list predates the guest's arrival or fails, as it does while any container of the node is slow to start.
 func (c *Client) liveStatus(ctx context.Context, node string, guest Guest) (GuestStatus, error) {
-	guests, err := c.View.LiveGuests(ctx, node, guest.GuestKind())
-	if err != nil {
-		return GuestStatus{}, err
-	}
+	guests, _ := c.View.LiveGuests(ctx, node, guest.GuestKind())
 	if status, ok := guests[guest.VMID]; ok {
 		return status, nil
 	}
 	return c.Guests(guest.GuestKind()).Status(ctx, node, guest.VMID)
 }
-
-// isUnresponsive reports whether a node recently failed to respond.
-func (c *Client) isUnresponsive(node string) bool { return c.wire.IsUnresponsive(at("nodes", node)) }
 
 // findLimit is the number of configurations that are read concurrently.
 const findLimit = 8

@@ -1,11 +1,13 @@
 package proxmox
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -90,9 +92,12 @@ func TestInspectTriesUnreachableNodeOnce(t *testing.T) {
 	t.Parallel()
 
 	list := pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web"), pvetest.VMResource(10001, "pve1", "db")})
-	c := script(t, list, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), list)
+	offline := pvetest.On("GET /nodes").Data([]Node{{Node: "pve1", Status: nodeOffline}, {Node: "pve2"}, {Node: "pve3"}})
+	c := script(t, list, pvetest.On(pvetest.ReadGuest).Fail(595, "No route to host"), offline, list)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // Without a deadline, this client does not consider a retry.
+	defer cancel()
 	for _, vmid := range []int{10000, 10001, 10000} {
-		look, err := c.Inspect(t.Context(), Guest{VMID: vmid, Node: "pve1", UID: pvetest.UIDA})
+		look, err := c.Inspect(ctx, Guest{VMID: vmid, Node: "pve1", UID: pvetest.UIDA})
 		if err != nil || look.Ownership != Unreachable || look.Node != "pve1" {
 			t.Errorf("guest %d: %+v, %v", vmid, look, err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // WriteOp is what a call does to a guest.
@@ -79,9 +80,25 @@ type (
 	recoveringKey struct{}
 )
 
-// WithJournal returns a context whose calls are recorded in j.
+// WithJournal returns a context whose calls are recorded in j. Once one of them has stopped or destroyed a guest, the others
+// persist as in [WhileDown], on the nodes of the guests that the gate has read.
 func WithJournal(ctx context.Context, j *Journal) context.Context {
-	return context.WithValue(ctx, journalKey{}, j)
+	return wire.Persisting(context.WithValue(ctx, journalKey{}, j), func(node string) bool {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		isDown, isNeeded := false, node == ""
+		for vmid, config := range j.read {
+			isDown = isDown || j.writes[vmid].Has(OpStop) || j.writes[vmid].Has(OpDestroy)
+			isNeeded = isNeeded || config.Node == node
+		}
+		return isDown && isNeeded
+	})
+}
+
+// WhileDown returns a context for the work that ends a guest's downtime. Its calls for the cluster and for the given nodes
+// are retried until the deadline, unless the cluster lists their node as offline. Other nodes must not keep the guest down.
+func WhileDown(ctx context.Context, nodes ...string) context.Context {
+	return wire.Persisting(ctx, func(node string) bool { return node == "" || slices.Contains(nodes, node) })
 }
 
 // Recovering returns a context for a step that brings a guest back or cleans up after a failure. The

@@ -60,7 +60,7 @@ func (v *View) surveyLUNs(ctx context.Context) (lunSurvey, error) {
 		}
 		var config *guestconfig.Config
 		var err error
-		if !v.c.isUnresponsive(guest.Node) {
+		if !v.c.wire.IsUnresponsive(ctx, guest.Node) {
 			config, err = v.GuestConfig(ctx, guestconfig.KindVM, guest.Node, guest.VMID)
 		}
 		mu.Lock()

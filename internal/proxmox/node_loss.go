@@ -50,11 +50,11 @@ func (c *Client) markRemoved(ctx context.Context, route wire.Route, err error) e
 // otherwise node.
 func (v *View) NodeWith(ctx context.Context, node, storage string) string {
 	found, err := v.Inventory(ctx)
-	if err != nil || found.nodes[node] == nodeOnline && !v.c.isUnresponsive(node) || !found.shared[storage] {
+	if err != nil || found.nodes[node] == nodeOnline && !v.c.wire.IsUnresponsive(ctx, node) || !found.shared[storage] {
 		return node
 	}
 	for _, other := range slices.Sorted(maps.Keys(found.nodes)) {
-		if _, available := found.storages[nodeStorage{other, storage}]; available && !v.c.isUnresponsive(other) {
+		if _, available := found.storages[nodeStorage{other, storage}]; available && !v.c.wire.IsUnresponsive(ctx, other) {
 			return other
 		}
 	}

@@ -57,11 +57,12 @@ func (s *StorageService) VolumesOf(ctx context.Context, node, storage string, ki
 	key := resultKey{node, storage, contentOf(kind)}
 	isAlone := s.results.addCallers(key, 1) == 1
 	defer s.results.addCallers(key, -1)
+	listOwn := func(ctx context.Context) ([]Volume, error) { return s.listResults(ctx, key, vmid) }
 	// A guest that is alone gets a list of its own anyway, without a call for the storage's type.
 	if !isAlone && s.c.View.hasPath(ctx, storage) {
-		return s.listResults(ctx, key, vmid)
+		return listOwn(ctx)
 	}
-	all, err := sharedread.Await[[]Volume](ctx, s.joinNextList(ctx, key, vmid))
+	all, err := sharedread.AwaitOr(ctx, s.joinNextList(ctx, key, vmid), listOwn)
 	var own []Volume
 	for _, volume := range all {
 		if int(volume.VMID) == vmid {

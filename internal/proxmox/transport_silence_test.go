@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
-// TestUnresponsiveNodeCostsOneTimeout checks that a node that accepts connections but never responds costs one proxy
-// timeout, however many guests are read.
-func TestUnresponsiveNodeCostsOneTimeout(t *testing.T) {
+// TestUnresponsiveNodeCostsTwoTimeouts checks that a node that accepts connections but never responds costs the proxy
+// timeouts of a read and a probe, however many guests are read.
+func TestUnresponsiveNodeCostsTwoTimeouts(t *testing.T) {
 	t.Parallel()
 	clock := newFakeClock()
 	var asked atomic.Int32
@@ -30,7 +30,7 @@ func TestUnresponsiveNodeCostsOneTimeout(t *testing.T) {
 			t.Error("a later read was sent to the node")
 			return
 		}
-		if asked.Add(1) == 1 {
+		if strings.HasSuffix(r.URL.Path, "/version") || asked.Add(1) == 1 {
 			clock.advance(30 * time.Second)
 			pvetest.Respond(w, pvetest.On("").Fail(596, "Connection timed out"))
 			return
@@ -70,7 +70,8 @@ func TestHangingStorageDoesNotAffectNode(t *testing.T) {
 	hangs := failure(596, "Connection timed out")
 	hangs.before = func() { clock.advance(30 * time.Second) }
 	pve := newRecordedPVE(t).on("GET /nodes/pve1/storage/nfs/content", hangs).
-		on("GET /nodes/pve1/storage/local/content", data("[]")).on("GET /nodes/pve1/qemu", data("[]")).on("GET /nodes", data("[]"))
+		on("GET /nodes/pve1/storage/local/content", data("[]")).on("GET /nodes/pve1/qemu", data("[]")).on("GET /nodes", data("[]")).
+		on("GET /nodes/pve1/replication", data("[]"))
 	c := pve.client(t, func(o *Options) { o.Clock = clock })
 	for range 2 {
 		if _, err := c.Storage.Content(t.Context(), "pve1", "nfs", ""); !apierrors.IsUnavailable(err) {

@@ -346,7 +346,7 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()
-	value, err := sharedread.Await[T](ctx, entry.Read)
+	value, err := sharedread.AwaitOr(ctx, entry.Read, load)
 	if entry.met > need && apierrors.IsBalanced(err) { // The read was for a proof, which this caller does not need.
 		return load(ctx)
 	}
@@ -363,7 +363,7 @@ func (v *View) sweep(now time.Time) {
 	maps.DeleteFunc(v.entries, func(key anyKey, entry *viewEntry) bool { return !entry.fresh(key, now) })
 }
 
-// fresh reports whether the entry has not expired.
+// fresh reports whether the entry has not expired. A read in progress has not, so that a slow one is not sent twice at once.
 func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
-	return now.Sub(e.start) < cmp.Or(key.of().ttl, viewTTL)
+	return now.Sub(e.start) < cmp.Or(key.of().ttl, viewTTL) || !e.Ended()
 }

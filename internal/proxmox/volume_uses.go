@@ -138,7 +138,7 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 	var mu sync.Mutex
 	configs := map[int]*guestconfig.Config{}
 	read := func(guest Resource) {
-		if v.c.isUnresponsive(guest.Node) {
+		if v.c.wire.IsUnresponsive(ctx, guest.Node) {
 			return
 		}
 		if config, err := v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {

@@ -41,6 +41,8 @@ type Deletion struct {
 	hidden diag.Diagnostics
 	// kept is the state that the CLI keeps if the destroy fails.
 	kept *tfsdk.State
+	// last is the configuration of the guest that was destroyed, or nil.
+	last *guestconfig.Config
 }
 
 // BeginDelete loads the guest's state and applies the resource's delete timeout. The caller must
@@ -126,6 +128,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	}
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	if err == nil {
+		d.last = journal.LastRead(guest.VMID)
 		guests.RecordDestroyed(d.Client, d.State)
 		if needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, d.private, d.Diags); isReplaced {
 			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts)
@@ -133,6 +136,14 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		d.Diags.Append(d.hidden...)
 	}
 	return err == nil
+}
+
+// Afterwards returns the context for the steps after [Deletion.Destroy]. If one fails, the CLI creates no successor.
+func (d *Deletion) Afterwards(ctx context.Context) context.Context {
+	if d.last == nil {
+		return ctx
+	}
+	return proxmox.WhileDown(ctx, d.last.Node)
 }
 
 // saveNode records where a guest that has migrated since the plan was destroyed, because the next run looks for its

@@ -37,9 +37,9 @@ func (l *Location) withPlacement(ctx context.Context, work func(context.Context)
 	case !isGuest || l.State.Exists():
 		return work(ctx)
 	}
-	guest, err := l.place(ctx)
+	guest, err := l.place(l.afterDestroy(ctx))
 	if err == nil {
-		err = work(ctx)
+		err = work(l.afterDestroy(ctx))
 	}
 	if l.Guest.VMID == 0 {
 		l.placements().Forget(guest)
@@ -47,6 +47,14 @@ func (l *Location) withPlacement(ctx context.Context, work func(context.Context)
 		run.Of(l.Client.Facts).RecordNew(l.Guest.VMID)
 	}
 	return err
+}
+
+// afterDestroy returns the context of a creation, which waits for its nodes if the guest's predecessor is gone.
+func (l *Location) afterDestroy(ctx context.Context) context.Context {
+	if l.Decided.FollowsDestroy {
+		return l.Kind.AfterDestroy(ctx, l.Client, l.Plan)
+	}
+	return ctx
 }
 
 // chooseTarget chooses the node that a guest migrates to, and counts it there from now on.

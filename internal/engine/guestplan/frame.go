@@ -34,8 +34,8 @@ type Planner interface {
 
 // Plan is the ModifyPlan of every guest. It fills the plan, predicts the guest that results, checks that, and records the decision. A plan
 // without changes makes no API call.
-func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, plannerOf func(context.Context, *Draft) Planner) {
-	ctx, cancel := r.WithReadTimeout(ctx) // An unresponsive cluster fails the plan instead of blocking it.
+func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, plannerOf func(context.Context, *Draft) Planner) {
+	ctx, cancel := r.WithReadTimeout(unbounded) // An unresponsive cluster fails the plan instead of blocking it.
 	defer cancel()
 	if req.Plan.Raw.IsNull() {
 		if loss := planDestroy(ctx, r, req, resp); loss != nil {
@@ -48,10 +48,18 @@ func Plan(ctx context.Context, r *guests.Resource, req resource.ModifyPlanReques
 	if d == nil {
 		return
 	}
+	if d.FollowsDestroy() {
+		ctx, cancel = context.WithTimeout(unbounded, max(r.Data.Timeouts.Read, r.Data.Timeouts.Create))
+		defer cancel()
+		ctx = d.Kind.AfterDestroy(ctx, d.Client, d.Config)
+	}
 	planner := plannerOf(ctx, d)
 	d.predictor = planner
 
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
+	if d.FollowsDestroy() {
+		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The configuration may leave the node to the plan.
+	}
 	d.recordNewTemplate(ctx)
 	d.withholdFormerTemplate(ctx)
 	replaces := d.Replaces

@@ -82,6 +82,8 @@ type Decision struct {
 	KeepsPassword bool
 	// DeletedTags are the tags that were not configured, and of whose deletion the plan has warned.
 	DeletedTags []string `json:",omitempty"`
+	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
+	FollowsDestroy bool `json:",omitempty"`
 	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.
 	Nodes  []string
 	Memory int64

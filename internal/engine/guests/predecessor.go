@@ -1,9 +1,11 @@
 package guests
 
 import (
+	"context"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
@@ -39,4 +41,15 @@ func (g NewGuest) FollowsDestroy(facts *runfacts.Store) bool {
 	anyVMID.VMID, anyVMID.AnyVMID = 0, true
 	anyGuest := NewGuest{Kind: g.Kind, IsTemplate: g.IsTemplate, AnyName: true, AnyVMID: true}
 	return slices.ContainsFunc([]NewGuest{g, anyName, anyVMID, anyGuest}, func(planned NewGuest) bool { return withoutPredecessor.Has(facts, planned) })
+}
+
+// AfterDestroy returns the context for the plan or creation of a guest whose predecessor is gone. It waits for
+// the nodes of the guest and of its source: see [proxmox.WhileDown].
+func (k *Kind) AfterDestroy(ctx context.Context, client *proxmox.Client, d settings.Document) context.Context {
+	ctx = proxmox.WhileDown(ctx, d.Node())
+	if vmid := d.Integer(k.SourceAttribute); vmid != 0 {
+		source, _, _ := client.View.Guest(ctx, vmid) // The read of the source reports the error.
+		return proxmox.WhileDown(ctx, source.Node)
+	}
+	return ctx
 }

@@ -17,17 +17,27 @@ func IsProxyTimeout(err error) bool {
 	return ok && e.Status == statusProxyTimeout
 }
 
-// ErrStorageTimedOut is the cause of a read that was not sent, because its storage has just timed
-// out.
-var ErrStorageTimedOut = errors.New("a recent request for the storage timed out")
+// ErrTimedOut is the cause of a read that was not sent, because one like it has just timed out. Its node responds.
+var ErrTimedOut = errors.New("a recent request for the same data timed out")
+
+// timedOutPath returns the path of a read that took too long on a node that does not count as hung, or "".
+func timedOutPath(err error) string {
+	if skipped, ok := errors.AsType[*ConnectionError](err); ok && errors.Is(skipped, ErrTimedOut) {
+		return skipped.Path
+	}
+	if e, ok := AsResponse(err); ok && IsProxyTimeout(e) && e.Method == http.MethodGet {
+		return e.Path
+	}
+	return ""
+}
+
+// IsReadTimeout reports whether a read took too long on a node that does not count as hung.
+func IsReadTimeout(err error) bool { return timedOutPath(err) != "" }
 
 var storagePath = lazyregexp.New(`^/nodes/[^/]+/storage/`)
 
 // IsStorageTimeout reports whether a node took too long to read a storage.
-func IsStorageTimeout(err error) bool {
-	e, ok := AsResponse(err)
-	return errors.Is(err, ErrStorageTimedOut) || ok && IsProxyTimeout(e) && e.Method == http.MethodGet && storagePath.MatchString(e.Path)
-}
+func IsStorageTimeout(err error) bool { return storagePath.MatchString(timedOutPath(err)) }
 
 // IsStorageDead reports whether a task gave up on a storage that does not respond.
 func IsStorageDead(err error) bool { return matchesAny(reasons(err), textStorageDead) }

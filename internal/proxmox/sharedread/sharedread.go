@@ -3,8 +3,12 @@ package sharedread
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // timeout limits a shared read, which outlives the caller that started it.
@@ -32,7 +36,7 @@ func (f *Flight[T]) Do(ctx context.Context, load func(context.Context) (T, error
 	}
 	read := f.last
 	f.mu.Unlock()
-	return Await[T](ctx, read)
+	return AwaitOr(ctx, read, load)
 }
 
 // Read is one read for many callers. Value and Err are set once it has ended.
@@ -76,6 +80,16 @@ func Await[T any](ctx context.Context, read *Read) (value T, err error) {
 		value = read.Value.(T)
 	}
 	return value, read.Err
+}
+
+// AwaitOr is [Await], and calls load if the read has given up although the caller's guest is down. The read has
+// neither that caller's deadline nor, if another has started it, its persistence.
+func AwaitOr[T any](ctx context.Context, read *Read, load func(context.Context) (T, error)) (T, error) {
+	value, err := Await[T](ctx, read)
+	if (apierrors.CanRetryRead(err) || errors.Is(err, context.DeadlineExceeded)) && ctx.Err() == nil && wire.Persists(ctx, "") {
+		return load(ctx)
+	}
+	return value, err
 }
 
 // Ended reports whether the read has its result.

@@ -26,8 +26,7 @@ const formType = "application/x-www-form-urlencoded"
 // Client sends requests to one cluster. It is safe for concurrent use.
 type Client struct {
 	options Connection
-	outages *outageTracker
-	hung    *hungNodes
+	health  *health
 	// http sends a request with retries. endpoints sends it once, to an endpoint chosen by its
 	// node's cluster membership.
 	http        http.RoundTripper
@@ -46,7 +45,8 @@ type Client struct {
 func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, p *Problems) *Client {
 	o.setDefaults()
 	hosts := o.endpoints(p)
-	c := &Client{options: o, host: hosts[0], outages: newOutageTracker(o.Retry.MaxElapsed)}
+	c := &Client{options: o, host: hosts[0]}
+	c.health = &health{c: c, notes: shared, targets: map[string]*target{}}
 	credentials := newCredentials(c, p)
 	config := o.tlsConfig(p)
 	o.presentCertificate(config, p)
@@ -66,14 +66,12 @@ func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, 
 	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
 	chain = &authTransport{next: chain, credentials: credentials}
-	stalls := newStallTransport(&errorTransport{next: chain}, hosts, o.Clock, commandNotes{shared})
-	chain = stalls
-	c.hung = &hungNodes{c: c, stalls: stalls, notes: commandNotes{shared}, of: map[string]*nodeHealth{}}
+	chain = &stallTransport{next: &errorTransport{next: chain}, health: c.health}
 	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", probe: func(ctx context.Context, host string) (Membership, error) {
 		return probe(ctx, Endpoint{Host: host, c: c, chain: chain})
 	}}
-	c.endpoints = &failoverTransport{next: chain, hosts: hosts, memberships: c.memberships, stalls: stalls}
-	c.http = &retryTransport{next: c.endpoints, policy: o.Retry, clock: o.Clock, outages: c.outages, hung: c.hung, isOffline: c.isOffline}
+	c.endpoints = &failoverTransport{next: chain, hosts: hosts, memberships: c.memberships, health: c.health}
+	c.http = &retryTransport{next: c.endpoints, policy: o.Retry, clock: o.Clock, health: c.health}
 	if o.WrapTransport != nil {
 		c.http = o.WrapTransport(c.http)
 	}

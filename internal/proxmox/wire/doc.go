@@ -12,6 +12,7 @@
 //
 // # What does not respond
 //
-// A command waits once for what does not respond. silence.go tracks the timeouts of each target, hung.go
-// keeps a node counted as down until a probe gets a response, and stall.go avoids an endpoint that has timed out.
+// A timeout is charged to its request. Its node counts as hung only if a cheap probe times out too, and requests
+// for it then fail at once until a probe gets a response (health.go). A call for a guest that the apply has taken
+// down waits for the node instead: see [Persisting].
 package wire

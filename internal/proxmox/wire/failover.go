@@ -18,7 +18,7 @@ type failoverTransport struct {
 	next        http.RoundTripper
 	hosts       []string
 	memberships *memberships
-	stalls      *stallTransport
+	health      *health
 
 	mu      sync.Mutex
 	current int
@@ -29,7 +29,7 @@ func (t *failoverTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	order, isDirect := directOrder(req, t.order())
 	for _, index := range order {
 		host := t.hosts[index]
-		if t.stalls.isStalled(host) && slices.ContainsFunc(failures, isNoConnection) {
+		if t.health.stallOf(host) != healthy && slices.ContainsFunc(failures, isNoConnection) {
 			break // Another endpoint has reported on the target.
 		}
 		resp, err := t.sendToMajority(req, host)
@@ -73,7 +73,7 @@ func (t *failoverTransport) sendToMajority(req *http.Request, host string) (*htt
 			return nil, err
 		}
 		if doubt.HasOutsider && isNoConnection(err) {
-			t.stalls.record(host) // That node takes longer to give up than a permission of the gate lasts, so reads must not wait for it.
+			t.health.recordStall(host, balanced) // That node takes longer to give up than a permission of the gate lasts, so reads must not wait for it.
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (t *failoverTransport) isTargetHung(req *http.Request, host string, err err
 	defer cancel()
 	m, failed := t.memberships.since(ctx, host, t.memberships.clock.Now().Add(-membershipTTL))
 	if failed != nil && ctx.Err() != nil && req.Context().Err() == nil {
-		t.stalls.record(host) // It is probably the hung node's own endpoint.
+		t.health.recordStall(host, slow) // It is probably the hung node's own endpoint.
 		return true
 	}
 	return failed == nil && m.sees(node)
@@ -156,7 +156,7 @@ func (t *failoverTransport) order() []int {
 			order = append(order, i)
 		}
 	}
-	stalled := slices.DeleteFunc(slices.Clone(order), func(index int) bool { return !t.stalls.isStalled(t.hosts[index]) })
+	stalled := slices.DeleteFunc(slices.Clone(order), func(index int) bool { return t.health.stallOf(t.hosts[index]) == healthy })
 	return append(slices.DeleteFunc(order, func(index int) bool { return slices.Contains(stalled, index) }), stalled...)
 }
 

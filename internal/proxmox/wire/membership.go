@@ -196,7 +196,8 @@ func (s *memberships) of(ctx context.Context, host, node string) (Membership, er
 		return Membership{}, nil
 	}
 	since := need.since
-	if recent := now.Add(-membershipTTL); since.Before(recent) {
+	// A call whose permission expires relies on the check for the gate's read, because a slow one would outlast each permission.
+	if recent := now.Add(-membershipTTL); expiryOf(ctx).IsZero() && since.Before(recent) {
 		since = recent
 	}
 	check := func(since time.Time) (Membership, error) {

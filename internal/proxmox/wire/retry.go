@@ -3,13 +3,13 @@ package wire
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"math/big"
 	"net/http"
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
@@ -18,16 +18,12 @@ import (
 // permission. An "already exists" response to a retry is not treated as success.
 //
 // Retries continue until the operation's deadline instead of for a fixed count, because restarting
-// PVE's daemons takes about 15 seconds. All callers give up sooner on a node that stays
-// unresponsive: see [outageTracker] and [hungNodes].
+// PVE's daemons takes about 15 seconds. A call ends sooner if its target stays unresponsive, unless it is [Persisting].
 type retryTransport struct {
-	next    http.RoundTripper
-	policy  RetryPolicy
-	clock   Clock
-	outages *outageTracker
-	hung    *hungNodes
-	// isOffline reports whether the cluster lists a node as offline.
-	isOffline func(ctx context.Context, next http.RoundTripper, node string) bool
+	next   http.RoundTripper
+	policy RetryPolicy
+	clock  Clock
+	health *health
 	// broken has the paths whose error about another guest has proved permanent, until they respond
 	// otherwise. Later calls do not wait for that again.
 	broken sync.Map
@@ -47,26 +43,21 @@ func (t *retryTransport) isKnownOffline(req *http.Request, node string) bool {
 	if isGuarded(req.Context()) {
 		return false
 	}
-	return t.outages.isListedOffline(node) || !isRead(req) && t.isOffline(req.Context(), t.next, node)
+	return t.health.of(nodesPath+node).condition == offline || !isRead(req) && t.health.c.isOffline(req.Context(), node)
 }
 
 func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
-	end := t.clock.Now().Add(t.maxElapsed(req.Context()))
+	began := t.clock.Now()
+	end := began.Add(t.maxElapsed(req.Context()))
 	var before streak
 	for attempt := 0; ; attempt++ {
-		if err := t.outages.check(req, t.clock.Now()); err != nil {
-			return nil, err
-		}
-		if node := targetNode(req); node != "" && t.hung.examine(req.Context(), node) {
-			return nil, unresponsiveError(req, nodesPath+node)
-		}
-		resp, err := t.try(req)
+		resp, err := t.try(req, began)
 		if err != nil && before.err != nil && req.Context().Err() != nil {
 			return nil, fmt.Errorf("%w: %w", req.Context().Err(), before.err)
 		}
 		before = before.then(err, t.clock.Now())
 		pause, broken := t.policy.pause(attempt), t.isBroken(req, before)
-		isFinal := broken || before.isPermanent() || before.isRefusedByProxy()
+		isFinal := broken || before.isPermanent() && !isIndispensable(req, err) || before.isRefusedByProxy()
 		if err == nil || isFinal || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || t.shouldGiveUp(req, err) {
 			return resp, err
 		}
@@ -74,6 +65,14 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
+}
+
+var guestOrTask = lazyregexp.New(`^/nodes/[^/]+/(qemu|lxc|tasks)`)
+
+// isIndispensable reports whether a call that keeps failing is retried for a guest that is down. What else a
+// responding node fails to deliver, such as its bridges, mostly serves a check, and must not keep the guest down.
+func isIndispensable(req *http.Request, err error) bool {
+	return persists(req) && apierrors.IsUnavailable(err) && (isNoConnection(err) || targetNode(req) == "" || guestOrTask.MatchString(apiPath(req)))
 }
 
 // streak is a run of identical failures.
@@ -132,69 +131,71 @@ func (t *retryTransport) maxElapsed(ctx context.Context) time.Duration {
 	return t.policy.MaxElapsed
 }
 
-// try sends a request once and records whether its target responded.
-func (t *retryTransport) try(req *http.Request) (*http.Response, error) {
+// try sends a request once, unless its target is known not to respond. began is the time of the first attempt.
+func (t *retryTransport) try(req *http.Request, began time.Time) (*http.Response, error) {
+	node, path := targetNode(req), apiPath(req)
+	if err := t.health.skip(req); err != nil {
+		if !isRead(req) && isGuarded(req.Context()) && persists(req) {
+			err = &apierrors.PermissionExpiredError{Method: req.Method, Path: path} // The gate's next read waits for the node.
+		}
+		return nil, err
+	}
 	current, err := cloneRequest(req)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithCancel(req.Context())
+	defer cancel()
 	if isRead(req) {
-		ctx, leave := t.outages.follow(req.Context(), apiPath(req))
-		defer leave()
-		current = current.WithContext(ctx)
+		defer context.AfterFunc(t.health.of(nodesPath+node).up, cancel)() //nolint:contextcheck // That context only signals the node's failure.
 	}
 	asked := t.clock.Now()
-	resp, err := t.next.RoundTrip(current)
-	_, responded := apierrors.AsResponse(err)
-	switch place, silent := unresponsiveTarget(req, err); {
-	case req.Context().Err() != nil:
-		// A canceled call says nothing about the target.
-	case err != nil && current.Context().Err() != nil:
-		return nil, unresponsiveError(req, nodesPath+nodeOf(apiPath(req)))
-	case silent && isRead(req):
-		if t.outages.recordFailure(place, asked, t.clock.Now()) && t.isNodeHung(req, place, asked) && !isNoConnection(err) {
-			return nil, unresponsiveError(req, nodesPath+targetNode(req))
+	resp, err := t.next.RoundTrip(current.WithContext(ctx))
+	switch _, responded := apierrors.AsResponse(err); {
+	case req.Context().Err() != nil: // A canceled call says nothing about the target.
+	case err != nil && ctx.Err() != nil:
+		err = skipped(req, node, apierrors.ErrUnresponsive)
+	case isUnanswered(path, err):
+		err = t.charge(req, err, began, asked)
+	case apierrors.IsConnection(err):
+		if !unreached(err) {
+			asked = t.clock.Now() // The endpoint was there, so the wait is charged to the request.
 		}
-	case silent: // A mutation may time out because of its own work, so a probe decides, with the usual patience.
-		if node := targetNode(req); node != "" && apierrors.IsProxyTimeout(err) && t.clock.Now().Sub(asked) >= outageThreshold {
-			t.hung.suspect(req.Context(), node, asked, outageThreshold)
+		if isRead(req) && !apierrors.IsProxyRefusal(err) { // The proxy may forward other paths.
+			t.health.recordFailure(allEndpoints, asked)
 		}
 	case err == nil, responded:
-		t.outages.recordResponse(apiPath(req), t.clock.Now())
-		if IsForwarded(apiPath(req)) && isRead(req) {
-			t.hung.record(targetNode(req), "")
-		}
+		t.health.recordResponse(path)
 	}
 	return resp, err
 }
 
-// isNodeHung reports whether the node of a read counts as hung, now that place counts as down.
-func (t *retryTransport) isNodeHung(req *http.Request, place string, asked time.Time) bool {
-	switch node := targetNode(req); {
-	case node == "" || place == "":
-		return false
-	case place == nodesPath+node:
-		t.hung.record(node, probeFor(req))
-		return true
-	default:
-		t.hung.suspect(req.Context(), node, asked, shortPatience)
-		return t.hung.await(req.Context(), node)
+// charge charges a failure that PVE's proxy has reported to its request, unless a probe of the node fails too.
+func (t *retryTransport) charge(req *http.Request, err error, began, asked time.Time) error {
+	node := targetNode(req)
+	if node != "" && t.clock.Now().Sub(began) >= outageThreshold {
+		t.health.suspect(req.Context(), node, isPooled(req))
 	}
+	if !isRead(req) || isNoConnection(err) {
+		return err
+	}
+	if t.health.examine(req.Context(), node) != healthy {
+		return skipped(req, node, apierrors.ErrUnresponsive)
+	}
+	if name := blockingTarget(apiPath(req)); name != "" {
+		t.health.recordFailure(name, asked)
+	}
+	return err
 }
 
-// shouldGiveUp reports whether the target has been unresponsive for too long, or is a node that the
-// cluster lists as offline.
+// shouldGiveUp reports whether the next attempt would be skipped, and there is no reason to wait for its target.
 func (t *retryTransport) shouldGiveUp(req *http.Request, err error) bool {
-	if _, long := t.outages.findDown(apiPath(req), t.clock.Now()); long || errors.Is(err, apierrors.ErrUnresponsive) {
+	node := targetNode(req)
+	if node != "" && isUnanswered(apiPath(req), err) && t.health.c.isOffline(req.Context(), node) {
+		t.health.set(nodesPath+node, offline)
 		return true
 	}
-	place, _ := unresponsiveTarget(req, err)
-	node := nodeOf(place)
-	if node == "" || !t.isOffline(req.Context(), t.next, node) {
-		return false
-	}
-	t.outages.recordOffline(place)
-	return true
+	return t.health.skip(req) != nil && (!persists(req) || !t.health.outageOf(node).isHung())
 }
 
 func (t *retryTransport) retryable(req *http.Request, err error) bool {
@@ -202,9 +203,9 @@ func (t *retryTransport) retryable(req *http.Request, err error) bool {
 	case req.Context().Err() != nil:
 		return false
 	case isRead(req):
-		return apierrors.CanRetryRead(err) && (!skipsTimeoutRetry(req.Context()) || !apierrors.IsProxyTimeout(err))
+		return apierrors.CanRetryRead(err)
 	default:
-		return !isGuarded(req.Context()) && apierrors.CanResendChange(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
+		return !isGuarded(req.Context()) && apierrors.DidNotStart(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
 	}
 }
 

@@ -2,87 +2,83 @@ package wire
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
 const (
 	// stallTime is how long an endpoint must leave a request without a response to count as stalled. It is
 	// below the timeouts for a connection.
 	stallTime = 8 * time.Second
-	// stallTTL is how long an endpoint counts as stalled after the last sign of it.
-	stallTTL = 10 * time.Minute
 	// firstPatience is how long a stalled endpoint gets for the first attempt of a request. It doubles with each attempt.
 	firstPatience = 500 * time.Millisecond
 	// stallAttempts is how often a request is sent to a stalled endpoint. The last attempt has the usual timeouts.
 	stallAttempts = 5
 )
 
-// stallTransport finds the stalled endpoints: those that have let a request time out. Such an endpoint is used
-// last. If there is no other, it may be a load balancer with one hung node, which gets a share of all requests.
-// So a request is soon sent again, instead of waiting for that node each time.
+// stallTransport gets a request past the hung node of a load balancer, which gets a share of all requests. It
+// connects again to a [silent] endpoint, and sends copies of a read only to a [balanced] one.
 type stallTransport struct {
-	next  http.RoundTripper
-	clock Clock
-	notes commandNotes
-
-	mu sync.Mutex
-	// last is when each endpoint last stalled. began is when one last did so that had not before.
-	last  map[string]time.Time
-	began time.Time
-	// losing has the endpoints at which the copy of a read has overtaken the original.
-	losing sync.Map
-}
-
-// newStallTransport begins with the endpoints that have stalled in the command's earlier processes.
-func newStallTransport(next http.RoundTripper, hosts []string, clock Clock, shared commandNotes) *stallTransport {
-	t := &stallTransport{next: next, clock: clock, notes: shared, last: map[string]time.Time{}}
-	for _, host := range hosts {
-		if shared.read("endpoint "+host) != "" {
-			t.last[host], t.began = clock.Now(), clock.Now()
-		}
-	}
-	return t
+	next   http.RoundTripper
+	health *health
+	// isIdentifying is set during [stallTransport.hasSeveralNodes].
+	isIdentifying atomic.Bool
 }
 
 func (t *stallTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	send := t.next.RoundTrip
+	send, host, clock := t.next.RoundTrip, req.URL.Host, t.health.c.Clock()
+	before := t.health.stallOf(host)
 	switch {
-	case !t.isStalled(req.URL.Host):
-	case t.mayCopy(req):
+	case before == balanced && isRead(req) && !strings.Contains(apiPath(req), "/agent/"): // The agent returns a command's result only once.
 		send = t.race
-	default:
+	case before == balanced, before == silent:
 		send = t.reconnect
 	}
-	asked := t.clock.Now()
+	asked := clock.Now()
 	resp, err := send(req)
-	if t.clock.Now().Sub(asked) >= stallTime && blamesEndpoint(req, err) {
-		t.record(req.URL.Host)
+	switch {
+	case err == nil || clock.Now().Sub(asked) < stallTime:
+	case apierrors.IsConnection(err) && !unreached(err) && before != balanced && t.hasSeveralNodes(req.Context(), host):
+		t.health.recordStall(host, balanced)
+	case apierrors.IsConnection(err):
+		t.health.recordStall(host, silent)
+	// A call for a node may be waiting for that node, and a change for its own work.
+	case isRead(req) && targetNode(req) == "" && (apierrors.IsProxyTimeout(err) || req.Context().Err() != nil):
+		t.health.recordStall(host, slow)
 	}
 	return resp, err
 }
 
-// mayCopy reports whether a request may be in flight several times. The agent returns a command's result only once. Copies
-// of a read of a slow storage would occupy all of pvedaemon's workers, so they need a sign that the endpoint loses requests.
-func (t *stallTransport) mayCopy(req *http.Request) bool {
-	path := apiPath(req)
-	_, isLosing := t.losing.Load(req.URL.Host)
-	return isRead(req) && !strings.Contains(path, "/agent/") && (isLosing || !strings.HasPrefix(path, nodesPath+nodeOf(path)+"/storage"))
-}
-
-// blamesEndpoint reports whether a request that has taken long has failed because of its endpoint. A call for a
-// node may be waiting for that node, and a change for its own work.
-func blamesEndpoint(req *http.Request, err error) bool {
-	isOwnRead := isRead(req) && targetNode(req) == ""
-	return apierrors.IsConnection(err) || isOwnRead && err != nil && (apierrors.IsProxyTimeout(err) || req.Context().Err() != nil)
+// hasSeveralNodes reports whether an endpoint that has left a read without even the timeout of PVE's proxy responds as
+// two nodes: promptly, then not at all, and promptly again. A hung node cannot name itself, and a slow one responds late.
+func (t *stallTransport) hasSeveralNodes(ctx context.Context, host string) bool {
+	if t.isIdentifying.Swap(true) {
+		return false
+	}
+	defer t.isIdentifying.Store(false)
+	c, hasResponded := t.health.c, false
+	for sent, lost := 0, 0; sent < BalancerAttempts && lost < surveyFailures; sent++ {
+		bounded, cancel := context.WithTimeout(Nested(ctx), stallTime)
+		asked := c.Clock().Now()
+		err := Endpoint{Host: host, c: c, chain: t.next}.Get(bounded, At("version"), nil)
+		cancel()
+		switch {
+		case err != nil:
+			lost++
+		case c.Clock().Now().Sub(asked) > time.Second:
+			return false
+		case hasResponded && lost > 0:
+			return true
+		default:
+			hasResponded, lost = true, 0
+		}
+	}
+	return false
 }
 
 // race sends copies of a read until one gets a response. The earlier ones stay in flight, because the read may just be slow.
@@ -114,8 +110,7 @@ func (t *stallTransport) race(req *http.Request) (*http.Response, error) {
 				continue
 			}
 			if got.isCopy && got.err == nil {
-				t.losing.Store(req.URL.Host, true)
-				t.record(req.URL.Host)
+				t.health.recordStall(req.URL.Host, balanced)
 			}
 			return got.resp, got.err
 		}
@@ -152,50 +147,4 @@ func (t *stallTransport) sendIfConnected(req *http.Request, patience time.Durati
 	}}
 	resp, err := t.next.RoundTrip(current.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	return resp, err != nil && ctx.Err() != nil && req.Context().Err() == nil && !isConnected.Load(), err
-}
-
-func (t *stallTransport) record(host string) {
-	isNew, now := !t.isStalled(host), t.clock.Now()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.last[host] = now
-	if isNew {
-		t.began = now
-		t.notes.write("endpoint "+host, "stalled")
-	}
-}
-
-func (t *stallTransport) isStalled(host string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	last, hasStalled := t.last[host]
-	return hasStalled && t.clock.Now().Sub(last) < stallTTL
-}
-
-// lastBegan returns when an endpoint last began to stall, or the zero time.
-func (t *stallTransport) lastBegan() time.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.began
-}
-
-// commandNotes tell the other processes of a command what has not responded. A note only shortens a wait:
-// what it names is still tried.
-type commandNotes struct{ store notes.Store }
-
-func (n commandNotes) fact(subject string) string {
-	return fmt.Sprintf("%q", []string{n.store.Command, subject})
-}
-
-func (n commandNotes) write(subject, content string) {
-	if n.store.Command != "" {
-		_ = n.store.Put(notes.Unresponsive, n.fact(subject), []byte(content)) // Without it, the next process waits again.
-	}
-}
-
-func (n commandNotes) read(subject string) string {
-	if n.store.Command == "" {
-		return ""
-	}
-	return string(n.store.Content(notes.Unresponsive, n.fact(subject)))
 }

@@ -159,7 +159,7 @@ func (t *limitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, req.Context().Err()
 	}
 	defer func() { <-t.slots }()
-	if isLate(req.Context(), t.clock.Now()) {
+	if end := expiryOf(req.Context()); !end.IsZero() && t.clock.Now().After(end) {
 		return nil, &unsentError{&apierrors.PermissionExpiredError{Method: req.Method, Path: apiPath(req)}}
 	}
 	return t.next.RoundTrip(req)
@@ -212,17 +212,24 @@ func WithoutLockRetry(ctx context.Context) context.Context {
 
 func skipsLockRetry(ctx context.Context) bool { return ctx.Value(noLockRetryKey{}) != nil }
 
-type noTimeoutRetryKey struct{}
+type persistKey struct{}
 
-// WithoutTimeoutRetry marks a read that is not repeated after PVE's proxy has given up on it,
-// because its caller has another source.
-func WithoutTimeoutRetry(ctx context.Context) context.Context {
-	return context.WithValue(ctx, noTimeoutRetryKey{}, true)
+// Persisting returns a context in which a guest may be down. Calls for a node that the guest needs are then retried
+// until the deadline, unless the cluster lists that node as offline. needs gets "" for the cluster as a whole.
+func Persisting(ctx context.Context, needs func(node string) bool) context.Context {
+	return context.WithValue(ctx, persistKey{}, func(node string) bool { return needs(node) || Persists(ctx, node) })
 }
 
-func skipsTimeoutRetry(ctx context.Context) bool { return ctx.Value(noTimeoutRetryKey{}) != nil }
+// Persists reports whether a guest that is down needs a node: see [Persisting].
+func Persists(ctx context.Context, node string) bool {
+	needs, ok := ctx.Value(persistKey{}).(func(string) bool)
+	return ok && needs(node)
+}
 
-func isLate(ctx context.Context, now time.Time) bool {
+func persists(req *http.Request) bool { return Persists(req.Context(), targetNode(req)) }
+
+// expiryOf returns the end of a call's permission, or the zero time.
+func expiryOf(ctx context.Context) time.Time {
 	end, _ := ctx.Value(guardedKey{}).(time.Time)
-	return !end.IsZero() && now.After(end)
+	return end
 }

@@ -180,18 +180,18 @@ func TestPauseGrowsWithJitter(t *testing.T) {
 	}
 }
 
-// TestOneHangingCallIsNoOutage checks that one hanging call does not mark a node as down while it serves
+// TestOneHangingCallIsNoOutage checks that one hanging call does not mark a storage as down while it serves
 // others.
 func TestOneHangingCallIsNoOutage(t *testing.T) {
 	t.Parallel()
 	clock := pvetest.NewIdleClock()
-	s := newOutageTracker(defaultMaxElapsed)
+	s := &health{c: &Client{options: Connection{Clock: clock}}, targets: map[string]*target{}}
+	const storage = "/nodes/pve1/storage/nfs"
 	asked := clock.Now()
 	_ = clock.Sleep(t.Context(), 29*time.Second)
-	s.recordResponse("/nodes/pve1/qemu/100/config", clock.Now())
+	s.recordResponse(storage + "/status")
 	_ = clock.Sleep(t.Context(), time.Second)
-	s.recordFailure("/nodes/pve1", asked, clock.Now())
-	if place, long := s.findDown("/nodes/pve1/qemu/100/config", clock.Now()); long {
-		t.Errorf("%q is treated as down although it responded a second ago", place)
+	if s.recordFailure(storage, asked); s.hasFailedFor(storage, outageThreshold) {
+		t.Error("the storage is treated as down although it responded a second ago")
 	}
 }

@@ -57,7 +57,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		mayHaveHolder = named || err != nil
 	}
 	if d.Destroy(ctx) && mayHaveHolder {
-		err := destroyHolders(ctx, d.Client, guest)
+		err := destroyHolders(d.Afterwards(ctx), d.Client, guest)
 		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+ctmodel.Kind.Describe(d.State), err)
 	}
 }

@@ -327,7 +327,7 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 		},
 		"no response": {
 			pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/qemu/20001/pending", Delay: protocol.ProxyTimeout, Status: 596, Text: "Connection timed out"},
-			[]string{"delete the seed", "the node cannot be reached", "VM 20001", "may use"},
+			[]string{"delete the seed", "the request for the guest timed out", "VM 20001", "may use"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -31,6 +31,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 	}
 	if d.Destroy(ctx) {
+		ctx = d.Afterwards(ctx)
 		deleteSeeds(ctx, d, vmmodel.PrivateSeed.Get(ctx, req.Private, d.Diags))
 		deleteInheritedSeeds(ctx, d)
 	}

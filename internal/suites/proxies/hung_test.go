@@ -3,6 +3,7 @@ package proxies
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -25,6 +26,15 @@ type route struct {
 	balanced []string
 	// perCall is how long a call may be delayed because the balancer passes it to the hung node.
 	perCall time.Duration
+}
+
+// waits returns what the hung node may cost a command: the timeouts of a request and of a probe, and that of a
+// connection if it is behind the first endpoint.
+func (r route) waits() time.Duration {
+	if r.endpoints[0] == "pve3" || slices.Contains(r.balanced, "pve3") {
+		return 2*oneWait + 10*time.Second
+	}
+	return 2 * oneWait
 }
 
 var routes = []route{
@@ -103,7 +113,7 @@ func onPVE3(t *testing.T, i int) o {
 	return web.With(t, "name", fmt.Sprint("web", i)).With(t, "node", "pve3")
 }
 
-func TestPlanWaitsOnceForAHungNode(t *testing.T) {
+func TestPlanWaitsTwiceForAHungNode(t *testing.T) {
 	t.Parallel()
 	eachRoute(t, func(t *testing.T, r route) {
 		tier.Long(t)
@@ -120,7 +130,7 @@ func TestPlanWaitsOnceForAHungNode(t *testing.T) {
 							t.Fatalf("the plan is %s: %s", plan.Verb, plan.Planning)
 						}
 					}
-				}), oneWait+time.Second)
+				}), h.route.waits()+time.Second)
 				took[count] = time.Since(began).Round(time.Second)
 				said.Single(t, "Node pve3 cannot be reached")
 			})
@@ -131,7 +141,7 @@ func TestPlanWaitsOnceForAHungNode(t *testing.T) {
 	})
 }
 
-func TestLookupWaitsOnceForAHungNode(t *testing.T) {
+func TestLookupWaitsTwiceForAHungNode(t *testing.T) {
 	t.Parallel()
 	eachRoute(t, func(t *testing.T, r route) {
 		r.hangAfter(t, 5, nil, func(t *testing.T, h hang) {
@@ -142,7 +152,7 @@ func TestLookupWaitsOnceForAHungNode(t *testing.T) {
 				}
 				found.Want(t, o{"vmid": 9000.0})
 			}
-			wantAtMost(t, "the lookup", h.process(t, lookUp), oneWait+time.Second)
+			wantAtMost(t, "the lookup", h.process(t, lookUp), h.route.waits()+time.Second)
 			wantAtMost(t, "the lookup of the next process", h.process(t, lookUp), 4*time.Second)
 		})
 	})
@@ -171,7 +181,7 @@ func TestCreationDoesNotWaitForAHungNodeAgain(t *testing.T) {
 			during := create("during")
 			protocol.Must(t, h.Faults().NodeThaw("pve3"))
 			h.Notes.Command, h.route.perCall = "second", 0
-			wantAtMost(t, "the delay of the creation", during-create("after"), oneWait+5*time.Second)
+			wantAtMost(t, "the delay of the creation", during-create("after"), h.route.waits()+5*time.Second)
 		})
 	})
 }
@@ -209,7 +219,7 @@ func TestHungNodeIsRecognizedByAnyOfItsStorages(t *testing.T) {
 				said.WantContains(t, "pve3", "the node cannot be reached")
 				time.Sleep(time.Second)
 			}
-		}), oneWait+7*time.Second)
+		}), h.route.waits()+7*time.Second)
 	})
 }
 
@@ -220,7 +230,7 @@ func TestSeedOnASharedStorageIsDeletedThroughAnotherNode(t *testing.T) {
 		seed = apply(t, lab.Manage(t, "proxmox_seed_iso"), o{"node": "pve3", "storage": "shared-nfs"})
 	}
 	routes[0].hangAfter(t, 0, prepare, func(t *testing.T, h hang) {
-		wantAtMost(t, "the destroy", h.process(t, func() { apply(t, seed, nil) }), oneWait+10*time.Second)
+		wantAtMost(t, "the destroy", h.process(t, func() { apply(t, seed, nil) }), h.route.waits()+10*time.Second)
 		wantListed(t, h.Lab, "/nodes/pve1/storage/shared-nfs/content", ":iso/", false)
 	})
 }

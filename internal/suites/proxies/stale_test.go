@@ -93,28 +93,28 @@ func TestChangeThatItsNodeHasRejectedIsSentOnce(t *testing.T) {
 	})
 }
 
-// TestStuckContainerListLeavesVMsAlone has a node whose list of containers times out, as it does with one stuck container.
-func TestStuckContainerListLeavesVMsAlone(t *testing.T) {
+// TestStuckContainerListLeavesGuestsAlone has a node whose list of containers times out, as it does with one stuck container.
+func TestStuckContainerListLeavesGuestsAlone(t *testing.T) {
 	t.Parallel()
 	tier.Long(t)
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := newLab(t, pvelab.Options{})
 		vm := apply(t, lab.Manage(t, "proxmox_vm"), web)
-		ct := apply(t, lab.Manage(t, "proxmox_container"), o{
-			"hostname": "db", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "root_volume": o{"size_gib": 1, "storage": "local-zfs"},
-		})
+		db := o{"hostname": "db", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "root_volume": o{"size_gib": 1, "storage": "local-zfs"}}
+		ct := apply(t, lab.Manage(t, "proxmox_container"), db)
 		lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { return stuckList{nodes} })
-		_, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc", Times: -1, Status: 596, Text: "Connection timed out"})
-		protocol.Must(t, err)
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/lxc", Times: -1, Status: 596, Text: "Connection timed out"})
 		lab.Notes.Command = "first"
 		lab.Restart(t)
-		if said := ct.Refresh(t); len(said) == 0 {
-			t.Fatal("the list has responded")
+		if said := ct.Refresh(t); len(said) != 0 || ct.State["status"] != "running" {
+			t.Fatalf("the container is %s: %s", ct.State["status"], said)
 		}
 		lab.Restart(t)
 		if failed := vm.Run(t, step{Config: web.With(t, "description", "edited")}).Diagnostics(); len(failed) != 0 {
 			t.Error(failed)
 		}
+		apply(t, apply(t, ct, db.With(t, "description", "edited")), nil)
+		apply(t, ct, db)
 	})
 }
 

@@ -167,6 +167,11 @@ func connection(err error) (explanation, bool) {
 			cause:  "the request for the guest timed out",
 			remedy: "Its node may be overloaded, or its storage or process may hang. Check the guest in Proxmox VE, and try again.",
 		}, true
+	case apierrors.IsReadTimeout(err):
+		return explanation{
+			cause:  "the request timed out",
+			remedy: "The node may be overloaded, or be waiting for one of its guests or storages. Check it in Proxmox VE, and try again.",
+		}, true
 	case apierrors.IsUnavailable(err):
 		return explanation{
 			cause: "the node cannot be reached",

@@ -16,12 +16,12 @@ func TestSlowStorageOrGuestIsNoUnreachableNode(t *testing.T) {
 		want string
 	}{
 		{&apierrors.Error{Method: http.MethodGet, Path: content, Status: 596}, slow},
-		{&apierrors.ConnectionError{Method: http.MethodGet, Path: content, Err: apierrors.ErrStorageTimedOut}, slow},
+		{&apierrors.ConnectionError{Method: http.MethodGet, Path: content, Err: apierrors.ErrTimedOut}, slow},
 		{&apierrors.TaskError{ExitStatus: "unable to create VM 449 - rbd error: 'storage-ceph'-locked command timed out - aborting"}, slow},
 		{&apierrors.Error{Method: http.MethodGet, Path: status, Status: 596}, slowGuest},
-		{&apierrors.ConnectionError{Method: http.MethodGet, Path: status, Err: apierrors.ErrGuestTimedOut}, slowGuest},
+		{&apierrors.ConnectionError{Method: http.MethodGet, Path: status, Err: apierrors.ErrTimedOut}, slowGuest},
 		{&apierrors.Error{Method: http.MethodGet, Path: content, Status: 595}, down},
-		{&apierrors.Error{Method: http.MethodGet, Path: "/nodes/pve1/version", Status: 596}, down},
+		{&apierrors.Error{Method: http.MethodGet, Path: "/nodes/pve1/lxc", Status: 596}, "the request timed out"},
 	} {
 		if got := explain(test.err).cause; got != test.want {
 			t.Errorf("%v: %q, want %q", test.err, got, test.want)
