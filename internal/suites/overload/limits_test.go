@@ -1,0 +1,52 @@
+package overload
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// TestOnlyWhatAGuestNeedsKeepsItDown lets everything else time out for as long as the guest is down.
+func TestOnlyWhatAGuestNeedsKeepsItDown(t *testing.T) {
+	t.Parallel()
+	for name, prefix := range map[string]string{"vm with HA/replacement": "GET /nodes/pve3/", "vm/reinstall": "GET /nodes/" + home + "/storage/shared-nfs/content", "container/replacement": "GET /nodes/" + home + "/network"} {
+		named(name).inWorld(t, func(w *world) {
+			timeouts := 0
+			_, said := w.run(func(c call) handler {
+				if !strings.HasPrefix(c.route, prefix) || w.running() > 0 {
+					return nil
+				}
+				timeouts++
+				return timeOut
+			})
+			if w.wantDone(said); timeouts == 0 || timeouts > 4 {
+				w.t.Errorf("%s: got %d timeouts, want one to four", name, timeouts)
+			}
+		})
+	}
+}
+
+func TestApplyStopsWaitingWhenTheHungNodeGoesOffline(t *testing.T) {
+	t.Parallel()
+	named("container/volume move").inWorld(t, func(w *world) {
+		hang := sync.OnceFunc(func() {
+			protocol.Must(w.t, w.Faults().NodeFreeze(home))
+			time.AfterFunc(hangTime, func() { protocol.Must(w.t, w.Faults().NodeOffline(home)) })
+		})
+		calls, said := w.run(func(c call) handler {
+			if strings.HasSuffix(c.route, "/pending") && w.running() == 0 {
+				hang()
+			}
+			return nil
+		})
+		said.Errors().WantContains(w.t, "cannot be reached")
+		said.WantContains(w.t, "left stopped")
+		if probes := countRoutes(calls)[http.MethodGet+" /nodes/"+home+"/version"]; probes < 2 || probes > int(hangTime/proxyWait) {
+			w.t.Errorf("the node was probed %d times", probes)
+		}
+	})
+}
