@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // Arrival is a volume that a migration or a clone puts on a storage.
@@ -89,7 +90,7 @@ func (v *View) usageOf(ctx context.Context, node, volid string) usage {
 		storages, _ := v.c.View.Storages(ctx, node)
 		found := usage{storage: storages.Named(codec.Disk{Volume: volid}.Storage())}
 		if found.storage.Total > 0 && !strings.HasPrefix(found.storage.Type, "lvm") {
-			found.used, _ = v.c.Storage.UsedSpace(ctx, node, volid)
+			found.used, _ = v.c.Storage.UsedSpace(wire.WithoutTimeoutRetry(ctx), node, volid)
 		}
 		return found, nil
 	})

@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // slowStoragesTTL is how long a node is not asked for its storages again after that timed out.
@@ -25,9 +26,12 @@ func (v *View) Storages(ctx context.Context, node string) (NodeStorages, error) 
 		if v.c.Clock.Now().Sub(timedOut) < slowStoragesTTL {
 			return v.configuredStorages(ctx, node)
 		}
-		storages, err := v.c.Storage.List(ctx, node)
+		storages, err := v.c.Storage.List(wire.WithoutTimeoutRetry(ctx), node)
 		if !apierrors.IsReadTimeout(err) {
 			return storages, err
+		}
+		if _, err := v.c.Nodes.Version(ctx, node); err != nil {
+			return nil, err // The node itself does not respond.
 		}
 		v.mu.Lock()
 		v.slowStorages[node] = v.c.Clock.Now()

@@ -203,7 +203,7 @@ func (t *retryTransport) retryable(req *http.Request, err error) bool {
 	case req.Context().Err() != nil:
 		return false
 	case isRead(req):
-		return apierrors.CanRetryRead(err)
+		return apierrors.CanRetryRead(err) && (!skipsTimeoutRetry(req.Context()) || !apierrors.IsProxyTimeout(err))
 	default:
 		return !isGuarded(req.Context()) && apierrors.DidNotStart(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
 	}

@@ -212,6 +212,16 @@ func WithoutLockRetry(ctx context.Context) context.Context {
 
 func skipsLockRetry(ctx context.Context) bool { return ctx.Value(noLockRetryKey{}) != nil }
 
+type noTimeoutRetryKey struct{}
+
+// WithoutTimeoutRetry marks a read that is not repeated after PVE's proxy has given up on it,
+// because its caller has another source.
+func WithoutTimeoutRetry(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noTimeoutRetryKey{}, true)
+}
+
+func skipsTimeoutRetry(ctx context.Context) bool { return ctx.Value(noTimeoutRetryKey{}) != nil }
+
 type persistKey struct{}
 
 // Persisting returns a context in which a guest may be down. Calls for a node that the guest needs are then retried
