@@ -181,6 +181,9 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
 	case errors.Is(err, late):
+		if inventory, _ := c.View.Inventory(ctx); slices.Contains(inventory.OfflineNodes, guest.Node) {
+			return fmt.Errorf("the HA manager did not bring %s to the state %s, because its node has gone offline. Plan again once HA has recovered the guest, or the node is back", guest, want)
+		}
 		err = fmt.Errorf("the HA manager did not bring %s to the state %s in time, and its HA state is %q. "+
 			"Check the HA status of the guest and of the manager", guest, want, cmp.Or(state, "queued"))
 	default:

@@ -49,7 +49,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 		guest.Node = resource.Node
 	}
 	if listed && c.wire.IsUnresponsive(ctx, guest.Node) {
-		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: "the node did not respond to a recent request", NodeRemoved: c.View.IsRemoved(ctx, guest.Node)}, nil
+		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: unresponsiveNode, NodeRemoved: c.View.IsRemoved(ctx, guest.Node)}, nil
 	}
 	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil {
@@ -60,19 +60,24 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	}
 	inspection := Inspection{Ownership: s.ownership, Node: s.node, Config: s.config, Detail: s.detail, NodeRemoved: s.nodeRemoved, NoQuorum: s.noQuorum}
 	if s.ownership.Owned() || s.ownership == Damaged {
-		inspection.Status, err = c.liveStatus(ctx, s.node, guest)
+		inspection.Status, err = c.LiveStatus(ctx, guest.GuestKind(), s.node, guest.VMID)
+	}
+	if err != nil && c.wire.IsUnresponsive(ctx, s.node) { // pvedaemon, which serves the status, can hang alone.
+		return Inspection{Ownership: Unreachable, Node: s.node, Detail: unresponsiveNode}, nil
 	}
 	return inspection, err
 }
 
-// liveStatus returns a guest's status from its node's cached list, or reads it directly if that
+const unresponsiveNode = "the node did not respond to a recent request"
+
+// LiveStatus returns a guest's status from its node's cached list, or reads it directly if that
 // list predates the guest's arrival or fails, as it does while any container of the node is slow to start.
-func (c *Client) liveStatus(ctx context.Context, node string, guest Guest) (GuestStatus, error) {
-	guests, _ := c.View.LiveGuests(ctx, node, guest.GuestKind())
-	if status, ok := guests[guest.VMID]; ok {
+func (c *Client) LiveStatus(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (GuestStatus, error) {
+	guests, _ := c.View.LiveGuests(ctx, node, kind)
+	if status, ok := guests[vmid]; ok {
 		return status, nil
 	}
-	return c.Guests(guest.GuestKind()).Status(ctx, node, guest.VMID)
+	return c.Guests(kind).Status(ctx, node, vmid)
 }
 
 // findLimit is the number of configurations that are read concurrently.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -75,9 +76,9 @@ func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, group
 	for vmid, member := range found {
 		member.unreadable = !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.Node == member.guest.Node && n.Online() })
 		if !member.unreadable {
-			live, err := client.View.LiveGuests(ctx, member.guest.Node, member.guest.GuestKind())
-			status, isThere := live[vmid]
-			member.unreadable = err != nil || !isThere && member.tags.StandsFor == 0
+			status, err := client.LiveStatus(ctx, member.guest.GuestKind(), member.guest.Node, vmid)
+			isGone := apierrors.IsNotFound(err) || apierrors.IsPermission(err) // A destroyed guest has left the token's pool.
+			member.unreadable = err != nil && (!isGone || member.tags.StandsFor == 0)
 			member.stopped = !member.unreadable && !status.Running()
 		}
 		found[vmid] = member
@@ -126,14 +127,14 @@ func RosterOf(ctx context.Context, client *proxmox.Client, group string) (Roster
 			continue
 		}
 		member := listingOf(resource, tags)
-		live, unread := client.View.LiveGuests(ctx, resource.Node, member.guest.Kind)
+		status, unread := client.LiveStatus(ctx, member.guest.Kind, resource.Node, resource.VMID)
 		obstacle := Obstacle{VMID: resource.VMID, Name: member.name, Failed: tags.NotReady}
 		switch {
-		case unread != nil:
+		case unread != nil && !apierrors.IsNotFound(unread):
 			obstacle.Reason, obstacle.unreadable = reasonUnreadable, true
 		case tags.NotReady:
 			obstacle.Reason = "an apply has not seen it ready again"
-		case !live[resource.VMID].Running():
+		case !status.Running():
 			obstacle.Reason = "it is stopped"
 		default:
 			roster.Running[resource.VMID] = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -13,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
 // DiskSwap has the steps of a VM's reinstall that stop and start it.
@@ -144,8 +146,12 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 	cause := describeFailure(e.Cause)
 	switch {
 	case e.Err != nil:
+		remedy := "Revert the configuration and apply, which goes on from here."
+		if strings.Contains(e.Err.Error(), gueststate.HAErrorRemedy) {
+			remedy = "Revert the configuration in the same apply that clears the HA error, or that apply reinstalls the VM again."
+		}
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
-			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. Revert the configuration and apply, which goes on from here.", cause, errors.Join(e.NotBack, e.Err)))
+			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.NotBack, e.Err), remedy))
 	case e.NotBack != nil:
 		others := "the new ones are deleted"
 		if e.KeepsDisks {

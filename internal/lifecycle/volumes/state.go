@@ -38,9 +38,9 @@ func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeSta
 	}
 	guards, err := guardUpdate(ctx, c, v)
 	if err == nil && v.config.Get("machine") != records.GuardMachine && v.config.Lock() == "" { // A backup starts a stopped VM.
-		var live map[int]proxmox.GuestStatus
-		live, err = c.View.LiveGuests(ctx, v.Holder.Node, guestconfig.KindVM)
-		s.Started = live[v.Holder.VMID].Running()
+		var status proxmox.GuestStatus
+		status, err = c.LiveStatus(ctx, guestconfig.KindVM, v.Holder.Node, v.Holder.VMID)
+		s.Started = status.Running()
 	}
 	s.Secured = v.Secured && !s.Missing && !s.Started && lifecycle.IsEmptyUpdate(guards)
 	return s, errors.Join(unlisted, err)

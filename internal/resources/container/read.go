@@ -51,8 +51,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 func awaitsVolumes(ctx context.Context, f *guests.Refresh) bool {
 	guest := f.Guest
 	guest.Node = f.Inspection.Node
-	named, err := ctreinstall.MayHaveHolder(ctx, f.Client, guest)
-	if err != nil || !named {
+	if named, _ := ctreinstall.MayHaveHolder(ctx, f.Client, guest); !named { // Without the node's list, the cluster's decides.
 		return false
 	}
 	holders, _ := ctreinstall.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.

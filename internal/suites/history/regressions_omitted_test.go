@@ -48,7 +48,7 @@ func TestTwoFailedUpdatesChangeAnUnmanagedDevice(t *testing.T) {
 		{
 			Edits:    []edit{{Of: ct, Path: "network.net1.mtu", Value: "1300"}},
 			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
-			Want:     failed + "Cannot update container",
+			Want:     failed + "Cannot update container: timed out",
 		},
 		{Edits: []edit{{Of: ct, Path: "network"}}, Want: succeeded},
 	}})

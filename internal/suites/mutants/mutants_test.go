@@ -22,6 +22,9 @@ var mutants = []mutant{
 	{name: "migration-takes-a-borrowed-volume", edits: []edit{
 		{"lifecycle/migrate_ties.go", "if len(local) == 0", "OLD || PLANTED"},
 	}, only: test{"suites/history", "TestMigrationTakesNoVolumeFromAnotherGuest"}},
+	{name: "permission-is-renewed-for-a-changed-guest", edits: []edit{
+		{"proxmox/gate.go", "config.Digest == seen.digest", "(OLD || PLANTED)"},
+	}, only: test{"proxmox", "TestExpiredPermissionIsRenewedOnlyForAnUnchangedGuest"}},
 	{name: "write-omits-digest", edits: []edit{
 		{"proxmox/guest_mutate.go", "if use == withDigest", "OLD && !PLANTED"},
 	}},

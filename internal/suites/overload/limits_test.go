@@ -2,6 +2,8 @@ package overload
 
 import (
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -49,4 +51,43 @@ func TestApplyStopsWaitingWhenTheHungNodeGoesOffline(t *testing.T) {
 			w.t.Errorf("the node was probed %d times", probes)
 		}
 	})
+}
+
+// timingOut lets each read of the guest's node time out whose path matches.
+func timingOut(pattern string) func(call) handler {
+	route := regexp.MustCompile("^GET /nodes/" + home + "/(" + pattern + ")$")
+	return func(c call) handler {
+		if route.MatchString(c.route) {
+			return timeOut
+		}
+		return nil
+	}
+}
+
+func TestRefreshKeepsTheStateIfOnlyTheDaemonHangs(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"vm/reinstall", "container/reinstall"} {
+		named(name).inWorld(t, func(w *world) {
+			w.step = protocol.Step{Config: w.before}
+			_, said := w.run(timingOut("qemu|lxc|replication|storage.*|.*/status/current"))
+			said.Warnings().WantContains(w.t, "its resources are not refreshed")
+			w.wantDone(said)
+		})
+	}
+}
+
+func TestRollingUpdateNeedsNoListOfGuests(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"vm/reinstall", "container/reinstall"} {
+		op := named(name)
+		op.before, op.step.Config = op.before.With(t, "rolling_update.group", "web"), op.step.Config.With(t, "rolling_update.group", "web")
+		op.inWorld(t, func(w *world) {
+			other := named("container/reinstall").before.With(w.t, "rolling_update.group", "web").With(w.t, "hostname", "other").With(w.t, "vmid", 20050)
+			member := w.Manage(w.t, "proxmox_container")
+			created := member.Apply(w.t, other)
+			time.Sleep(time.Minute)
+			_, said := w.run(timingOut("lxc"))
+			w.wantDone(slices.Concat(created, said, member.Run(w.t, protocol.Step{}).Diagnostics()))
+		})
+	}
 }

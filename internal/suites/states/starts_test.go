@@ -102,6 +102,24 @@ func TestReinstallThatHACannotStartIsRolledBack(t *testing.T) {
 	})
 }
 
+func TestWayOutOfARollbackThatHACannotStartEither(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, o{"ha": o{}, "reinstall": o{"trigger": "1", "rollback": true}}, func(w *world) {
+		config, disk := w.config, w.current("scsi0")
+		w.failStarts(8)
+		w.set(o{"reinstall": o{"trigger": "2", "rollback": true}})
+		w.try().Single(w.t, "Revert the configuration in the same apply that clears the HA error")
+		w.config = config
+		for _, step := range []o{{"ha": o{"state": "disabled"}, "power": "stopped"}, {"ha": o{"state": "started"}, "power": "running"}} {
+			w.set(step)
+			w.apply()
+		}
+		if w.guest.WantSettled(w.t, protocol.Step{Config: w.config}); !w.isUp() || w.current("scsi0") != disk {
+			w.t.Errorf("the VM is down, or has the disk %s instead of %s", w.current("scsi0"), disk)
+		}
+	})
+}
+
 func TestUnfinishedReinstallKeepsTheOldDiskDuringAFailingStart(t *testing.T) {
 	t.Parallel()
 	inWorld(t, vm, nil, func(w *world) {

@@ -51,8 +51,8 @@ func ReadSource(ctx context.Context, client *proxmox.Client, vmid int) (*guestco
 	if err != nil || config.Template() {
 		return config, err
 	}
-	live, err := client.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
-	if err == nil && live[vmid].Status == guests.PowerRunning {
+	live, err := client.LiveStatus(ctx, guestconfig.KindContainer, guest.Node, vmid)
+	if err == nil && live.Status == guests.PowerRunning {
 		err = fmt.Errorf("container %d %q is running, and Proxmox VE cannot clone a running container: stop it, or convert it to a template", vmid, config.Name())
 	}
 	return config, err
