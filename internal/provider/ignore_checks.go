@@ -30,7 +30,7 @@ func ignoredChecks(ctx context.Context, config tfsdk.Config, env lookup, diags *
 	}
 	for _, name := range commaSeparated(s.value) {
 		if !slices.Contains(forecast.Checks, forecast.Check(name)) {
-			s.fail(diags, fmt.Sprintf("there is no check %q. List any of these names, separated by commas: %s", name, checkNames("")))
+			s.fail(diags, fmt.Sprintf("there is no check %q. The checks are %s", name, checkNames("")))
 		}
 		checks = append(checks, forecast.Check(name))
 	}

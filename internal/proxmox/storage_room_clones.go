@@ -109,7 +109,7 @@ func (c *Client) awaitRoomOn(ctx context.Context, name string, own *queuedClone,
 			return nil
 		case !isFresh:
 		case len(earlier) == 0:
-			return fmt.Errorf("%s. Free space there, or choose a storage that has room, such as a shared one", shortage.Text)
+			return fmt.Errorf("the clone is created on its template's node before it migrates, but %s. Free space there, or choose a storage that has room, such as a shared one", shortage.Text)
 		default:
 			select {
 			case <-earlier[0].done:

@@ -20,7 +20,7 @@ var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
 }
 
-// CheckNode forecasts that a node which is missing or offline cannot be used. It reports whether the plan goes on.
+// CheckNode rejects a node that does not exist, and forecasts that an offline one cannot be used. It reports whether the plan goes on.
 func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) bool {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
@@ -38,7 +38,8 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 		all = append(all, each.Node)
 	}
 	slices.Sort(all)
-	return !forecast.In(ctx).Report(diags, forecast.Cluster.Finds(at, "There is no node "+node, "The cluster's nodes are "+strings.Join(all, ", ")+"."))
+	diags.AddAttributeError(at, "There is no node "+node, "The cluster's nodes are "+strings.Join(all, ", ")+".")
+	return false
 }
 
 // FindStorage returns the named storage if the node can use it for the content type, and otherwise

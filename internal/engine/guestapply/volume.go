@@ -39,7 +39,7 @@ type Volumes struct {
 func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
 	v.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
-	if err != nil {
+	if err != nil && !v.Decided.FollowsDestroy { // That guest keeps the larger volume, as its plan has warned.
 		return err
 	}
 	for _, slot := range slots {
@@ -73,21 +73,20 @@ func (v *Volumes) explainIfMissing(ctx context.Context, slot string, failure err
 	return &lifecycle.MissingVolumeError{Slot: slot, Volume: disk.Volume, Err: failure}
 }
 
-// tooSmall returns the sorted slots whose volumes are smaller than configured.
-func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) ([]string, error) {
-	var slots []string
+// tooSmall returns the sorted slots whose volumes are smaller than configured, along with an error if one is larger.
+func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []string, err error) {
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
 		actual, exists := config.SizeOf(slot)
 		size := settings.BytesOf(sizes[slot])
 		switch {
 		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size), guests.IsOutgoing(config, slot):
 		case size < *actual:
-			return nil, fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink. Configure at least size_gib = %v", slot, *actual, size, settings.InGiB(*actual))
+			err = fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink. Configure at least size_gib = %v", slot, *actual, size, settings.InGiB(*actual))
 		default:
 			slots = append(slots, slot)
 		}
 	}
-	return slots, nil
+	return slots, err
 }
 
 // plannedChange returns the configured value of a device's attribute if the plan changes it, and otherwise nil.

@@ -140,11 +140,7 @@ func (k checker) check(ctx context.Context) {
 		}
 	}
 
-	if c.Data != nil && c.Predecessor != 0 && c.Tainted == 0 { // The CLI drops the warnings of a replacement's second plan.
-		for _, warning := range forecast.WarningsIn(f.Diagnostics) {
-			c.Data.Deferred().Add(diag.Diagnostics{warning})
-		}
-	}
+	c.announceIgnored(f)
 	if c.Targets != nil {
 		c.Targets = k.Decided.Nodes
 	}
@@ -161,6 +157,20 @@ func (k checker) check(ctx context.Context) {
 
 func (c *Change) forecastPolicy() *forecast.Policy {
 	return &forecast.Policy{Ignored: c.ignoredChecks, FollowsDestroy: c.FollowsDestroy(), RisksGuest: !c.Creates() || c.Predecessor != 0 || c.Tainted != 0}
+}
+
+// announceIgnored makes up for the warnings of a replacement's second plan, which the CLI drops. Only that plan checks
+// the new guest, and only a later resource can show what it has found.
+func (c *Change) announceIgnored(f *Findings) {
+	if len(c.Replaces) > 0 && len(c.ignoredChecks) > 0 {
+		f.AddWarning("A guest is replaced whatever the ignored checks find",
+			fmt.Sprintf("To see their findings, plan without ignore_checks. The apply may destroy %s although its replacement does not pass the checks %q.", c.who(), c.ignoredChecks))
+	}
+	if c.Data != nil && c.Predecessor != 0 && c.Tainted == 0 {
+		for _, warning := range forecast.WarningsIn(f.Diagnostics) {
+			c.Data.Deferred().Add(diag.Diagnostics{warning})
+		}
+	}
 }
 
 // who names the guest for messages, whether or not it exists.

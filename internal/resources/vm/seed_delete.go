@@ -36,7 +36,8 @@ func deleteSeeds(ctx context.Context, d *guestapply.Deletion, saved vmmodel.Seed
 		case apierrors.IsNoStorage(err) && apierrors.IsNotFound(err):
 			d.Diags.AddWarning("A seed stays on a deleted storage", "If the storage's files still exist, delete "+each.VolID+" there, because it may contain secrets.")
 		default:
-			explain.AddError(d.Diags, "delete the seed "+each.VolID+" of "+vmmodel.Kind.Describe(d.State), err)
+			explain.AddError(d.Diags, "delete the seed "+each.VolID+" of "+vmmodel.Kind.Describe(d.State), err,
+				"The VM is already destroyed. Apply again, which deletes the seed and creates any replacement.")
 		}
 	}
 	if len(left) > 0 {

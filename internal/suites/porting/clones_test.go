@@ -130,7 +130,7 @@ func TestContainerWithoutHostname(t *testing.T) {
 	}
 
 	// A run whose state is lost leaves an unfinished container, and the next one creates no second.
-	remove := lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: ".*/start", Status: http.StatusBadRequest, Text: "no", Times: -1})
+	remove := lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: ".*/config", Status: http.StatusBadRequest, Text: "no", Times: -1})
 	lab.Manage(t, "proxmox_container").Run(t, protocol.Step{Config: config})
 	remove()
 	lab.Manage(t, "proxmox_container").Run(t, protocol.Step{Config: config}).Applying.WantContains(t, "no duplicate is created")

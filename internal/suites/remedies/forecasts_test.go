@@ -69,7 +69,7 @@ func TestForecastsAreTrue(t *testing.T) {
 		{forecast.Bridge, container, do(apply, set("network.net0.bridge", "vmbr7")), "There is no bridge", "bridge 'vmbr7' does not exist"},
 		{forecast.Cluster, vm, set("pool", "none"), "There is no pool", "pool 'none' does not exist"},
 		{forecast.Cluster, template, set("pool", "none"), "There is no pool", "pool 'none' does not exist"},
-		{forecast.Cluster, container, set("replication.pve9", object{}), "There is no node pve9", "pve9"},
+		{forecast.Cluster, container, set("pool", "none"), "There is no pool", "pool 'none' does not exist"},
 		{forecast.File, vm, set("cdrom.ide0.volume_id", "local:iso/none.iso"), "There is no image", "does not exist"},
 		{forecast.File, template, set("disks.scsi0.import_from", "local:import/none.qcow2"), "There is no image", "none.qcow2"},
 		{forecast.File, container, set("template", "local:vztmpl/none.tar.zst"), "There is no template", "does not exist"},
@@ -206,6 +206,11 @@ func TestFailedReadOfACheckCostsNoGuest(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"/nodes/pve1/capabilities/qemu/cpu", "/nodes/pve1/storage/local/content"} {
 		story(t, vm, applied("cpu.type", "host", "cdrom.ide0.volume_id", installer), replace, replacedWhile(cannotList(path), "cannot list"), has("status", "running"))
+		timesOut := func(u *user) {
+			_, err := u.lab.Faults().Add(pvelab.Fault{Method: http.MethodGet, Path: path, Delay: 300 * time.Second, Status: 596, Text: "Connection timed out", Times: -1})
+			protocol.Must(u.t, err)
+		}
+		story(t, vm, applied("cpu.type", "host", "cdrom.ide0.volume_id", installer), replace, replacedWhile(timesOut, "timed out"), has("status", "running"))
 	}
 }
 
@@ -237,4 +242,27 @@ func TestEmptyQcow2DiskOnBtrfsOnlyWarns(t *testing.T) {
 	disk := object{"storage": "local-btrfs", "format": "qcow2", "size_gib": 4}
 	story(t, vm, func(u *user) { u.lab.DiskStorage("btrfs") }, set("disks.scsi1", disk), planSays("cannot keep its format"), apply, isSettled,
 		set("disks.scsi0", disk), isForecast(forecast.Storage, "does not support the format"))
+}
+
+func TestReplacementWarnsOfIgnoredChecks(t *testing.T) {
+	t.Parallel()
+	const warned = "replaced whatever the ignored checks find"
+	for vmid, s := range map[int]subject{20050: vm, 9105: template, 20051: container} {
+		story(t, s, apply, set("vmid", vmid), isNotTold(warned), ignoresChecks(forecast.File), planSays(warned), apply, isNotTold(warned))
+	}
+}
+
+func TestLargerRebuiltTemplateCostsNoGuest(t *testing.T) {
+	t.Parallel()
+	rollOut := func(source, size string) action {
+		return do(applied(size, 10), set(source, 9100), replace, func(u *user) {
+			u.next.Unknown = []string{source}
+			said := u.finish(u.plan())
+			u.must(said)
+			said.WantContains(u.t, "gets a larger volume", "size_gib = 12")
+		}, has("status", "running"), planSays("larger than configured"), applied(size, 12), isSettled)
+	}
+	story(t, vm, beside(template, set("disks.scsi0.size_gib", 12)), rollOut("template", "disks.scsi0.size_gib"))
+	story(t, container, beside(container, set("as_template", true, "root_volume.size_gib", 12)), beside(container, set("as_template", true, "hostname", "small")),
+		omit("template"), set("clone_from", 9101), rollOut("clone_from", "root_volume.size_gib"))
 }

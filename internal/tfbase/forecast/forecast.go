@@ -86,7 +86,7 @@ func (p *Policy) Report(diags *diag.Diagnostics, f Finding) (fails bool) {
 	case p == nil:
 	case slices.Contains(p.Ignored, f.check):
 		diags.Append(f.warning(fmt.Sprintf("The ignored check %q did not pass", f.check),
-			"The plan goes on because of ignore_checks. If the check is right, the apply may fail after it has stopped the guest, or destroyed the one that it replaces.", false))
+			"ignore_checks overrules this check. If it is right, the apply may fail after it has stopped the guest, or destroyed the one that it replaces.", false))
 		return false
 	case p.FollowsDestroy:
 		diags.Append(f.warning(fmt.Sprintf("A guest is created although the check %q did not pass", f.check),

@@ -65,7 +65,7 @@ func checkGrowth(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot 
 	if !settings.IsKnown(want) || settings.BytesOf(want) >= actual || actual.Satisfies(settings.BytesOf(want)) || len(c.Replaces) > 0 {
 		return
 	}
-	f.AddAttributeError(at.AtName("size_gib"), slot+" is larger than configured",
+	guestcheck.RejectShrinking(c, f, at.AtName("size_gib"), slot+" is larger than configured",
 		fmt.Sprintf("The disk %s %s, but %s is configured. PVE cannot shrink a disk: configure at least size_gib = %v, its current size.",
 			verb, actual, settings.BytesOf(want), settings.InGiB(actual)))
 }
