@@ -206,6 +206,8 @@ func TestEachRule(t *testing.T) {
 		}
 	}
 	run("proxmox_vm", blank, vmCases)
+	// PVE would create this VM, and reject the same settings in a clone or an update.
+	run("proxmox_vm", blank, []planCase{{o{"memory": o{"balloon_mib": 1024}}, "balloon_mib is 1024, but memory.mib is 512"}})
 	run("proxmox_container", container, containerCases)
 	for _, rule := range startcheck.Rules() {
 		if !broken[rule] {

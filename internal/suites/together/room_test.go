@@ -101,10 +101,11 @@ func TestMigrationWithoutRoomNamesItsSteps(t *testing.T) {
 		from, to, refusal string
 		by, through       string
 	}{
-		"a VM":                     {disksOf(200, 200), "sata sata", "nvme flash", "nvme on pve2", "pve2 shared-nfs shared-nfs", "nvme"},
-		"a container":              {mountsOf(200, 200), "sata sata", "nvme flash", "flash on pve2", "pve1 shared-nfs shared-nfs", "flash"},
-		"HA keeps the old storage": {disksOf(500, 2).with(o{"ha": o{}}), "local-lvm local-lvm", "shared-nfs nvme", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", ""},
-		"zeros of a running VM":    {disksOf(500, 2), "local-lvm local-lvm", "shared-nfs local-lvm", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", "local-lvm"},
+		"a VM":                         {disksOf(200, 200), "sata sata", "nvme flash", "nvme on pve2", "pve2 shared-nfs shared-nfs", "nvme"},
+		"a container":                  {mountsOf(200, 200), "sata sata", "nvme flash", "flash on pve2", "pve1 shared-nfs shared-nfs", "flash"},
+		"beside an overcommitted disk": {disksOf(300, 200), "sata sata", "nvme flash", "scsi1 (200 GiB)", "pve1 shared-nfs shared-nfs", "nvme"},
+		"HA keeps the old storage":     {disksOf(500, 2).with(o{"ha": o{}}), "local-lvm local-lvm", "shared-nfs nvme", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", ""},
+		"zeros of a running VM":        {disksOf(500, 2), "local-lvm local-lvm", "shared-nfs local-lvm", "local-lvm on pve2", "pve1 shared-nfs shared-nfs", "local-lvm"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,7 +115,7 @@ func TestMigrationWithoutRoomNamesItsSteps(t *testing.T) {
 				settle(t, lab, guest, each.guest.at("pve1 "+each.from))
 				occupy(t, lab, "pve2", "nvme", 501, 100)
 				occupy(t, lab, "pve2", "flash", 502, 100)
-				fillVolumes(t, lab, 20000, 50)
+				fillVolumes(t, lab, 20000, 40)
 				guest.Save(t, each.guest.at("pve2 "+each.to)).Planning.Errors().Single(t, "has no room", each.refusal, "in a second apply")
 				if each.through != "" {
 					wantNoSpace(t, lab, each.guest.onFirstNode().Path()+"/migrate", map[string]byhand.Params{
@@ -183,6 +184,18 @@ func TestMigrationsOfOneRunShareTheRoom(t *testing.T) {
 			said = slices.Concat(said, guest.Save(t, named(name).at("pve2 nvme flash")).Planning)
 		}
 		said.Single(t, "may fill a storage", "nvme on pve2", "-parallelism=1")
+	})
+}
+
+// The template's disk is larger than its thin storage, which is nearly empty.
+func TestCloneBesideItsSourceNeedsOnlyWhatTheStorageUses(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := twoNodes(t)
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 9100, byhand.Params{"scsi0": "local-lvm:500"}))
+		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/9100/template", nil))
+		vm := layout{"vm", func(first, _ string) o { return o{"name": "user", "template": 9100, "storage": first} }}
+		settle(t, lab, lab.Manage(t, "proxmox_vm"), vm.at("pve2 local-lvm local-lvm"))
 	})
 }
 
