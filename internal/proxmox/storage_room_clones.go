@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 // ClonedVolumes returns what a full clone puts on a storage. With "", each volume is on that of its source.
 func ClonedVolumes(source *guestconfig.Config, storage string) (arrivals []Arrival) {
 	for slot, volid := range source.Volumes() {
-		if size := guestconfig.SizeIn(source.Get(slot)); size > 0 && !strings.HasPrefix(slot, "unused") {
+		if size := guestconfig.SizeIn(source.Get(slot)); size > 0 && !guestconfig.UnusedSlots.Has(slot) {
 			arrivals = append(arrivals, Arrival{
 				Slot: slot, Storage: cmp.Or(storage, codec.Disk{Volume: volid}.Storage()), Size: size,
 				Source: volid, SourceNode: source.Node, Kind: source.Kind, IsCloned: true,

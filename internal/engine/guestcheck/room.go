@@ -43,7 +43,7 @@ func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, n
 		c.Client.Facts.WarnOnce("room on "+node+"/"+shortage.Storage, func() {
 			warning := diag.NewWarningDiagnostic("A copy may fill a storage", "Check that the data fits, or free space: a full storage stops the writes of all its guests. "+
 				"The provider cannot tell exactly how much a clone or migration writes on its way, and "+shortage.Text+".")
-			if c.Creates() && c.Predecessor != 0 && c.Tainted == 0 { // The CLI drops the warnings of a replacement's second plan.
+			if c.IsSecondPlan() {
 				c.Data.Deferred().Add(diag.Diagnostics{warning})
 			} else {
 				f.Append(warning)
@@ -193,7 +193,7 @@ func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestpla
 // RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a storage
 // there. That same shortage excludes all other nodes.
 func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage, attribute string) {
-	if c.Source == nil || c.Node != c.Source.Node || !c.IsCandidate() {
+	if c.Source == nil || c.Node != c.Source.Node || !c.IsForCandidate() || len(c.Config.AllowedNodes()) < 2 {
 		return
 	}
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The checks of the other nodes report it.

@@ -52,6 +52,8 @@ type Change struct {
 	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and Tainted that of the
 	// tainted guest that a new one replaces. Otherwise they are 0.
 	Predecessor, Tainted int
+	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
+	FollowsDestroy bool
 	// RunsReinstall is set if the update recreates the guest under the same VMID.
 	RunsReinstall bool
 	// ResumesReinstall is set if it destroys the old container of an unfinished reinstall.

@@ -156,7 +156,7 @@ func (k checker) check(ctx context.Context) {
 }
 
 func (c *Change) forecastPolicy() *forecast.Policy {
-	return &forecast.Policy{Ignored: c.ignoredChecks, FollowsDestroy: c.FollowsDestroy(), RisksGuest: !c.Creates() || c.Predecessor != 0 || c.Tainted != 0}
+	return &forecast.Policy{Ignored: c.ignoredChecks, FollowsDestroy: c.FollowsDestroy, RisksGuest: !c.Creates() || c.Predecessor != 0 || c.Tainted != 0}
 }
 
 // announceIgnored makes up for the warnings of a replacement's second plan, which the CLI drops. Only that plan checks
@@ -166,7 +166,7 @@ func (c *Change) announceIgnored(f *Findings) {
 		f.AddWarning("A guest is replaced whatever the ignored checks find",
 			fmt.Sprintf("To see their findings, plan without ignore_checks. The apply may destroy %s although its replacement does not pass the checks %q.", c.who(), c.ignoredChecks))
 	}
-	if c.Data != nil && c.Predecessor != 0 && c.Tainted == 0 {
+	if c.Data != nil && c.IsSecondPlan() {
 		for _, warning := range forecast.WarningsIn(f.Diagnostics) {
 			c.Data.Deferred().Add(diag.Diagnostics{warning})
 		}

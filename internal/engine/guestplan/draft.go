@@ -90,6 +90,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.forgetVanishedVolumes()
 	if d.Creates() {
 		d.Predecessor = guests.PlannedPredecessor.Get(ctx, req.Private, d.Diags)
+		d.FollowsDestroy = d.Client != nil && d.Kind.NewGuestOf(d.Config).FollowsDestroy(d.Client.Facts)
 	}
 	trackReplacement(ctx, r, d, req, resp)
 	d.planResume()

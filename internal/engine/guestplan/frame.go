@@ -48,7 +48,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	if d == nil {
 		return
 	}
-	if d.FollowsDestroy() {
+	if d.FollowsDestroy {
 		ctx, cancel = context.WithTimeout(unbounded, max(r.Data.Timeouts.Read, r.Data.Timeouts.Create))
 		defer cancel()
 		ctx = d.Kind.AfterDestroy(ctx, d.Client, d.Config)
@@ -57,7 +57,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.predictor = planner
 
 	d.fillKeepingOutgrown(ctx, planner, req.Private)
-	if d.FollowsDestroy() {
+	if d.FollowsDestroy {
 		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The configuration may leave the node to the plan.
 	}
 	d.recordNewTemplate(ctx)

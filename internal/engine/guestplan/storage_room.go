@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -84,7 +83,8 @@ func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, ma
 		isWanted := slices.Contains(wanted, storage) || slices.Contains(wanted, predict.Unnamed) // The apply plans again.
 		arrival := proxmox.Arrival{Slot: v.Slot, Storage: storage, Size: v.size, IsWanted: isWanted, Source: v.Volume, SourceNode: v.node, Kind: r.Kind.Kind}
 		if r.mirrors(v.StoredVolume) {
-			arrival.WritesZeros = !slices.Contains(strings.Split(r.Device(v.Slot), ","), "discard=on")
+			discard, _ := settings.Prop{Name: "discard"}.Get(r.Device(v.Slot))
+			arrival.WritesZeros = discard != "on"
 		} else {
 			arrival.SentFrom = v.Storage()
 		}
@@ -169,9 +169,4 @@ func emptied(storages proxmox.NodeStorages) proxmox.NodeStorages {
 		storages[i].Avail = storages[i].Total
 	}
 	return storages
-}
-
-// IsCandidate reports whether the checked node is one of several among which the apply chooses.
-func (c *Change) IsCandidate() bool {
-	return c.prediction.isForCandidate && len(c.Config.AllowedNodes()) > 1
 }

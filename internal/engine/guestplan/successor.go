@@ -61,7 +61,5 @@ func (d *Draft) announceLoss(ctx context.Context, private tfbase.PrivateWriter) 
 	losses.SaveHidden(ctx, private, d.Data.Deferred().Add(found), d.Diags)
 }
 
-// FollowsDestroy reports whether this apply has already destroyed the guest that the new one replaces.
-func (c *Change) FollowsDestroy() bool {
-	return c.Creates() && c.Client != nil && c.Kind.NewGuestOf(c.Config).FollowsDestroy(c.Client.Facts)
-}
+// IsSecondPlan reports whether this is the second plan of a replacement, whose warnings the CLI drops.
+func (c *Change) IsSecondPlan() bool { return c.Predecessor != 0 && c.Tainted == 0 }
