@@ -134,7 +134,7 @@ func (c *call) mayBackUp(conf params) error {
 		return nil
 	}
 	for _, name := range words("tmpdir dumpdir script") {
-		if c.params.has(name) {
+		if c.params.has(name) || slices.Contains(c.params.list("delete"), name) {
 			return badParams(map[string]string{name: "Only root may set this option."})
 		}
 	}

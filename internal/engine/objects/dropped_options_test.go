@@ -16,7 +16,7 @@ func TestReplacementNamesDroppedOptions(t *testing.T) {
 		config                            protocol.Object
 	}{
 		{"storage", "name", "/storage", "bwlimit", "move=100", "bwlimit: move=100", o{"zfspool": o{"pool": "tank"}}},
-		{"backup_job", "id", "/cluster/backup", "bwlimit", "100", "bwlimit: 100", o{"all": true, "schedule": "02:00", "storage": "local"}},
+		{"backup_job", "id", "/cluster/backup", "bwlimit", "100", "bwlimit: 100 (the attribute bandwidth_kib)", o{"all": true, "schedule": "02:00", "storage": "local"}},
 		{"sdn_zone", "name", "/cluster/sdn/zones", "bridge-disable-mac-learning", "1", "bridge-disable-mac-learning: 1", o{"vlan": o{"bridge": "vmbr0"}}},
 		{"realm", "name", "/access/domains", "tfa", "type=yubico,id=1,key=private", "tfa", o{"ad": o{"domain": "example.com", "server": "192.0.2.1"}}},
 	} {

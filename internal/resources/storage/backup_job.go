@@ -21,16 +21,17 @@ import (
 
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", Plural: "backup_jobs", ID: "{id}",
-	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups.",
+	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups. " +
+		"The options for email, excluded files, performance, waiting and paths on the nodes, and `prune`, keep their values in Proxmox VE until you configure or import them. They default to those of `/etc/vzdump.conf`.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
 	Decode: decodeBackupJob, Encode: encodeBackupJob,
 	Deletion: objects.Deletion{Options: objects.Keys("bwlimit dumpdir exclude-path ionice lockwait mailnotification mailto maxfiles notification-policy " +
-		"notification-target pbs-change-detection-mode performance pigz quiet remove script stdexcludes stopwait tmpdir")},
+		"notification-target pbs-change-detection-mode performance pigz quiet remove script stdexcludes stopwait tmpdir zstd")},
 	Settings: settings.Group{
-		Settings: []settings.Setting{
+		Settings: append([]settings.Setting{
 			{
 				Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 				// A job that was created without an id has a UUID, which PVE accepts only for that job.
@@ -67,7 +68,7 @@ var backupJob = objects.Kind{
 				Doc: "The compression: `zstd`, `lzo`, `gzip`, or `0` for none. Proxmox Backup Server always compresses by itself.",
 			},
 			{
-				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(settings.OneLine|settings.Latin1, settings.AtMost(1024), notesTemplate),
+				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(jobText, settings.AtMost(1024), notesTemplate),
 				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded. It must be one " +
 					"line: write a backslash and `n` for a line break, and two backslashes for a literal backslash.",
 			},
@@ -79,11 +80,12 @@ var backupJob = objects.Kind{
 			{
 				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system"), Absent: types.StringValue("auto"),
 				Doc: "How results are reported: `notification-system` uses the notification matchers, and `legacy-sendmail` emails the " +
-					"job's recipients, which this resource does not set. `auto` sends email if the job has recipients, and " +
+					"recipients in `mailto`. `auto` sends email if the job has recipients, and " +
 					"uses the matchers otherwise.",
 			},
-		},
+		}, jobOptions...),
 		Groups: []*settings.Group{
+			jobPerformance,
 			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage, including those of other jobs. Defaults to the retention of the storage."},
 			{
 				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
@@ -153,6 +155,7 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
+	checkRootOptions(c)
 	ways, unknown := 0, 0
 	all, pool, guests := c.Plan.Values["all"], c.Plan.Values["pool"], c.Plan.Values["guests"]
 	for i, chosen := range []bool{settings.IsTrue(all), !settings.IsNull(pool), !rows.IsEmptySet(guests)} {

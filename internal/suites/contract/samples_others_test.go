@@ -170,6 +170,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"backup_job.storage": of("local", "nas").after(post("/storage", "storage=nas", "type=dir", "path=/srv/nas", "content=backup")),
 		"backup_job.all":     of(true).and(o{"pool": nil}).needed(), "backup_job.pool": commonSamples["pool"].needed(), "backup_job.exclude": of(9000, 9001).and(o{"pool": nil, "all": true}),
 		"backup_job.guests": of(9000, 9001).and(o{"pool": nil}).needed(), "notes_template": of("{{vmid}}", "{{node}}"),
+		"mailto": of("a@example.com", "root"), "exclude_paths backup_job.hook_script temporary_directory": of("/srv/one", "/srv/two"),
 		"fleecing": {content: o{"storage": "local-lvm"}}, "fleecing.storage": of("local-lvm", "local-zfs"),
 		"replication_job.id": of("110-0", "110-1"), "replication_job.target": of("pve2", "pve3"),
 		"ha_auto_rebalance_threshold ha_auto_rebalance_margin ha_auto_rebalance_hold_duration ha_auto_rebalance_method": needs(o{"ha_auto_rebalance": true}),

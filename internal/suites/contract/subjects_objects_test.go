@@ -94,7 +94,7 @@ func objectSubjects(t *testing.T) (subjects []*subject) {
 		if slices.ContainsFunc(subjects, func(s *subject) bool { return s.kind == kind }) {
 			continue
 		}
-		s := &subject{kind: kind, config: course.Config, reads: objectReads[kind], root: kind == "acme_account" || kind == "user", prepare: prepareCourse(course)}
+		s := &subject{kind: kind, config: course.Config, reads: objectReads[kind], root: kind == "acme_account" || kind == "user" || kind == "backup_job", prepare: prepareCourse(course)}
 		if course.Versions != nil {
 			s.version = course.Versions[0]
 		}

@@ -1,0 +1,65 @@
+package storage_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+var plainJob = protocol.Object{"id": "nightly", "schedule": "02:00", "storage": "local", "all": true}
+
+func TestBackupJobKeepsTheOptionsOfAnOperator(t *testing.T) {
+	t.Parallel()
+	const at = "/cluster/backup/nightly"
+	for name, rest := range map[string]string{"a release's state": `"guests": null`, "bpg's state": `"mailto": null`} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := objecttest.NewLab(t)
+			root, err := byhand.Login(t.Context(), lab.URL(), "root@pam", lab.RootPassword(), lab.CAPEM())
+			protocol.Must(t, err)
+			protocol.Must(t, root.Call(t.Context(), http.MethodPost, "/cluster/backup", byhand.Params{
+				"id": "nightly", "schedule": "02:00", "storage": "local", "all": 1,
+				"mailto": "ann@example.com;root", "mailnotification": "failure", "exclude-path": "/var/cache", "stdexcludes": 0, "remove": 0,
+				"pbs-change-detection-mode": "metadata", "bwlimit": 100, "ionice": 8, "pigz": 2, "zstd": 0, "lockwait": 5, "stopwait": 6,
+				"script": "/root/hook", "tmpdir": "/srv", "performance": "max-workers=2,pbs-entries-max=9",
+			}, nil))
+			want := objecttest.StoredObject(t, lab, at)
+			job, _ := lab.Open(t, "proxmox_backup_job", `{"id": "nightly", "schedule": "02:00", "storage": "local", "all": true, `+rest+`}`)
+			objecttest.WantSettled(t, lab, job, plainJob)
+
+			objecttest.Settle(t, lab, job, objecttest.With(plainJob, protocol.Object{
+				"exclude_paths": []any{"/var/tmp/*", "/a b,c"}, "performance": protocol.Object{"max_workers": 4},
+			}))
+			objecttest.Settle(t, lab, job, plainJob)
+			delete(want, "exclude-path")
+			delete(want["performance"].(map[string]any), "max-workers")
+			if diff := cmp.Diff(want, objecttest.StoredObject(t, lab, at)); diff != "" {
+				t.Errorf("only what was configured may be removed:\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestOnlyRootChangesTheScriptOfABackupJob(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"hook_script", "temporary_directory"} {
+		lab, config := objecttest.NewLab(t), plainJob.With(t, name, "/srv/one")
+		job := lab.Manage(t, "proxmox_backup_job")
+		objecttest.PlanOf(t, lab, job, config).Single(t, "Only root@pam can change "+name)
+		lab.LoginAsRoot(t)
+		objecttest.Settle(t, lab, job, config)
+
+		id, secret := lab.Token("full")
+		lab.Reconfigure(t, protocol.Object{"username": nil, "password": nil, "token_id": id, "token_secret": secret})
+		objecttest.PlanOf(t, lab, job, plainJob).Single(t, "Only root@pam can change "+name)
+		objecttest.Settle(t, lab, job, config.With(t, "schedule", "03:00"))
+		if lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/backup/nightly", byhand.Params{"delete": "script,tmpdir"}, nil) == nil {
+			t.Error("a token can remove the options")
+		}
+	}
+}
