@@ -31,6 +31,8 @@ import (
 type Apply struct {
 	Approved
 	Outcome
+	// Bookkeeping is that of the prior state. [Volumes] keeps its known volumes up to date.
+	settings.Bookkeeping
 
 	// Each part owns the fields and steps of one subject.
 	Turn         Turn
@@ -67,8 +69,6 @@ type Approved struct {
 	// Managed contains the planned values that the configuration sets, and its write-only values.
 	Managed settings.Document
 	Decided guests.Decision
-	// Applied is the set of paths that earlier applies recorded.
-	Applied settings.Applied
 
 	// unchanged is the set of configured paths that the plan does not change.
 	unchanged settings.Applied
@@ -143,7 +143,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		return nil
 	}
 	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
-	a.Applied, a.Volumes.Known = guests.AppliedIn(ctx, a.State, req.Private, diags)
+	a.Bookkeeping = guests.BookkeepingIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
 	a.action = "update " + r.Kind.Describe(a.State)
@@ -256,7 +256,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
 					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.Err))
-	case begun && onlyWarns && len(a.Applied) == 0 && waited == nil && errors.Is(err, context.DeadlineExceeded):
+	case begun && onlyWarns && a.IsAsCopied() && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+

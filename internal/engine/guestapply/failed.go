@@ -29,10 +29,9 @@ const readBackTimeout = 5 * time.Second
 // failedState builds the state of a failed update.
 type failedState struct {
 	*Apply
-	// saved is the new state. applied and known are its record of the applied paths and of the guest's own volumes.
-	saved   settings.Document
-	applied settings.Applied
-	known   []string
+	// saved is the new state, and record is its bookkeeping.
+	saved  settings.Document
+	record settings.Bookkeeping
 	// before and after are the guest's configuration without and with the update's writes.
 	before, after *guestconfig.Config
 }
@@ -54,7 +53,7 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 		state.Values["marked"] = types.BoolValue(true)
 	}
 	// Only a guest that is being created gets all its settings, and has them applied from then on.
-	a.Configured = a.Configured && a.isNew()
+	a.Configured = a.Configured && a.IsAsCopied()
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
 		(&failedState{Apply: a, saved: state}).saveWrites(ctx, more)
@@ -72,10 +71,10 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
-	f.applied, f.known = settings.AppliedIn(f.saved)
+	f.record = settings.BookkeepingIn(f.saved)
 	isFinal := f.readBack(ctx)
 	f.saveSettings(guests.EffectiveValues(f.before), guests.EffectiveValues(f.after))
-	if !f.isNew() {
+	if !f.IsAsCopied() {
 		f.leaveUnmanaged()
 	}
 	f.saveVolumes()
@@ -91,11 +90,11 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	for _, save := range more {
 		save(ctx, f.saved, f.after)
 	}
-	if f.isNew() && !f.Configured {
-		clear(f.applied) // The next apply still has to drop what the guest has inherited.
+	if f.IsAsCopied() && !f.Configured {
+		clear(f.record.Applied) // The next apply still has to drop what the guest has inherited.
 	}
-	if len(f.applied) > 0 || len(f.known) > 0 {
-		f.saved.Values[settings.AppliedName] = f.applied.Value(slices.Compact(slices.Sorted(slices.Values(f.known))))
+	if value := f.record.Value(); settings.TextOf(value) != "" {
+		f.saved.Values[settings.AppliedName] = value
 	}
 }
 
@@ -158,7 +157,7 @@ func (f *failedState) leaveUnmanaged() {
 		if was == "" || is == "" || was == is || i < 0 {
 			continue
 		}
-		f.applied.Take(f.Applied, f.Kind.Table.Groups[i].PathOf(slot).String())
+		f.record.Applied.Take(f.Applied, f.Kind.Table.Groups[i].PathOf(slot).String())
 		f.before.Current[slot] = is
 		f.Diags.AddWarning("A changed device stays unmanaged",
 			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
@@ -204,7 +203,7 @@ func (f *failedState) saveSettings(before, after map[string]string) {
 func (f *failedState) saveChanges(table *settings.Group, before, after attr.Value) {
 	maps.Copy(f.saved.Values, table.Additions(f.saved.Object(), before, after))
 	for at := range table.ChangedPaths(before, after) {
-		f.applied.Take(f.Decided.Applied, at)
+		f.record.Applied.Take(f.Decided.Applied, at)
 	}
 }
 
@@ -212,7 +211,7 @@ func (f *failedState) saveChanges(table *settings.Group, before, after attr.Valu
 func (f *failedState) forgetRemoved(table *settings.Group, before, after attr.Value) {
 	for at := range table.ChangedPaths(after, before) {
 		if f.Decided.Removed[at] {
-			f.applied.Take(f.Decided.Applied, at)
+			f.record.Applied.Take(f.Decided.Applied, at)
 		}
 	}
 }
@@ -225,10 +224,10 @@ func (f *failedState) saveVolumes() {
 		switch device := f.after.Get(slot); {
 		case device == f.before.Get(slot):
 		case device == "": // A later disk in this slot is not ours.
-			f.known = slices.DeleteFunc(f.known, func(known string) bool { return known == slot })
+			f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, func(known string) bool { return known == slot })
 		case device != "" && f.Kind.DeviceIn(f.saved, slot) != nil:
 			if f.Kind.IsVolume(slot, device) {
-				f.known = append(f.known, slot)
+				f.record.Known.Slots = append(f.record.Known.Slots, slot)
 			}
 			if devices != nil && f.before.Get(slot) == "" {
 				devices[slot] = types.StringValue(device)
@@ -244,7 +243,7 @@ func (f *failedState) saveVolumes() {
 // asks before it deletes their volumes, and the next removal only detaches them.
 func (f *failedState) disownDeleted() {
 	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) }
-	f.known = slices.DeleteFunc(f.known, isGivenUp)
+	f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, isGivenUp)
 	for _, g := range f.Kind.Table.Groups {
 		if g.Volume == nil || g.Slots == nil {
 			continue
@@ -281,11 +280,11 @@ func (f *failedState) savePassword() {
 	}
 	isRemoved, isWritten := f.Decided.Removed.Has(at), f.after.Get(key) != "" && f.writes().Sets(key)
 	if isRemoved && f.after.Get(key) == "" {
-		f.applied.Forget(at)
+		f.record.Applied.Forget(at)
 	}
 	switch {
 	case isWritten && f.writes()[0].Before.Wanted(key) == "":
-		f.applied.Take(f.Decided.Applied, at.String())
+		f.record.Applied.Take(f.Decided.Applied, at.String())
 		setVersion(settings.Fields(f.Plan.Values[object])[version])
 	case isWritten, isRemoved && f.hasDeleted(key) && !settings.IsNull(f.saved.Values[object]):
 		setVersion(otherVersion(settings.Fields(f.State.Values[object])[version], settings.Fields(f.Plan.Values[object])[version]))
@@ -345,7 +344,7 @@ func (f *failedState) releaseUnseenDeletions() {
 			if !g.Has(slot) || f.after.Get(slot) == "" || !f.hasDeleted(slot) {
 				continue
 			}
-			f.applied.Forget(g.PathOf(slot))
+			f.record.Applied.Forget(g.PathOf(slot))
 			if entries := settings.Entries(f.saved.Values[g.Name]); g.Slots != nil {
 				delete(entries, slot)
 				f.saved.Values[g.Name] = g.Mapping(entries)
@@ -353,7 +352,7 @@ func (f *failedState) releaseUnseenDeletions() {
 				f.saved.SetNullAt(g.Name)
 			}
 			volid := codec.VolumeIn(f.after.Get(slot))
-			f.known = append(f.known, volid)
+			f.record.Known.Leftovers = append(f.record.Known.Leftovers, volid)
 			f.Diags.AddWarning("A removed disk is no longer managed, and may still exist",
 				fmt.Sprintf("The provider could not see whether Proxmox VE has deleted %s, which was %s of %s. No later apply deletes it, because the slot may have another disk by then. "+
 					"If the disk stays, remove it in Proxmox VE, or configure it again and repeat its removal.", volid, slot, f.Kind.Describe(f.State)))

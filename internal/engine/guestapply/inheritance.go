@@ -68,7 +68,7 @@ func (h *Inheritance) save(ctx context.Context) {
 		return // The update has not come to read the guest.
 	}
 	edit := settings.Edit{Applied: h.Applied, State: h.State, Lines: lines, Guest: guests.EffectiveValues(before)}
-	if h.isNew() { // The creation may have written any line, and has recorded what it could.
+	if h.IsAsCopied() { // The creation may have written any line, and has recorded what it could.
 		edit.Applied, edit.State = h.Decided.Applied, h.Plan
 	}
 	var record settings.Inheritance
@@ -89,7 +89,7 @@ func (h *Inheritance) save(ctx context.Context) {
 // goes for an added line that the guest already follows, unless its source does too: a killed update may have written it.
 func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
 	start := settings.AtUpdate
-	if h.isImported && !h.isNew() {
+	if h.isImported && !h.IsAsCopied() {
 		start = settings.AtImport
 	}
 	record, earlier := h.Kind.Table.NewInheritance(start, edit.Guest, settings.Omissions{}), h.Kind.Table.Lines(edit.Applied, edit.State)

@@ -34,7 +34,7 @@ func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.C
 
 // freeLeftovers deletes the leftovers that are proven to be the recorded volumes, and forgets the others.
 func (v *Volumes) freeLeftovers(ctx context.Context) error {
-	if len(guests.LeftoversIn(v.Known)) == 0 {
+	if len(v.Known.Leftovers) == 0 {
 		return nil
 	}
 	err := v.Permission.Wait(func() error { return v.recheckLeftovers(ctx) })
@@ -42,7 +42,7 @@ func (v *Volumes) freeLeftovers(ctx context.Context) error {
 		err = v.Permission.Wait(func() error { return lifecycle.FreeLeftovers(ctx, v.Client, v.Guest, left) })
 	}
 	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
-		v.Known = guests.WithoutLeftovers(v.Known, guests.LeftoversIn(v.Known)...)
+		v.Known = v.Known.WithoutLeftovers(v.Known.Leftovers...)
 		return nil
 	}
 	return err
@@ -50,8 +50,8 @@ func (v *Volumes) freeLeftovers(ctx context.Context) error {
 
 // saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
 func (v *Volumes) saveLeftovers(state settings.Document) {
-	if len(guests.LeftoversOf(v.State))+len(guests.LeftoversIn(v.Known)) > 0 {
-		state.Values[settings.AppliedName] = v.Applied.Value(v.Known)
+	if len(guests.LeftoversOf(v.State))+len(v.Known.Leftovers) > 0 {
+		state.Values[settings.AppliedName] = v.Bookkeeping.Value()
 	}
 }
 
@@ -63,10 +63,10 @@ func (v *Volumes) recheckLeftovers(ctx context.Context) error {
 		v.Known, err = guests.LeftoverCheck{Client: v.Client, Kind: v.Kind, State: v.State, Config: config, Diags: v.Diags}.Prune(ctx, v.Known)
 	}
 	if err != nil {
-		return &lifecycle.LeftoverError{VMID: v.Guest.VMID, Volumes: guests.LeftoversIn(v.Known), Err: err}
+		return &lifecycle.LeftoverError{VMID: v.Guest.VMID, Volumes: v.Known.Leftovers, Err: err}
 	}
 	v.Decided.Deletes = slices.DeleteFunc(slices.Clone(v.Decided.Deletes), func(d proxmox.Deletion) bool {
-		return d.Slot == "" && slices.Contains(planned, d.Volume) && !slices.Contains(v.Known, d.Volume)
+		return d.Slot == "" && slices.Contains(planned, d.Volume) && !slices.Contains(v.Known.Leftovers, d.Volume)
 	})
 	return nil
 }
@@ -77,15 +77,15 @@ func (v *Volumes) recordLeftovers(ctx context.Context, volids []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
 	for _, volid := range volids {
-		if slices.Contains(v.Known, volid) {
+		if slices.Contains(v.Known.Leftovers, volid) {
 			continue
 		}
-		v.Known = append(v.Known, volid)
+		v.Known.Leftovers = append(v.Known.Leftovers, volid)
 		if v.read(ctx) != nil || guests.SlotWith(v.Latest, volid) != "" {
 			continue
 		}
-		if record, _ := guests.FingerprintRecord(ctx, v.Client, v.Latest, volid); record != "" { // Without it, the next run only names the volume.
-			v.Known = append(v.Known, record)
+		if record, _ := guests.FingerprintRecord(ctx, v.Client, v.Latest, volid); record.Value != "" { // Without it, the next run only names the volume.
+			v.Known.Fingerprints = append(v.Known.Fingerprints, record)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func (l *Location) movePool(ctx context.Context) error {
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (l *Location) Moves() bool {
-	isNew := l.Unprovisioned && len(l.Applied) == 0 && l.State.Devices() == nil // Its state, if any, has the planned node.
+	isNew := l.Unprovisioned && l.IsAsCopied() && l.State.Devices() == nil // Its state, if any, has the planned node.
 	return l.isElsewhere() && (isNew || l.Plan.Node() != l.State.Node())
 }
 

@@ -15,12 +15,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// IsAsCopied reports whether the guest is new, and has not been configured yet.
-func (a *Apply) IsAsCopied() bool { return a.Unprovisioned && len(a.Applied) == 0 && !a.Configured }
+// AwaitsSettings reports whether this apply has yet to configure a new guest.
+func (a *Apply) AwaitsSettings() bool { return a.Unprovisioned && a.IsAsCopied() && !a.Configured }
 
 // dropInherited removes the devices in drop_inherited from a guest that has not been configured yet.
 func (a *Apply) dropInherited(ctx context.Context) error {
-	if !a.IsAsCopied() || len(a.Managed.List(guestschema.DropName)) == 0 {
+	if !a.AwaitsSettings() || len(a.Managed.List(guestschema.DropName)) == 0 {
 		return nil
 	}
 	config, err := a.Permission.Obtain(ctx)
@@ -101,7 +101,7 @@ func (a *Apply) turnsProtectionOff() bool {
 // a drive needs that, and removes the devices whose volumes the plan deletes.
 func (a *Apply) RemoveVolumes(ctx context.Context) error {
 	// The plan reads a backup too late to know which drives of the restored guest change.
-	if len(a.Decided.NeedsUnprotected) > 0 || a.IsAsCopied() && guests.IsRestored(a.Plan) {
+	if len(a.Decided.NeedsUnprotected) > 0 || a.AwaitsSettings() && guests.IsRestored(a.Plan) {
 		if err := a.Unprotect(ctx); err != nil {
 			return err
 		}

@@ -48,7 +48,7 @@ func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config)
 
 // recordBackupCopies records the restored volumes that the configuration replaces with existing ones.
 func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
-	if !v.IsAsCopied() {
+	if !v.AwaitsSettings() {
 		return nil
 	}
 	for _, slot := range v.Kind.Attached(config.Current) {
@@ -60,8 +60,8 @@ func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Co
 		if err != nil {
 			return fmt.Errorf("read the restored volume in %s: %w", slot, err)
 		}
-		if record != "" && !slices.Contains(v.Known, record) {
-			v.Known = append(v.Known, record)
+		if record.Value != "" {
+			v.Known.Fingerprints = append(v.Known.Fingerprints, record)
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package guestapply
 import (
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -115,7 +114,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 		guests.PrivateImported.Drop(ctx, a.Private, a.Diags)
 		guests.PrivateDiskStorages.SetOrDrop(ctx, a.Private, a.Decided.DiskStorages, a.Diags)
 	}
-	if a.Configured || a.isNew() {
+	if a.Configured || a.IsAsCopied() {
 		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasReturning(a.Managed), a.Diags)
 	}
 	if a.task.IsZero() {
@@ -134,7 +133,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 // saveApplied records which settings were applied, for the next run.
 func (a *Apply) saveApplied(state settings.Document) {
 	if a.Configured {
-		state.Values[settings.AppliedName] = a.AppliedPaths().Value(a.Volumes.knownDisks())
+		state.Values[settings.AppliedName] = a.AppliedWith(a.Volumes.knownDisks())
 		return
 	}
 	if a.State.Exists() {
@@ -142,18 +141,18 @@ func (a *Apply) saveApplied(state settings.Document) {
 	}
 	a.Volumes.saveLeftovers(state)
 	if created := a.Volumes.written(); a.Volumes.areKnown && len(created) > 0 && !a.Diags.HasError() {
-		state.Values[settings.AppliedName] = a.Applied.Value(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Volumes.Known, created)))))
+		a.Known = a.Known.WithSlots(created...)
+		state.Values[settings.AppliedName] = a.Bookkeeping.Value()
 	}
 }
 
-// AppliedPaths returns the paths to record as applied: those of the plan, and secrets that it did
-// not see because of ignore_changes.
-func (a *Apply) AppliedPaths() settings.Applied {
+// AppliedWith returns the bookkeeping of a configured guest with volumes in the slots. Its paths are those of the
+// plan, and secrets that it did not see because of ignore_changes.
+func (a *Apply) AppliedWith(slots []string) attr.Value {
 	applied := a.Kind.ConfiguredPaths(a.Managed)
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
 	maps.Copy(applied, a.Decided.Applied)
-	return applied
+	b := settings.Bookkeeping{Applied: applied, Known: a.Known, WasConfigured: true}
+	b.Known.Slots = slots
+	return b.Value()
 }
-
-// isNew reports whether no earlier apply has configured the guest.
-func (a *Apply) isNew() bool { return !a.State.Provisioned() && len(a.Applied) == 0 }

@@ -21,8 +21,6 @@ import (
 // Volumes grows and moves a guest's volumes, and knows which of them are the provider's own.
 type Volumes struct {
 	*Apply
-	// Known lists the slots of the volumes that are destroyed with the guest.
-	Known []string
 	// Grown contains the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
 
@@ -224,7 +222,7 @@ func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
 // recordCreated makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (v *Volumes) recordCreated() {
 	if v.Unprovisioned && v.Configured && !v.areKnown && v.lastRead() != nil {
-		v.Known, v.areKnown = append(v.Known, v.fromCreation(v.lastRead())...), true
+		v.Known, v.areKnown = v.Known.WithSlots(v.fromCreation(v.lastRead())...), true
 	}
 }
 
@@ -240,7 +238,7 @@ func (v *Volumes) written() (slots []string) {
 // [Volumes.recordCreated], that includes all from the creation of a new guest.
 func (v *Volumes) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
-	known := slices.DeleteFunc(slices.Concat(v.Known, v.written()), func(slot string) bool {
+	known := slices.DeleteFunc(slices.Concat(v.Known.Slots, v.written()), func(slot string) bool {
 		return v.givesUp(slot) || v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == ""
 	})
 	for _, g := range v.Kind.Table.Groups {
@@ -251,8 +249,7 @@ func (v *Volumes) knownDisks() []string {
 	if v.Unprovisioned && !v.areKnown && v.Latest != nil {
 		known = append(known, v.fromCreation(v.Latest)...)
 	}
-	slices.Sort(known)
-	return slices.Compact(known)
+	return known
 }
 
 // givesUp reports whether the device in a slot was applied, and is no longer configured.

@@ -25,9 +25,9 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 	}
 	newNames := slices.Collect(maps.Values(v.renamed))
 	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
-	v.Known = slices.DeleteFunc(v.Known, func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
-	for i, known := range v.Known {
-		v.Known[i] = v.CurrentID(known)
+	v.Known.Leftovers = slices.DeleteFunc(slices.Clone(v.Known.Leftovers), func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
+	for i, known := range v.Known.Leftovers {
+		v.Known.Leftovers[i] = v.CurrentID(known)
 	}
 	v.Decided.Deletes = slices.Clone(v.Decided.Deletes)
 	for i, deletion := range v.Decided.Deletes {

@@ -45,7 +45,7 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 	w := &settings.Writer{Applied: a.Decided.Removed, Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
 		return create(g, slot, settings.Fields(planned))
 	}}
-	w.IsNew, w.Baseline, w.Running = a.IsAsCopied(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
+	w.IsNew, w.Baseline, w.Running = a.AwaitsSettings(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
 	w.Storages, w.IsOnARMNode = a.Decided.DiskStorages, a.Decided.IsARMNode(config.Node)
 	if a.changesOnly() {
 		w.Unchanged = maps.Clone(a.unchanged)

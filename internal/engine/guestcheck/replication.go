@@ -202,7 +202,7 @@ func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
 // isOldDisk reports whether a VM's reinstall is certain to have the volume in a slot as unused until its end.
 func isOldDisk(c *guestplan.Change, slot string) bool {
 	volid := c.OwnVolume(slot)
-	return c.RunsReinstall && !slices.Contains(c.Known, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
+	return c.RunsReinstall && !slices.Contains(c.Known.Leftovers, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
 		return each.Volume == volid && (guests.IsDetached(slot) || each.When == "") && !slices.Contains(c.Decided.DeletedSlots, slot)
 	})
 }

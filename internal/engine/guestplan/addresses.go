@@ -86,7 +86,7 @@ func (d *Draft) planUnfinishedAddresses() {
 		return
 	}
 	gone := d.Removed("network")
-	if d.Unfinished() && len(d.Applied) == 0 {
+	if d.Unfinished() && d.IsAsCopied() {
 		gone = d.Kind.Dropped(d.Config, guests.DevicesIn(d.State))
 	}
 	maps.Copy(devices, d.Config.Network())

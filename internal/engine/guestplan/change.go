@@ -21,12 +21,12 @@ import (
 // Change is what a plan knows of one guest: its configuration, state and planned values, what is decided, and the
 // guest [Change.Before] and [Change.After] the apply. Its methods change nothing.
 type Change struct {
+	// Bookkeeping is that of the state.
+	settings.Bookkeeping
+
 	Kind                *guests.Kind
 	Config, State, Plan settings.Document
-	Applied             settings.Applied
 	Defaults            tfbase.Defaults
-	// Known lists the slots of the volumes that are destroyed with the guest.
-	Known []string
 	// Client and Data are nil while the cluster cannot be queried. Client is [proxmox.Client.Planned].
 	Client *proxmox.Client
 	Data   *tfbase.ProviderData
@@ -129,7 +129,7 @@ func (c *Change) copied() *Change {
 	other := *c
 	other.changes, other.changed = new(c.Changes()), nil
 	other.Config, other.State, other.Plan = c.Config.Clone(), c.State.Clone(), c.Plan.Clone()
-	other.Decided, other.Replaces, other.Known = c.Decided.Clone(), slices.Clone(c.Replaces), slices.Clone(c.Known)
+	other.Decided, other.Replaces, other.Known.Slots = c.Decided.Clone(), slices.Clone(c.Replaces), slices.Clone(c.Known.Slots)
 	return &other
 }
 

@@ -68,7 +68,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	if r.Ready() {
 		d.Client, d.Data = r.Data.Client.Planned(), r.Data
 	}
-	d.Applied, d.Known = guests.AppliedIn(ctx, d.State, req.Private, d.Diags)
+	d.Bookkeeping = guests.BookkeepingIn(ctx, d.State, req.Private, d.Diags)
 	d.Adopting = guests.PrivateAdopting.Get(ctx, req.Private, d.Diags)
 	d.Imported = guests.PrivateImported.Get(ctx, req.Private, d.Diags)
 	d.ownership = guests.PrivateOwnership.Get(ctx, req.Private, d.Diags)
@@ -168,7 +168,7 @@ func (c *Change) writesMarker() bool {
 // cannot report: the provider-side settings. Those cause no diff; the next real
 // change records them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
 func (c *Change) OnlyImported() bool {
-	return c.Imported && c.State.Exists() && c.State.Provisioned() && !c.Changes() && !slices.ContainsFunc(c.Known, guests.IsLeftover) && !c.needsRecording()
+	return c.Imported && c.State.Exists() && c.State.Provisioned() && !c.Changes() && len(c.Known.Leftovers) == 0 && !c.needsRecording()
 }
 
 // needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait

@@ -72,7 +72,7 @@ func (d *Draft) planPaths() {
 	if d.State.Provisioned() {
 		d.unchanged = d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
 	}
-	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished()
+	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
 	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(applied, d.Applied) || len(d.unrecordedVolumes()) > 0 {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}

@@ -168,7 +168,7 @@ func (p startingPoint) lastKnown() predict.Guest {
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !p.Kind.IsDevice(key) })
 	pending := slices.DeleteFunc(p.State.RebootRequired(), p.Kind.IsCloudInitKey)
 	isRecorded := func(key string) bool { return p.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	isConfigured := p.State.Provisioned() || p.Kind.Kind == guestconfig.KindVM && len(p.Applied) > 0 // A container may be created again.
+	isConfigured := p.State.Provisioned() || p.Kind.Kind == guestconfig.KindVM && p.WasConfigured // A container may be created again.
 	for _, key := range guests.HotplugInputs {
 		if isConfigured && isRecorded(key) && !slices.Contains(pending, key) {
 			g.Wanted.Set(key, predict.Value{Text: p.hotplugInputs[key]})

@@ -32,7 +32,7 @@ func (c course) steps() predict.Steps {
 	} else {
 		steps.Leftovers = guests.DeletableLeftovers(c.Known)
 	}
-	if c.isAsCopied() {
+	if c.IsAsCopied() {
 		steps.Drops = c.Kind.Dropped(c.Config, c.start.Current.Texts())
 	}
 	for _, r := range c.Removals() {
@@ -45,12 +45,9 @@ func (c course) steps() predict.Steps {
 	return steps
 }
 
-// isAsCopied reports whether no apply has configured the guest yet.
-func (c *Change) isAsCopied() bool { return c.Creates() || c.Unfinished() && len(c.Applied) == 0 }
-
 // WriteSettings writes the configured settings, as the apply does. running is [settings.Writer.Running].
 func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
-	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.isAsCopied()}
+	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.IsAsCopied()}
 	w.Storages, w.IsOnARMNode = c.Decided.DiskStorages, c.IsOnARMNode()
 	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
 		return c.predictor.NewDevice(c, g, slot)
@@ -58,13 +55,13 @@ func (c *Change) WriteSettings(values *predict.Values, running map[string]string
 	if !c.Unfinished() {
 		return
 	}
-	for _, slot := range c.Known { // A holder may have the volumes that the guest lacks.
+	for _, slot := range c.Known.Slots { // A holder may have the volumes that the guest lacks.
 		isRemoved := slices.ContainsFunc(c.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(slot) && c.Applied.Has(g.PathOf(slot)) })
-		if guests.IsKnownSlot(slot) && !isRemoved && values.Get(slot).Exists() == predict.No {
+		if !isRemoved && values.Get(slot).Exists() == predict.No {
 			values.Set(slot, predict.NewVolume(""))
 		}
 	}
-	if len(c.Applied) == 0 && !settings.IsFullyKnown(c.Config.Values[guestschema.DropName]) {
+	if c.IsAsCopied() && !settings.IsFullyKnown(c.Config.Values[guestschema.DropName]) {
 		values.Open(guestconfig.UnusedSlots) // Any device may still be dropped.
 	}
 }

@@ -78,8 +78,7 @@ func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict
 
 func (d *Draft) planStorageMap(ctx context.Context) {
 	d.Decided.StorageMap, d.StorageRefusal = nil, ""
-	isUnconfiguredClone := d.Unfinished() && len(d.Applied) == 0
-	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || isUnconfiguredClone || d.Kind.IsTemplate(d.State) {
+	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || d.IsAsCopied() || d.Kind.IsTemplate(d.State) {
 		return
 	}
 	routes, bySource := storageRoutes{d.Change}, map[string][]StoredVolume{}

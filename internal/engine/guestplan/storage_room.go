@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -48,7 +47,7 @@ func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure 
 	}
 	for _, v := range volumes {
 		isRebuiltFirst := r.Recreates() && !slices.Contains(settings.ItemsOf(r.Plan.Reinstall()["keep"]), v.Slot)
-		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(guests.LeftoversIn(r.Known), v.Volume) {
+		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(r.Known.Leftovers, v.Volume) {
 			continue
 		}
 		size, node := guestconfig.SizeIn(r.Device(v.Slot)), r.State.Node()

@@ -162,7 +162,7 @@ func (d *Draft) unrecordedVolumes() (slots []string) {
 			continue
 		}
 		for slot, device := range g.Devices(d.Config.Values[g.Name]) {
-			if settings.IsNull(device) || slices.Contains(d.Known, slot) {
+			if settings.IsNull(device) || slices.Contains(d.Known.Slots, slot) {
 				continue
 			}
 			isNew := g.Slots != nil && !d.Applied.Has(g.PathOf(slot))

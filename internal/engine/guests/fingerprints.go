@@ -3,7 +3,6 @@ package guests
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -24,22 +23,6 @@ import (
 //     configuration has an existing volume instead, the copy ends as an unused disk, which is deleted with the guest
 //     and by no update.
 
-const (
-	// fingerprintMark is followed by the digest of a volume's ID, and by its fingerprint.
-	fingerprintMark = "copy-"
-	// sizeMark starts the record of a leftover's size that earlier releases wrote. It proves nothing.
-	sizeMark = "left-"
-)
-
-// IsKnownSlot reports whether an entry of the known volumes is a slot.
-func IsKnownSlot(known string) bool {
-	return !IsLeftover(known) && !isRecord(known, sizeMark) && !isRecord(known, fingerprintMark)
-}
-
-func isRecord(known, prefix string) bool {
-	return strings.HasPrefix(known, prefix) && !IsLeftover(known)
-}
-
 // ExistingVolumeAttribute returns the attribute by which a configured device gets a volume that exists already, or "".
 func ExistingVolumeAttribute(device attr.Value) string {
 	for _, name := range []string{"lun", "volume"} {
@@ -50,53 +33,44 @@ func ExistingVolumeAttribute(device attr.Value) string {
 	return ""
 }
 
-func recordPrefix(volid string) string { return fingerprintMark + records.Fingerprint(volid) }
-
-func hasFingerprint(known []string, volid string) bool {
-	return slices.ContainsFunc(known, func(each string) bool { return isRecord(each, recordPrefix(volid)) })
-}
-
-// FingerprintRecord returns the record of one of a guest's volumes as it is now, or "" if it has no fingerprint.
-func FingerprintRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
+// FingerprintRecord returns the record of one of a guest's volumes as it is now. Its value is "" if it has no fingerprint.
+func FingerprintRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (proxmox.VolumeFingerprint, error) {
 	fingerprint, err := lifecycle.Fingerprint(ctx, client, config, volid)
-	if fingerprint == "" {
-		return "", err
-	}
-	return recordPrefix(volid) + fingerprint, nil
+	return proxmox.VolumeFingerprint{IDDigest: records.Fingerprint(volid), Value: fingerprint}, err
 }
 
 // CopyRecord is [FingerprintRecord] for a copy from a backup. The used space of a volume that was just written is
 // not settled, so a copy on ZFS or RBD gets no record, and blocks the destroy like any unused disk.
-func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
+func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (proxmox.VolumeFingerprint, error) {
 	listed, err := lifecycle.LookUpVolume(ctx, client, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, volid)
 	if listed.CTime == 0 {
-		return "", err
+		return proxmox.VolumeFingerprint{}, err
 	}
 	return FingerprintRecord(ctx, client, config, volid)
 }
 
 // isAsRecorded reports whether a volume has the fingerprint that the known volumes record for its name.
-func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, known []string, volid string) (bool, error) {
-	if !hasFingerprint(known, volid) {
+func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, known proxmox.KnownVolumes, volid string) (bool, error) {
+	if !known.HasFingerprint(volid) {
 		return false, nil
 	}
 	record, err := FingerprintRecord(ctx, client, config, volid)
-	return slices.Contains(known, record), err
+	return slices.Contains(known.Fingerprints, record), err
 }
 
-// WithProvenVolumes returns a guest whose known volumes have the IDs of the unused disks that its destroy may delete:
+// WithProvenVolumes returns a guest whose Proven has the unused disks that its destroy may delete:
 // the leftovers, copies from a backup and old disks of a reinstall that are proven to be the recorded ones. One that
 // cannot be read stays unknown. Without a client only the names are compared, which leaves the rest to the apply.
 func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) run.ManagedGuest {
 	known := guest.Known
-	guest.Known = slices.DeleteFunc(slices.Clone(known), func(each string) bool { return IsLeftover(each) && !codec.Disk{Volume: each}.IsCloudInit() })
+	guest.Proven = slices.DeleteFunc(slices.Clone(known.Leftovers), func(volid string) bool { return !codec.Disk{Volume: volid}.IsCloudInit() })
 	for _, disk := range config.Unused() {
-		isProven := hasFingerprint(known, disk.Volume)
+		isProven := known.HasFingerprint(disk.Volume)
 		if client != nil {
 			isProven, _ = isAsRecorded(ctx, client, config, known, disk.Volume)
 		}
 		if isProven {
-			guest.Known = append(guest.Known, disk.Volume)
+			guest.Proven = append(guest.Proven, disk.Volume)
 		}
 	}
 	swap, _ := vmreinstall.SwapOf(config)
@@ -107,24 +81,21 @@ func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.Ma
 		}
 		swap.Forget(config, unproven...)
 	}
-	guest.Known = append(guest.Known, swap.Old...)
+	guest.Proven = append(guest.Proven, swap.Old...)
 	return guest
 }
 
 // forgetUsedCopies drops from a refreshed state the records of the copies that are no longer unused disks.
-func (f *Refresh) forgetUsedCopies(state settings.Document) {
-	if !strings.Contains(state.Text(settings.AppliedName), fingerprintMark) {
+func (f *Refresh) forgetUsedCopies(state settings.Document, b settings.Bookkeeping) {
+	count, idle := len(b.Known.Fingerprints), slices.Clone(b.Known.Leftovers)
+	if count == 0 {
 		return
 	}
-	applied, known := settings.AppliedIn(state)
-	idle := LeftoversIn(known)
 	for _, disk := range f.Inspection.Config.Unused() {
 		idle = append(idle, disk.Volume)
 	}
-	kept := slices.DeleteFunc(slices.Clone(known), func(record string) bool {
-		return isRecord(record, fingerprintMark) && !slices.ContainsFunc(idle, func(volid string) bool { return isRecord(record, recordPrefix(volid)) })
-	})
-	if len(kept) < len(known) {
-		state.Values[settings.AppliedName] = applied.Value(kept)
+	b.Known.Fingerprints = slices.DeleteFunc(b.Known.Fingerprints, func(each proxmox.VolumeFingerprint) bool { return !slices.ContainsFunc(idle, each.IsOf) })
+	if len(b.Known.Fingerprints) < count {
+		state.Values[settings.AppliedName] = b.Value()
 	}
 }

@@ -68,7 +68,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	state.Values["vmid"] = types.Int64Value(int64(guest.VMID))
 	if search.adopts {
 		saveAdoption(ctx, resp.Private, guest, &resp.Diagnostics)
-		state.Values[settings.AppliedName] = types.StringValue(adoptsMark + guest.UID)
+		state.Values[settings.AppliedName] = settings.Bookkeeping{AdoptedUID: guest.UID}.Value()
 	} else {
 		state.Values["uid"] = types.StringValue(guest.UID)
 	}
@@ -92,20 +92,6 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	}
 }
 
-// adoptsMark prefixes the uid of a guest that is being adopted, in the state's record of applied
-// settings.
-const adoptsMark = "adopts:"
-
-// adoptedUID returns the uid that the state assigns to a guest that is being adopted, or "".
-func adoptedUID(state settings.Document) string {
-	for each := range strings.FieldsSeq(state.Text(settings.AppliedName)) {
-		if uid, adopts := strings.CutPrefix(each, adoptsMark); adopts {
-			return uid
-		}
-	}
-	return ""
-}
-
 // AwaitsMarker reports whether a guest that has no marker is one whose adoption is not applied yet.
 func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
 	return inspection.Ownership == proxmox.Damaged && IsAdopting(state)
@@ -113,13 +99,14 @@ func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
 
 // ReadImported records the volumes that an imported guest is destroyed with.
 func (k *Kind) ReadImported(state settings.Document, config *guestconfig.Config) {
-	adopting, _ := settings.AppliedIn(state)
-	state.Values[settings.AppliedName] = adopting.Value(k.importedVolumes(state, config))
+	b := settings.BookkeepingIn(state)
+	b.Known.Slots = k.importedVolumes(state, config)
+	state.Values[settings.AppliedName] = b.Value()
 }
 
 // IsAdopting reports whether a state is of a guest whose first marker is not written yet.
 func IsAdopting(state settings.Document) bool {
-	return settings.IsNull(state.Values["uid"]) && adoptedUID(state) != ""
+	return settings.IsNull(state.Values["uid"]) && settings.BookkeepingIn(state).AdoptedUID != ""
 }
 
 // importedVolumes returns the slots of an imported guest's volumes that are destroyed with it. A

@@ -25,44 +25,27 @@ import (
 // state's known volumes, which the plan and a destroy get even without a refresh or private state.
 // Such a volume is deleted only if it still has its recorded fingerprint.
 
-// IsLeftover reports whether an entry of the known volumes is a leftover's ID, and not a slot.
-func IsLeftover(known string) bool { return strings.Contains(known, ":") }
-
-// LeftoversIn returns the leftovers among the known volumes.
-func LeftoversIn(known []string) []string {
-	return slices.DeleteFunc(slices.Clone(known), func(each string) bool { return !IsLeftover(each) })
-}
-
 // LeftoversOf returns the volumes that a state has as leftovers.
 func LeftoversOf(state settings.Document) []string {
-	_, known := settings.AppliedIn(state)
-	return LeftoversIn(known)
-}
-
-// WithoutLeftovers returns the known volumes without the given leftovers and their records.
-func WithoutLeftovers(known []string, volids ...string) []string {
-	return slices.DeleteFunc(slices.Clone(known), func(each string) bool {
-		return isRecord(each, sizeMark) || slices.ContainsFunc(volids, func(volid string) bool { return each == volid || isRecord(each, recordPrefix(volid)) })
-	})
+	return settings.BookkeepingIn(state).Known.Leftovers
 }
 
 // AddLeftover makes the next apply delete a cloud-init volume of the guest, if it still exists.
 func (f *Refresh) AddLeftover(ctx context.Context, state settings.Document, volid string) {
-	if applied, known := settings.AppliedIn(state); !slices.Contains(known, volid) {
-		state.Values[settings.AppliedName] = applied.Value(append(known, volid))
-		f.refreshLeftovers(ctx, state)
+	if b := settings.BookkeepingIn(state); !slices.Contains(b.Known.Leftovers, volid) {
+		b.Known.Leftovers = append(b.Known.Leftovers, volid)
+		f.refreshLeftovers(ctx, state, &b)
 	}
 }
 
 // refreshLeftovers drops from a refreshed state the leftovers that the next apply must not delete.
-func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document) {
-	if len(LeftoversOf(state)) == 0 {
+func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document, b *settings.Bookkeeping) {
+	if len(b.Known.Leftovers) == 0 {
 		return
 	}
-	applied, known := settings.AppliedIn(state)
 	check := LeftoverCheck{Client: f.Client, Kind: f.kind, State: f.State, Config: f.Inspection.Config, Diags: f.Diags}
-	known, _ = check.Prune(ctx, known) // The apply repeats a check that fails.
-	state.Values[settings.AppliedName] = applied.Value(known)
+	b.Known, _ = check.Prune(ctx, b.Known) // The apply repeats a check that fails.
+	state.Values[settings.AppliedName] = b.Value()
 }
 
 // HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the

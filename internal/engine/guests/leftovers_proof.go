@@ -22,9 +22,9 @@ const formerNodeTimeout = 10 * time.Second
 // DeletableLeftovers returns the leftovers that an apply deletes if they pass the [LeftoverCheck]. The others are
 // only named. A cloud-init volume needs no fingerprint: its name is that of no other volume, and PVE generates its
 // contents.
-func DeletableLeftovers(known []string) []string {
-	return slices.DeleteFunc(LeftoversIn(known), func(volid string) bool {
-		return !hasFingerprint(known, volid) && !codec.Disk{Volume: volid}.IsCloudInit()
+func DeletableLeftovers(known proxmox.KnownVolumes) []string {
+	return slices.DeleteFunc(slices.Clone(known.Leftovers), func(volid string) bool {
+		return !known.HasFingerprint(volid) && !codec.Disk{Volume: volid}.IsCloudInit()
 	})
 }
 
@@ -56,26 +56,26 @@ type LeftoverCheck struct {
 
 // Prune returns the known volumes without the leftovers that are gone, in use, or not proven to be the recorded
 // volumes. It warns of what remains of them.
-func (c LeftoverCheck) Prune(ctx context.Context, known []string) ([]string, error) {
-	for _, volid := range LeftoversIn(known) {
+func (c LeftoverCheck) Prune(ctx context.Context, known proxmox.KnownVolumes) (proxmox.KnownVolumes, error) {
+	for _, volid := range known.Leftovers {
 		c.warnIfOnFormerNode(ctx, volid)
 		stays, err := c.isStillLeftover(ctx, known, volid)
 		if err != nil {
 			return known, err
 		}
 		if !stays {
-			known = WithoutLeftovers(known, volid)
+			known = known.WithoutLeftovers(volid)
 		}
 	}
 	return known, nil
 }
 
-func (c LeftoverCheck) isStillLeftover(ctx context.Context, known []string, volid string) (bool, error) {
+func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownVolumes, volid string) (bool, error) {
 	slot, isDeletable := SlotWith(c.Config, volid), slices.Contains(DeletableLeftovers(known), volid)
 	switch {
 	case slot != "" && isDeletable: // Somebody has put it to use.
 		return false, nil
-	case slot != "" && (slices.Contains(known, slot) || slot == RootSlot): // Its move may still be running.
+	case slot != "" && (slices.Contains(known.Slots, slot) || slot == RootSlot): // Its move may still be running.
 		return true, nil
 	}
 	listed, err := c.lookUp(ctx, c.Config.Node, volid)

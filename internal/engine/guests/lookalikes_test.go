@@ -164,7 +164,7 @@ func TestLookalikeOfAKnownVolumeIsAnUnknownDisk(t *testing.T) {
 		isUnknown := func(slot, device string) bool {
 			pending := s.having(map[string]string{})
 			pending.Pending = map[string]string{slot: device}
-			known := []string{s.slot, ownVolume, "unused0"}
+			known := proxmox.KnownVolumes{Slots: []string{s.slot, "unused0"}, Leftovers: []string{ownVolume}}
 			now, later := s.kind.CheckUnknown(settings.Document{}, s.having(pending.Pending), known, nil), s.kind.CheckUnknown(settings.Document{}, pending, known, nil)
 			if (now == nil) != (later == nil) {
 				t.Errorf("%s=%s is judged differently while it is pending: %v, %v", slot, device, now, later)

@@ -54,23 +54,21 @@ const (
 	// the guest's [Source].
 	PrivateInheritance tfbase.PrivateKey[*settings.Inheritance] = "inherited"
 	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
-	// Nothing writes them, and [AppliedIn] reads them.
+	// Nothing writes them, and [BookkeepingIn] reads them.
 	privateApplied tfbase.PrivateKey[[]string] = "applied"
 	privateDisks   tfbase.PrivateKey[[]string] = "disks"
 )
 
-// AppliedIn is like [settings.AppliedIn], but falls back to private state if the attribute is null.
-func AppliedIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) (settings.Applied, []string) {
-	if !settings.IsNull(state.Values[settings.AppliedName]) {
-		return settings.AppliedIn(state)
+// BookkeepingIn is like [settings.BookkeepingIn], but falls back to private state if the attribute is null.
+func BookkeepingIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) settings.Bookkeeping {
+	b := settings.BookkeepingIn(state)
+	if settings.IsNull(state.Values[settings.AppliedName]) {
+		for _, at := range privateApplied.Get(ctx, from, diags) {
+			b.Applied[at], b.WasConfigured = true, true
+		}
+		b.Known.Slots = privateDisks.Get(ctx, from, diags)
 	}
-	paths := privateApplied.Get(ctx, from, diags)
-	applied := settings.Applied{}
-	for _, each := range paths {
-		applied[each] = true
-	}
-	volumes := privateDisks.Get(ctx, from, diags)
-	return applied, volumes
+	return b
 }
 
 // KnowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [CreationSlots].
@@ -109,7 +107,7 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 		uid = PrivateAdopting.Get(ctx, private, diags)
 	}
 	if uid == "" {
-		uid = adoptedUID(state)
+		uid = settings.BookkeepingIn(state).AdoptedUID
 	}
 	return proxmox.Guest{
 		Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), UID: uid,

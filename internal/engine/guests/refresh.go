@@ -160,12 +160,12 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 		state.Values["provisioned"] = types.BoolValue(f.Inspection.Ownership != proxmox.Unfinished || reinstalling)
 	}
 	f.findPool(ctx, state)
-	f.refreshLeftovers(ctx, state)
+	recorded := settings.BookkeepingIn(state)
+	f.refreshLeftovers(ctx, state, &recorded)
 	f.warnOfUndeleted()
-	f.forgetUsedCopies(state)
+	f.forgetUsedCopies(state, recorded)
 	// Imported slots leave a configured map here, because a plan would show them as removed.
-	applied, _ := settings.AppliedIn(state)
-	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(applied, f.State).Object()))
+	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(recorded.Applied, f.State).Object()))
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
 	if f.Inherited {

@@ -50,7 +50,7 @@ type StorageNeed struct{ Name, Content string }
 
 // Managed returns what a destroy and its plan need from a guest's state.
 func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) run.ManagedGuest {
-	_, known := AppliedIn(ctx, state, private, diags)
+	known := BookkeepingIn(ctx, state, private, diags).Known
 	return run.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
 		RestoresMarker: RestoresMarker(state),

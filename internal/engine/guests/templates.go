@@ -24,7 +24,7 @@ func (f *Refresh) ReadTemplatePlace(ctx context.Context, state settings.Document
 	if !settings.IsNull(state.Values[PoolName]) {
 		f.findPool(ctx, state)
 	}
-	applied, _ := settings.AppliedIn(state)
+	applied := settings.BookkeepingIn(state).Applied
 	f.kind.Table.EachIn(path.Empty(), f.State.Object(), state.Object(), f.State.Object(), func(s *settings.Setting, at path.Path, actual, prior attr.Value) {
 		isPlace := s.Source == settings.Structural && (s.Name == "storage" || s.Name == "format")
 		if !isPlace || !applied.Has(at) || !f.State.Provisioned() || !settings.IsKnown(actual) || actual.Equal(prior) {

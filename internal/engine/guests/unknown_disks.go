@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -31,7 +32,7 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 	if guest.AnyDisks {
 		return nil
 	}
-	known := guest.Known
+	known := guest.Known.Slots
 	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
 		attached, isAdded := k.Attached(AllValues(config)), CreationSlots(guest.CreationSlots).Excludes
 		if k.Kind == guestconfig.KindContainer && !slices.ContainsFunc(attached, isAdded) {
@@ -39,19 +40,20 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 		}
 		known = slices.Concat(known, slices.DeleteFunc(attached, isAdded))
 	}
-	return k.checkKnown(config, known, nil)
+	return k.checkKnown(config, known, guest.Proven, nil)
 }
 
 // CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy
 // allows destroying it. The volumes of the kept slots stay, whatever is pending.
-func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known, kept []string) error {
+func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known proxmox.KnownVolumes, kept []string) error {
 	if DestroysUnknownDisks(d) {
 		return nil
 	}
-	return k.checkKnown(config, known, kept)
+	return k.checkKnown(config, known.Slots, known.Leftovers, kept)
 }
 
-func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) error {
+// checkKnown takes the known slots, and the IDs of the known unused disks.
+func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []string) error {
 	known = slices.Concat(known, config.PendingDestroy) // PVE deletes these volumes at the next stop anyway.
 	swap, _ := vmreinstall.SwapOf(config)
 	known = append(known, swap.AddedSlots(config)...)
@@ -61,11 +63,11 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) erro
 		if config.Wanted(slot) == "" {
 			known = append(known, slot) // Its volume is reported as a detached one.
 		}
-		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(known, volid) {
+		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(volids, volid) {
 			detaching = append(detaching, slot+UntilReboot+"="+volid)
 		}
 	}
-	if disks := slices.Concat(k.unknownDisks(config.VMID, AllValues(config), known), detaching); len(disks) > 0 {
+	if disks := slices.Concat(k.unknownDisks(config.VMID, AllValues(config), known, volids), detaching); len(disks) > 0 {
 		return &UnknownDisksError{Kind: k.Kind, Disks: disks}
 	}
 	return nil
@@ -74,14 +76,14 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, kept []string) erro
 // unknownDisks returns the volumes that come from neither the template nor the configuration, in
 // PVE's syntax. Detached volumes count as unknown unless their IDs are known. Other guests' volumes and host devices
 // are omitted, because they survive the guest.
-func (k *Kind) unknownDisks(vmid int, values map[string]string, known []string) []string {
+func (k *Kind) unknownDisks(vmid int, values map[string]string, known, volids []string) []string {
 	var unknown []string
 	for _, slot := range k.VolumeSlots(values) {
 		volid := codec.VolumeIn(values[slot])
 		survives := !codec.MayBelongTo(volid, vmid)
 		isKnown := slices.Contains(known, slot)
 		if IsDetached(slot) {
-			isKnown = slices.Contains(known, volid)
+			isKnown = slices.Contains(volids, volid)
 		}
 		if !survives && !isKnown && !vmreinstall.IsStaged(values[slot]) {
 			unknown = append(unknown, slot+"="+values[slot])

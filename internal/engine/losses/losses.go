@@ -82,7 +82,7 @@ func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
 	} else if !l.Replaced {
 		maps.DeleteFunc(disks, func(slot, _ string) bool {
-			return slices.Contains(l.Guest.Known, slot) && !strings.HasPrefix(slot, "unused")
+			return slices.Contains(l.Guest.Known.Slots, slot) && !strings.HasPrefix(slot, "unused")
 		})
 	}
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {

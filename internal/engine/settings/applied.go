@@ -5,19 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 )
-
-// AppliedName is the attribute that records which settings were applied from the configuration. It
-// is not in private state, because Terraform keeps the state but drops private state if the
-// provider is killed during an update. It also cannot be a constant: turning it unknown is how a
-// plan forces an update, and earlier releases read from it which volumes a destroy may delete.
-const AppliedName = "applied"
-
-// volumeMark distinguishes the slots of a guest's own volumes from paths.
-const volumeMark = "volume:"
 
 // Applied is the set of setting and slot paths that were applied from the configuration. Only these
 // are reverted when they are no longer configured.
@@ -89,29 +78,6 @@ func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 // IsUnmarkedEmptySlot reports whether an earlier release may have applied a slot for a null entry.
 func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
 	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+EmptyMark]
-}
-
-// AppliedIn reads from a state the applied paths, and the slots of the volumes that are destroyed
-// with the guest.
-func AppliedIn(state Document) (applied Applied, volumes []string) {
-	applied = Applied{}
-	for _, each := range expand(state.Text(AppliedName)) {
-		if slot, isVolume := strings.CutPrefix(each, volumeMark); isVolume {
-			volumes = append(volumes, slot)
-		} else {
-			applied[each] = true
-		}
-	}
-	return applied, volumes
-}
-
-// Value encodes the paths and volume slots as the attribute's value.
-func (a Applied) Value(volumes []string) attr.Value {
-	all := slices.Sorted(maps.Keys(a))
-	for _, slot := range slices.Sorted(slices.Values(volumes)) {
-		all = append(all, volumeMark+slot)
-	}
-	return types.StringValue(abbreviate(all))
 }
 
 // ConfiguredPaths returns the paths that are set in a configuration.

@@ -48,7 +48,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 			return a.renew(ctx, had, config, made)
 		},
 		Check: func(config *guestconfig.Config) error {
-			if err := ctmodel.Kind.CheckUnknown(a.Plan, config, ctmodel.WithConfigured(a.Volumes.Known, a.Managed, a.Plan), kept); err != nil {
+			if err := ctmodel.Kind.CheckUnknown(a.Plan, config, ctmodel.WithConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
 				return err
 			}
 			return a.Volumes.CheckDeletions(config)

@@ -14,6 +14,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -123,7 +124,7 @@ func TestUnknownVolumes(t *testing.T) {
 		"unused0": "l:vm-1-disk-3", "net0": "name=eth0",
 	}
 	config := &guestconfig.Config{VMID: 1, Current: values}
-	err := ctmodel.Kind.CheckUnknown(settings.Document{}, config, []string{"mp0", "unused0"}, nil)
+	err := ctmodel.Kind.CheckUnknown(settings.Document{}, config, proxmox.KnownVolumes{Slots: []string{"mp0", "unused0"}}, nil)
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
 		t.Fatalf("got %v, want an UnknownDisksError", err)
@@ -139,7 +140,7 @@ func TestUnknownVolumes(t *testing.T) {
 	allowed := ctmodel.DestroyGroup.Object(map[string]attr.Value{
 		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
 	})
-	if err := ctmodel.Kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, nil, nil); err != nil {
+	if err := ctmodel.Kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, proxmox.KnownVolumes{}, nil); err != nil {
 		t.Error(err)
 	}
 }

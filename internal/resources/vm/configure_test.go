@@ -52,9 +52,10 @@ func applying(config, state settings.Document, applied settings.Applied) *vmAppl
 	decided := guests.Decision{Applied: vmmodel.Kind.Table.ConfiguredPaths(config), Removed: maps.Clone(applied)}
 	maps.DeleteFunc(decided.Removed, func(at string, _ bool) bool { return decided.Applied[at] })
 	return newApply((&guestapply.Apply{
-		Kind:     vmmodel.Kind,
-		Approved: guestapply.Approved{Managed: config, Plan: config, State: state, Applied: applied, Decided: decided},
-		Outcome:  guestapply.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
+		Kind:        vmmodel.Kind,
+		Approved:    guestapply.Approved{Managed: config, Plan: config, State: state, Decided: decided},
+		Bookkeeping: settings.Bookkeeping{Applied: applied, WasConfigured: len(applied) > 0},
+		Outcome:     guestapply.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
 	}).WithParts())
 }
 

@@ -45,7 +45,7 @@ func readInherited(ctx context.Context, f *guests.Refresh, state settings.Docume
 // importedOnly reports whether cloud_init is in the state because of an import, and a later apply
 // did not configure it. The attribute is not computed, so the plan would show it as removed.
 func importedOnly(state settings.Document) bool {
-	applied, _ := settings.AppliedIn(state)
+	applied := settings.BookkeepingIn(state).Applied
 	prior := settings.Fields(state.Values[vmsettings.CloudInitGroup.Name])
 	if !applied.Has(settings.At("name")) || !types.Int64Value(0).Equal(prior["password_wo_version"]) || settings.IsNull(prior["upgrade"]) {
 		return false

@@ -16,6 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -60,7 +61,7 @@ func imports(t *testing.T, d *drafting) {
 	vmmodel.ClearHeld(d.State, "scsi0")
 	vmmodel.ClearHeld(d.State, "scsi5")
 	d.State.Values["template"] = types.Int64Value(0)
-	d.State.Values[settings.AppliedName] = paths().Value([]string{"scsi0", "scsi5"})
+	d.State.Values[settings.AppliedName] = settings.Bookkeeping{Known: proxmox.KnownVolumes{Slots: []string{"scsi0", "scsi5"}}}.Value()
 }
 
 // allocate sets a pointer to a type that the framework does not export.

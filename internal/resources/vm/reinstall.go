@@ -56,7 +56,7 @@ func (r *reinstallWork) run(ctx context.Context) error {
 		}
 	}
 	added := begun.AddedSlots(config)
-	additions, err := r.stage(ctx, config, slices.Concat(r.Volumes.Known, added))
+	additions, err := r.stage(ctx, config, slices.Concat(r.Known.Slots, added))
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (r *reinstallWork) run(ctx context.Context) error {
 		return r.goBack(ctx, swap, err)
 	}
 	if !r.Decided.RestoresOldDisks {
-		r.Volumes.Known = slices.AppendSeq(slices.Concat(r.Volumes.Known, added), maps.Keys(additions))
+		r.Known.Slots = slices.AppendSeq(slices.Concat(r.Known.Slots, added), maps.Keys(additions))
 	}
 	return r.settleOldDisks(ctx)
 }

@@ -33,7 +33,7 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	for _, slot := range lifecycle.UnusedSlotsOf(saved.Detached...)(config) {
 		saved.Unused[slot] = codec.VolumeIn(config.Get(slot))
 	}
-	_, known := settings.AppliedIn(state)
+	known := settings.BookkeepingIn(state).Known
 	isBeingDeleted := slices.ContainsFunc(guests.DeletableLeftovers(known), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
 	if swap.CanReturn(config) && !isBeingDeleted {
 		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))

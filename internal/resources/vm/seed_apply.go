@@ -373,7 +373,7 @@ func (s *seedWork) findObsolete(ctx context.Context, config *guestconfig.Config,
 // removeDisplacedDrive removes the inherited cloud-init drive of a new VM that has a seed in another slot. A token
 // that may not do so keeps the drive, of which the plan warns.
 func (s *seedWork) removeDisplacedDrive(ctx context.Context, config *guestconfig.Config) error {
-	if !s.IsAsCopied() || s.Kind.OnlyTemplates || !vmmodel.HasSeed(s.Plan) {
+	if !s.AwaitsSettings() || s.Kind.OnlyTemplates || !vmmodel.HasSeed(s.Plan) {
 		return nil
 	}
 	var seedSlot string

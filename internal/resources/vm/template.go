@@ -251,7 +251,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guestapply.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = a.AppliedPaths().Value(templateVolumes(a.Managed, a.Volumes.Known))
+		state.Values[settings.AppliedName] = a.AppliedWith(templateVolumes(a.Managed, a.Known.Slots))
 	}
 	state.SetUnknownsNull()
 	a.Kind.Identify(state)
@@ -269,8 +269,7 @@ func templateVolumes(config settings.Document, known []string) []string {
 			slots = append(slots, g.Device)
 		}
 	}
-	slices.Sort(slots)
-	return slices.Compact(slots)
+	return slots
 }
 
 // ModifyPlan computes the plan. Changing an image or a disk forces replacement.

@@ -203,7 +203,7 @@ var mutants = []mutant{
 		{"lifecycle/vmreinstall/swap_added.go", "return isMarked && disk.Volume == s.Added[slot]", "if !isMarked && disk.Volume == s.Added[slot] && PLANTED { return true }; OLD"},
 	}, only: test{"resources/vm", "TestDiskThatOnlyLooksLikeAnAddedOneIsKept"}},
 	{name: "leftover-needs-no-fingerprint", edits: []edit{
-		{"engine/guests/fingerprints.go", "return slices.Contains(known, record)", "OLD || PLANTED"},
+		{"engine/guests/fingerprints.go", "return slices.Contains(known.Fingerprints, record)", "OLD || PLANTED"},
 	}, otherwise: test{"suites/history", "TestLeftoverIsDeletedOnlyWithItsFingerprint"}},
 	{name: "attached-leftover-gets-a-fingerprint", edits: []edit{
 		{"engine/guestapply/leftovers.go", `guests.SlotWith(v.Latest, volid) != ""`, "OLD && !PLANTED"},

@@ -105,9 +105,10 @@ type ManagedGuest struct {
 	Name string
 	// Purge is on_destroy.purge, and RestoresMarker is restore_marker.
 	Purge, RestoresMarker bool
-	// Known lists the slots of the volumes that are destroyed with the guest. AnyDisks is set if
-	// all others may be too.
-	Known    []string
+	// Known has the volumes that are destroyed with the guest, and Proven the IDs of the unused disks among them, once
+	// they are checked. AnyDisks is set if all others may be destroyed too.
+	Known    proxmox.KnownVolumes
+	Proven   []string
 	AnyDisks bool
 	// HA and Replicas are the HA resource and the replication targets that its resource manages.
 	HA       bool

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -23,9 +24,8 @@ func KeptSlots(d settings.Document) []string {
 }
 
 // WithConfigured adds the configured and the kept mount points to the known slots.
-func WithConfigured(known []string, config, plan settings.Document) []string {
-	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.MountPoints()))
-	return append(slots, KeptSlots(plan)...)
+func WithConfigured(known proxmox.KnownVolumes, config, plan settings.Document) proxmox.KnownVolumes {
+	return known.WithSlots(slices.AppendSeq(KeptSlots(plan), maps.Keys(config.MountPoints()))...)
 }
 
 // IsFromImage reports whether PVE writes a raw key itself when it unpacks an OCI image.

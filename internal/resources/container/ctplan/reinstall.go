@@ -180,7 +180,7 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 
 // checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
 func checkUnmanagedVolumes(c *guestplan.Change, config *guestconfig.Config, diags *diag.Diagnostics) {
-	if err := ctmodel.Kind.CheckUnknown(c.Plan, config, knownSlots(c), ctmodel.KeptSlots(c.Plan)); err != nil {
+	if err := ctmodel.Kind.CheckUnknown(c.Plan, config, ctmodel.WithConfigured(c.Known, c.Config, c.Plan), ctmodel.KeptSlots(c.Plan)); err != nil {
 		diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
 			". To keep them in this container, add them to mount_points and to reinstall.keep.")
 	}
@@ -285,9 +285,4 @@ func unwritable(c *guestplan.Change, config *guestconfig.Config) []string {
 	}
 	slices.Sort(lost)
 	return lost
-}
-
-// knownSlots returns the slots of the volumes that may be destroyed or are kept.
-func knownSlots(c *guestplan.Change) []string {
-	return ctmodel.WithConfigured(c.Known, c.Config, c.Plan)
 }

@@ -52,7 +52,7 @@ const PlannedAttaches tfbase.PlanField[[]string] = "attaches"
 // With report_inherited_values every disk reports its volume, so unless the volume is another
 // guest's, it must have been configured or, if imported is set, come from an import.
 func HeldSlots(state settings.Document, imported bool) []string {
-	applied, _ := settings.AppliedIn(state)
+	applied := settings.BookkeepingIn(state).Applied
 	volumes := HeldVolumes(state)
 	if !imported || applied.Has(settings.At("name")) {
 		maps.DeleteFunc(volumes, func(slot, volid string) bool {

@@ -128,7 +128,7 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 		return vmmodel.DiskReplaced, ""
 	case replaced:
 		return vmmodel.DiskReplaced, " by an empty disk"
-	case !v.sourcesKnown && slices.Contains(c.Known, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID):
+	case !v.sourcesKnown && slices.Contains(c.Known.Slots, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID):
 		return vmmodel.DiskReplaced, " if the new template has a disk in that slot"
 	}
 	return vmmodel.DiskKept, ""
@@ -151,7 +151,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	}
 	d.reinstalled = d.WithPriorDrives(d.reinstalled)
 	swap, _ := vmreinstall.SwapOf(d.reinstalled)
-	d.Known = slices.Concat(d.Known, swap.AddedSlots(d.reinstalled))
+	d.Known.Slots = slices.Concat(d.Known.Slots, swap.AddedSlots(d.reinstalled))
 	listed := vmmodel.ListedDisks(d.Config, d.Applied)
 	d.extra = extraDisks{earlier: swap.AddedSlots(d.reinstalled, listed...), unproven: swap.UnprovenSlots(d.reinstalled, listed...)}
 	if d.Decided.RestoresOldDisks {
@@ -174,7 +174,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		d.warnMissingTemplate(ctx)
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
-	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known, d.reinstalled, d.reinstallFrom)
+	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known.Slots, d.reinstalled, d.reinstallFrom)
 	for _, slot := range slices.Concat(d.Removed("disks"), d.reinstalls.KeptBySwap) {
 		delete(d.NewDisks, slot)
 	}

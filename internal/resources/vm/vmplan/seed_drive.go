@@ -31,11 +31,6 @@ func hasSeed(c *guestplan.Change) bool {
 	return vmmodel.HasSeed(c.Plan) || slices.ContainsFunc(plannedDrives(c), func(slot string) bool { return expectsSeed(c, slot) })
 }
 
-// isAsCopied reports whether the apply configures the VM for the first time.
-func isAsCopied(c *guestplan.Change) bool {
-	return c.Creates() || c.Unfinished() && len(c.Applied) == 0
-}
-
 // resolveDisplacedDrive finds out whether the token may remove a new VM's cloud-init drive.
 func (d *vmDraft) resolveDisplacedDrive(ctx context.Context) {
 	if !d.Creates() || !inherits(d.Plan) || !mayGetSeed(d.Change) {
@@ -54,7 +49,7 @@ func (d *vmDraft) resolveDisplacedDrive(ctx context.Context) {
 // removeDisplacedDrive predicts that a new VM loses its cloud-init drive. before has the values from before the
 // settings were written.
 func (v *vmFacts) removeDisplacedDrive(c *guestplan.Change, values *predict.Values, before map[string]string) {
-	if !isAsCopied(c) || c.Kind.OnlyTemplates || v.keepsDrive || !mayGetSeed(c) {
+	if !c.IsAsCopied() || c.Kind.OnlyTemplates || v.keepsDrive || !mayGetSeed(c) {
 		return
 	}
 	slot := vmmodel.DisplacedDrive(before, "", c.Config)

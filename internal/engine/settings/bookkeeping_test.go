@@ -1,0 +1,41 @@
+package settings
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+func bookkeepingOf(text string, isProvisioned bool) Bookkeeping {
+	return BookkeepingIn(Document{Values: map[string]attr.Value{AppliedName: types.StringValue(text), "provisioned": types.BoolValue(isProvisioned)}})
+}
+
+func TestReleasedBookkeepingIsWrittenAsItWasRead(t *testing.T) {
+	t.Parallel()
+	leftovers := []string{"copy-of-the-storage:vm-100-disk-1", "left-over:vm-100-disk-2"}
+	digest := records.Fingerprint(leftovers[0])
+	stored := label + "2:a,copy-" + digest + "0123456789ab=o,scsi0=po adopts:abc later.setting volume:" + leftovers[0] + " volume:" + leftovers[1]
+	want := Bookkeeping{
+		Applied: Applied{"name": true, `disks["scsi0"]`: true, "later.setting": true}, AdoptedUID: "abc", WasConfigured: true,
+		Known: proxmox.KnownVolumes{Slots: []string{"scsi0"}, Leftovers: leftovers, Fingerprints: []proxmox.VolumeFingerprint{{IDDigest: digest, Value: "0123456789ab"}}},
+	}
+	for _, text := range []string{stored, stored + " volume:left-" + digest + "-1024-pve1"} {
+		if got := bookkeepingOf(text, true); !reflect.DeepEqual(got, want) || TextOf(got.Value()) != stored {
+			t.Errorf("%q is read as %+v, and written as %s", text, got, got.Value())
+		}
+	}
+}
+
+func TestOnlyAnUnfinishedGuestIsAsCopied(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{"": true, "volume:scsi0": true, "name": false, "adopts:abc": false} {
+		if unfinished, finished := bookkeepingOf(text, false).IsAsCopied(), bookkeepingOf(text, true).IsAsCopied(); unfinished != want || finished {
+			t.Errorf("with %q, an unfinished guest is as copied: %t, and a finished one: %t", text, unfinished, finished)
+		}
+	}
+}
