@@ -17,7 +17,7 @@ type WriteOp int
 const (
 	// OpConfigure sets, deletes or reverts the keys in [Write.Update].
 	OpConfigure WriteOp = iota + 1
-	// OpCreate creates a container with the keys in [Write.Update].
+	// OpCreate creates a guest with the keys in [Write.Update].
 	OpCreate
 	// OpResize grows the volume in [Write.Slot].
 	OpResize

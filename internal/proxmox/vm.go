@@ -59,7 +59,9 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 	}
 	setNonEmpty(params, "pool", r.Pool)
 	defer s.c.View.dropFor(r.Node, r.VMID)
-	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
+	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
+	grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)
+	return upid, err
 }
 
 // UpdateAsync changes the configuration in a task, which may create volumes. It deletes none but that

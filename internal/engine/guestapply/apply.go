@@ -222,7 +222,8 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var changed *guests.ChangedError
 	var unplanned *proxmox.UnplannedDeletionError
 	onlyWarns := a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail
-	begun := a.Unprovisioned && a.Guest.VMID != 0
+	// After a warning the state is the plan, which lacks the lines that have yet to leave the guest.
+	begun := a.Unprovisioned && a.Guest.VMID != 0 && (a.Configured || len(a.Decided.Removed) == 0)
 	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.Title(), a.Guest.VMID)
 	switch {
 	case err == nil:

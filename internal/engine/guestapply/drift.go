@@ -40,7 +40,8 @@ func (d *drift) asPlanned(work func(context.Context) error) func(context.Context
 func (d *drift) compareWithPlan(ctx context.Context) error {
 	// The devices of a guest that is being created or recreated still change by themselves.
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil // One task has created all of them.
-	wasConfigured := (d.WasConfigured || isUnpacked) && !d.Decided.ReplacesVolumes
+	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
+	wasConfigured := (d.WasConfigured || isUnpacked || losesVolume) && !d.Decided.ReplacesVolumes
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
 	}

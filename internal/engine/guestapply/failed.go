@@ -90,9 +90,7 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	for _, save := range more {
 		save(ctx, f.saved, f.after)
 	}
-	if f.IsAsCopied() && !f.Configured {
-		clear(f.record.Applied) // The next apply still has to drop what the guest has inherited.
-	}
+	f.record.WasConfigured = f.WasConfigured || f.Configured
 	if value := f.record.Value(); settings.TextOf(value) != "" {
 		f.saved.Values[settings.AppliedName] = value
 	}

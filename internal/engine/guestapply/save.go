@@ -3,12 +3,14 @@ package guestapply
 import (
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -136,6 +138,10 @@ func (a *Apply) saveApplied(state settings.Document) {
 		state.Values[settings.AppliedName] = a.AppliedWith(a.Volumes.knownDisks())
 		return
 	}
+	if savesPlan := !a.State.Exists() || !a.Diags.HasError(); savesPlan && a.IsAsCopied() {
+		state.Values[settings.AppliedName] = settings.Bookkeeping{Applied: a.sentPaths(), Known: a.Known}.Value()
+		return
+	}
 	if a.State.Exists() {
 		state.Values[settings.AppliedName] = a.State.Values[settings.AppliedName]
 	}
@@ -144,6 +150,24 @@ func (a *Apply) saveApplied(state settings.Document) {
 		a.Known = a.Known.WithSlots(created...)
 		state.Values[settings.AppliedName] = a.Bookkeeping.Value()
 	}
+}
+
+// sentPaths returns the paths that an unfinished creation may have written. A setting that has not arrived returns to
+// the value that it still has. A device counts only if it was sent, because its slot may have the source's or an operator's.
+func (a *Apply) sentPaths() settings.Applied {
+	sent, services := settings.Applied{}, guestschema.Services.ConfiguredPaths(a.Managed) // They are written last.
+	for at := range a.Decided.Applied {
+		if !services[strings.TrimSuffix(at, settings.EmptyMark)] {
+			sent[at] = true
+		}
+	}
+	for _, device := range a.Kind.Table.Lines(sent, a.Plan).Devices {
+		if !a.writes().Sets(device.Key) {
+			sent.Forget(device.At)
+		}
+	}
+	maps.Copy(sent, a.Applied)
+	return sent
 }
 
 // AppliedWith returns the bookkeeping of a configured guest with volumes in the slots. Its paths are those of the

@@ -87,7 +87,7 @@ func (d *Draft) planUnfinishedAddresses() {
 	}
 	gone := d.Removed("network")
 	if d.Unfinished() && d.IsAsCopied() {
-		gone = d.Kind.Dropped(d.Config, guests.DevicesIn(d.State))
+		gone = append(gone, d.Kind.Dropped(d.Config, guests.DevicesIn(d.State))...)
 	}
 	maps.Copy(devices, d.Config.Network())
 	maps.DeleteFunc(devices, func(slot string, _ attr.Value) bool { return slices.Contains(gone, slot) })

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -27,10 +28,14 @@ const (
 	digestLength    = 12
 	// sizeMark starts the size of a leftover, which earlier releases wrote. It proves nothing.
 	sizeMark = volumeMark + "left-"
+	// sentMark and sentEnd enclose the paths of a guest that is not configured yet. Earlier releases treat a guest with
+	// any path as configured. To them, as to [expand], this word is a slot without codes, which they skip.
+	sentMark, sentEnd = codesMark + "sent:", "="
 )
 
 // Bookkeeping is what a guest's state records of its import and its applies.
 type Bookkeeping struct {
+	// Applied has, until the guest is configured, the paths that its creation may have written.
 	Applied Applied
 	Known   proxmox.KnownVolumes
 	// AdoptedUID is the uid of a guest that was imported without a marker, until an apply has configured it.
@@ -61,12 +66,21 @@ func BookkeepingIn(state Document) Bookkeeping {
 		}
 	}
 	b.WasConfigured = state.Provisioned() || len(b.Applied) > 0 || b.AdoptedUID != ""
+	if _, sent, found := strings.Cut(state.Text(AppliedName), sentMark); found {
+		sent, _ = url.QueryUnescape(strings.TrimSuffix(sent, sentEnd)) // A damaged word has no paths.
+		for _, at := range expand(sent) {
+			b.Applied[at] = true
+		}
+	}
 	return b
 }
 
 // Value encodes the bookkeeping as the attribute's value.
 func (b Bookkeeping) Value() attr.Value {
-	words := slices.Collect(maps.Keys(b.Applied))
+	words, sent := slices.Sorted(maps.Keys(b.Applied)), ""
+	if b.IsAsCopied() && len(words) > 0 {
+		words, sent = nil, sentMark+url.QueryEscape(strings.TrimPrefix(abbreviate(words), label))+sentEnd
+	}
 	if b.AdoptedUID != "" {
 		words = append(words, adoptsMark+b.AdoptedUID)
 	}
@@ -79,5 +93,5 @@ func (b Bookkeeping) Value() attr.Value {
 	}
 	slices.Sort(words)
 	slices.Sort(volumes)
-	return types.StringValue(abbreviate(append(words, slices.Compact(volumes)...)))
+	return types.StringValue(strings.TrimSpace(abbreviate(append(words, slices.Compact(volumes)...)) + " " + sent))
 }

@@ -39,3 +39,15 @@ func TestOnlyAnUnfinishedGuestIsAsCopied(t *testing.T) {
 		}
 	}
 }
+
+// Earlier releases read only what expand returns. With a path, they would not drop a new guest's inherited devices.
+func TestSentPathsAreHiddenFromEarlierReleases(t *testing.T) {
+	t.Parallel()
+	const sent = "2:sent:2%3Aa%2Cscsi0%3Dp+later.setting="
+	for stored, slots := range map[string][]string{sent: nil, label + "2:scsi0=o " + sent: {"scsi0"}} {
+		want := Bookkeeping{Applied: Applied{"name": true, `disks["scsi0"]`: true, "later.setting": true}, Known: proxmox.KnownVolumes{Slots: slots}}
+		if got := bookkeepingOf(stored, false); !reflect.DeepEqual(got, want) || TextOf(want.Value()) != stored || len(expand(stored)) != len(slots) {
+			t.Errorf("%q has the words %q, is read as %+v, and written as %s", stored, expand(stored), got, want.Value())
+		}
+	}
+}
