@@ -59,14 +59,14 @@ func (t translation) importACL(res *resource, address string, principal, role, p
 	if t.module.state != nil && len(instances) == 0 {
 		return true
 	}
-	if t.importStoredACL(instances, address, role, path) {
+	canCompute := t.module.isRoot() && role != "" && path != ""
+	if (!canCompute || !res.hasPlainName() || !res.suitsImport("role_id", "path")) && t.importStoredACL(instances, address, role, path) {
 		return true
 	}
-	if !t.module.isRoot() || res.repeats() || role == "" || path == "" {
-		return false
+	if canCompute {
+		t.importComputed(res, address, expr.Concat(principal, `":"`, role, `":"`, path))
 	}
-	t.writeImport(address, expr.Concat(principal, `":"`, role, `":"`, path))
-	return true
+	return canCompute
 }
 
 // importStoredACL imports the one entry of each user or group that a proxmox_acl can mean, and
@@ -83,7 +83,7 @@ func (s scope) importStoredACL(instances []instance, address string, role, path 
 	}
 	if len(imports) > 0 && len(imports) == len(instances) {
 		for _, each := range imports {
-			s.writeImport(each[0], expr.Expr(each[1]))
+			s.importStored(each[0], expr.Expr(each[1]))
 		}
 		return true
 	}
@@ -137,7 +137,7 @@ func (t translation) collectACLs(res *resource) {
 		"principal = "+string(principal)+"\npath = each.value.path\nrole = each.value.role\npropagate = each.value.propagate"))
 
 	switch instances := t.module.instancesOf(res.address()); {
-	case t.module.state != nil && (len(instances) == 0 || !res.ignoresACLs()):
+	case t.module.state != nil && (len(instances) == 0 || !res.ignoresACLs() && (!t.module.isRoot() || !res.hasPlainName())):
 		t.importKeyedACLs(instances, address, res.isMany())
 	case t.module.isRoot():
 		id := expr.Concat(principal, `":"`, "each.value.role", `":"`, "each.value.path")
@@ -166,7 +166,7 @@ func (s scope) importKeyedACLs(owners []instance, address string, keyHasOwner bo
 			if keyHasOwner {
 				key = expr.Concat(scalar(owner.Key), `":"`, key)
 			}
-			s.writeImport(owner.asOnly(false).address(address)+"["+string(key)+"]", id)
+			s.importStored(owner.asOnly(false).address(address)+"["+string(key)+"]", id)
 		}
 	}
 }

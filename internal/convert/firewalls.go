@@ -2,8 +2,8 @@ package convert
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"terraform-provider-proxmox/internal/convert/expr"
@@ -35,13 +35,85 @@ func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
 	}
 	var first []expr.Expr
 	for _, other := range res.after {
-		if isGroup && !strings.HasSuffix(other.typ.From, "security_group") { // The cluster's rules often name the group.
-			s.report.note(res.block.DefRange(), "it no longer waits for "+other.newAddress()+", which may depend on it: create a new alias or set before a rule of the group names it")
+		if other.module != res.module || isGroup && other.needs(res) {
+			s.report.note(res.block.DefRange(), "it no longer waits for "+other.newAddress()+", which may depend on it: create a new alias or set before a rule here names it")
 		} else {
 			first = append(first, expr.Expr(other.newAddress()))
 		}
 	}
 	return first
+}
+
+// needs reports whether a firewall's rules may name a security group, or whether one of its parts depends on the group.
+// The group then cannot wait for the firewall.
+func (r *resource) needs(group *resource) bool {
+	search := dependencySearch{module: r.module, wanted: group, seen: map[hclsyntax.Node]bool{}}
+	search.resource(r)
+	name := constantText(group.block.Body, "name")
+	for _, part := range append([]*resource{r}, r.parts...) {
+		visitAttributes(part.block.Body, "", func(_ string, argument *hclsyntax.Attribute) {
+			isReference := slices.ContainsFunc(argument.Expr.Variables(), func(each hcl.Traversal) bool { return r.module.resourceOf(each) != nil })
+			if argument.Name == "security_group" && !isReference && !isNull(argument.Expr) {
+				named := textOf(argument.Expr)
+				search.found = search.found || named == "" || name == "" || named == name
+			}
+		})
+	}
+	return search.found
+}
+
+// dependencySearch follows the references within a module, as they are once the parts of each resource are merged.
+type dependencySearch struct {
+	module *module
+	wanted *resource
+	seen   map[hclsyntax.Node]bool
+	found  bool
+}
+
+func (d *dependencySearch) resource(res *resource) {
+	d.found = d.found || res.leader == d.wanted
+	for _, part := range append([]*resource{res.leader}, res.leader.parts...) {
+		d.body(part.block.Body)
+	}
+}
+
+func (d *dependencySearch) body(body *hclsyntax.Body) {
+	if !d.seen[body] {
+		d.seen[body] = true
+		visitAttributes(body, "", func(_ string, argument *hclsyntax.Attribute) { d.expression(argument.Expr) })
+	}
+}
+
+func (d *dependencySearch) expression(node hclsyntax.Expression) {
+	if node == nil || d.seen[node] {
+		return
+	}
+	d.seen[node] = true
+	for _, reference := range node.Variables() {
+		names := []string{reference.RootName()}
+		for _, each := range stepsOf(reference[1:]) {
+			names = append(names, each.name)
+		}
+		switch res := d.module.resourceOf(reference); {
+		case res != nil:
+			d.resource(res)
+		case names[0] == "local" && len(names) > 1:
+			d.expression(d.module.locals[names[1]].node)
+		case names[0] == "module" || names[0] == "data" || names[0] == "resource":
+			d.block(names[0], names[1:])
+		default:
+			d.block("resource", names)
+		}
+	}
+}
+
+// block follows the block of a type whose labels begin the names.
+func (d *dependencySearch) block(typ string, names []string) {
+	for _, block := range d.module.blocks {
+		if block.Type == typ && slices.Equal(block.Labels, names[:min(len(names), len(block.Labels))]) {
+			d.body(block.Body)
+		}
+	}
 }
 
 // isOfGuests reports whether a part of a firewall names a guest, in all instances that the state has.

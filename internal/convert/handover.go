@@ -88,16 +88,26 @@ func (p *report) unsound(at hcl.Range, address string, instances []instance, mov
 // writeImports imports the instances of importer, which is res or one of its parts, as those of res.
 func (s scope) writeImports(res, importer *resource, instances []instance) {
 	at := res.block.DefRange()
-	// The firewall of a guest is taken over without an import.
+	// A guest's firewall and a security group are taken over without an import.
 	if importer.typ.ImportID == "" || res.role() == mapping.FirewallPart && importer.isOfGuests() {
 		return
 	}
 	if s.module.state == nil {
 		s.report.manual(at, res.newAddress()+" must be imported: "+needsState, "")
 	}
+	configured := s.configuredID(importer)
+	_, isConstant := configured.Text()
+	if len(instances) > 0 && s.module.isRoot() && !configured.IsNull() {
+		s.importComputed(res, res.newAddress(), configured)
+		instances = nil
+	}
 	for _, each := range instances {
-		if id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); !id.IsNull() {
-			s.writeImport(each.address(res.newAddress()), id)
+		switch id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); {
+		case id.IsNull():
+		case isConstant:
+			s.writeImport("", each.address(res.newAddress()), id)
+		default:
+			s.importStored(each.address(res.newAddress()), id)
 		}
 	}
 	if res.typ.To == "proxmox_user_token" {
@@ -105,9 +115,9 @@ func (s scope) writeImports(res, importer *resource, instances []instance) {
 	}
 }
 
-func (s scope) writeImport(to string, id expr.Expr) {
+func (s scope) writeImport(repetition, to string, id expr.Expr) {
 	root := s.module.modules[0]
-	root.handover = append(root.handover, renderBlock("import", "to = "+to+"\nid = "+string(id)))
+	root.handover = append(root.handover, renderBlock("import", repetition, "to = "+to+"\nid = "+string(id)))
 }
 
 // retireImport comments out an import block whose target has been converted.

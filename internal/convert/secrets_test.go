@@ -35,3 +35,17 @@ func TestDeepNestingIsAnError(t *testing.T) {
 		t.Errorf("got %v, want an error that names the line", err)
 	}
 }
+
+func TestTicketBecomesThePassword(t *testing.T) {
+	t.Parallel()
+	for arguments, want := range map[string][]string{
+		`auth_ticket = "PVE:root@pam:6789ABCD::c2ln"`: {`username = "root@pam"`, `password = "PVE:root@pam:6789ABCD::c2ln"`},
+		"auth_ticket = var.t":                         {`try(split(":", var.t)[1], null)`, "password = var.t"},
+		"password = var.p\nauth_ticket = var.t":       {`coalesce(var.t == "" ? null : var.t, var.p == "" ? null : var.p)`},
+	} {
+		text := "variable \"t\" {}\nvariable \"p\" {}\nprovider \"proxmox\" {\ncsrf_prevention_token = \"x\"\n" + arguments + "\n}\n"
+		got := run(t, tree{"main.tf": requiring("bpg/proxmox") + text + block("@pool", "a", `pool_id = "a"`)}, options(""))
+		expect(t, got.files["main.tf"], append(want, "!csrf")...)
+		expect(t, got.report+got.diff, "!to do", "!c2ln")
+	}
+}

@@ -90,7 +90,7 @@ func (r *run) handOverShared(m *module) {
 				imported[key] = true
 			default:
 				imported[key] = true
-				s.writeImport(address, id)
+				s.importStored(address, id)
 			}
 		}
 		if each.block.Type == "removed" && each.typ.To == "proxmox_user_token" {

@@ -20,6 +20,8 @@ type state struct {
 	Resources []*stateResource `json:"resources"`
 	// in has the resources by module and address. Those of unread modules are under nil.
 	in map[*module]map[string][]*stateResource
+	// workspace is the selected one, since a state does not name its own.
+	workspace string
 }
 
 type stateResource struct {
@@ -45,7 +47,7 @@ type stateObject map[string]json.RawMessage
 var moduleStep = regexp.MustCompile(`module\.([^.\[]+)(?:\[(?:"(?:[^"\\]|\\.)*"|[0-9]+)\])?`)
 
 func (c *config) readState(content []byte) error {
-	s := &state{in: map[*module]map[string][]*stateResource{}}
+	s := &state{in: map[*module]map[string][]*stateResource{}, workspace: selectedWorkspace(c.rootDir)}
 	// The decoder's error is not passed on, because it may quote a secret.
 	if json.Unmarshal([]byte(textfile.Decode(string(content))), s) != nil || s.Version != 4 {
 		return errors.New("the state is not the output of `terraform state pull`: expected JSON of version 4, unencrypted")

@@ -177,17 +177,17 @@ func TestSecondRootOfASharedModule(t *testing.T) {
 	t.Parallel()
 	shared := requiring("bpg/proxmox") + "variable \"id\" {}\n" + block("@vm", "v", `vm_id = var.id; name = "v"`) +
 		block("@user", "u", `user_id = "u"; acl {; path = "/vms/${var.id}"; role_id = "PVEAuditor"; }`) +
-		block("@cluster_firewall_security_group", "g", `name = "g${var.id}"`)
+		block("@node_firewall", "g", `node_name = "g${var.id}"; enabled = true`)
 	root := func(id int, module string) outcome {
 		return run(t, tree{"main.tf": requiring("bpg/proxmox") + calling("m", "./m", fmt.Sprint("id = ", id)), "m/main.tf": module}, options(stateOf("bpg/proxmox",
-			fmt.Sprintf(`module.m.@vm.v {"id": "%d"}`, id), fmt.Sprintf(`module.m.@cluster_firewall_security_group.g {"name": "g%d"}`, id),
+			fmt.Sprintf(`module.m.@vm.v {"id": "%d"}`, id), fmt.Sprintf(`module.m.@node_firewall.g {"node_name": "g%d"}`, id),
 			fmt.Sprintf(`module.m.@user.u {"user_id": "u%d", "acl": [{"path": "/vms/%[1]d", "role_id": "PVEAuditor"}]}`, id))))
 	}
 	first, alone := root(500, shared), root(600, shared)
 	second := root(600, first.files["m/main.tf"]+first.files["m/pveconvert.tf"])
 	expect(t, second.report, "!to do")
 	expect(t, second.files["providers.tf"], "vmid_range = { first = 600, last = 699 }")
-	for _, want := range []string{`to = module.m.proxmox_acl.u id = "u600:PVEAuditor:/vms/600"`, `to = module.m.proxmox_firewall.g id = "security_group/g600"`} {
+	for _, want := range []string{`to = module.m.proxmox_acl.u id = { "default" = "u600:PVEAuditor:/vms/600" }`, `to = module.m.proxmox_firewall.g id = { "default" = "node/g600" }`} {
 		expect(t, alone.files["pveconvert.tf"], want)
 		expect(t, second.files["pveconvert.tf"], want)
 	}

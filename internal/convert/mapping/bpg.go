@@ -10,15 +10,18 @@ import (
 var bpg = Provider{
 	Source: "bpg/proxmox", Name: "bpg",
 	Variables: "no PROXMOX_VE_* variable is read: set PROXMOX_ENDPOINT, PROXMOX_TOKEN (for PROXMOX_VE_API_TOKEN), PROXMOX_USERNAME, " +
-		"PROXMOX_PASSWORD and PROXMOX_INSECURE instead; " + otherPort + otherPath,
-	Config: rows(each(endpoint("endpoint", true)), same("insecure"), optional(empty, "api_token:token username password"), each(
+		"PROXMOX_PASSWORD (also for PROXMOX_VE_AUTH_TICKET) and PROXMOX_INSECURE instead; " + otherPort + otherPath,
+	Config: rows(each(endpoint("endpoint", true)), same("insecure"), authTicket, optional(empty, "api_token:token username password"), each(
 		dropped("ssh", "this provider uses only the API"), dropped("tmp_dir", "images are unpacked in `TMPDIR`"),
 		dropped("min_tls", "TLS 1.2 and newer are accepted"),
 		dropped("random_vm_ids|random_vm_id_start|random_vm_id_end", "new guests get the next free VMID of `vmid_range`"),
-		manual("auth_ticket|csrf_prevention_token|otp", "use a token, or `username` and `password`"),
+		dropped("csrf_prevention_token", "the login with the ticket returns one"), manual("otp", "use a token, or a ticket as `password`"),
 	)),
 	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgFabrics, bpgCluster, bpgNodes, bpgStorageData, bpgData, bpgLookups),
 }
+
+// authTicket comes before the rows of username and password, because bpg prefers it to them. A ticket names its user.
+var authTicket = each(to("auth_ticket", "username").as(`try(split(":", $)[1], null)`), to("auth_ticket", "password").unset(empty))
 
 const neverOverwritten = "a file that the resource did not create is never overwritten"
 
@@ -164,7 +167,7 @@ var bpgFirewalls = []Type{
 		below("options", same("enabled log_level_forward log_level_in log_level_out ndp nftables nosmurfs:no_smurfs smurf_log_level tcp_flags_log_level "+
 			"nf_conntrack_max:conntrack_max nf_conntrack_tcp_timeout_established:conntrack_tcp_timeout_established_seconds")))},
 	{
-		From: "cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart, ImportID: `"security_group/${$name}"`,
+		From: "cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart,
 		Rows:  each(to("name", "scope").as(`{ security_group = $ }`), to("comment", "comment"), firewallRules, dropped("node_name|vm_id|container_id", "a security group belongs to the cluster")),
 		Reads: reads("name:scope.security_group id:scope.security_group"),
 	},

@@ -97,8 +97,9 @@ var bpgLookups = []Type{
 		{From: "replications", To: `for job in $.jobs`, Fields: common(replicationFields), Lacks: []string{"rate", "remove_job"}},
 	}},
 	{From: "backup_jobs", To: "proxmox_backup_jobs", Role: Data, Reads: []Read{{
-		From: "jobs", To: `for job in $.backup_jobs`, Lacks: []string{"mailnotification", "mailto", "prune_backups"},
-		Fields: common(append(fields("job", "id all compress enabled mode node notes_template pool protected schedule storage"),
+		From: "jobs", To: `for job in $.backup_jobs`, Lacks: []string{"prune_backups"},
+		Fields: common(append(fields("job", "id all compress enabled mailnotification:mail_notification mode node notes_template pool protected schedule storage"),
+			Field{Name: "mailto", Form: `job.mailto == null ? null : [for address in job.mailto : address]`},
 			Field{Name: "vmid", Form: `job.guests == null ? null : [for vmid in job.guests : tostring(vmid)]`})),
 	}}},
 	{From: "acme_account", To: "proxmox_acme_accounts", Role: Data, Rows: each(dropped("name", namedInReferences)), Reads: []Read{

@@ -64,7 +64,7 @@ type Type struct {
 	Resets, RecentResets string
 	// SameState is set if this provider reads the old state under the same type name, without a move.
 	SameState bool
-	// ImportID computes the import id from the state's attributes.
+	// ImportID computes the import id from the arguments, or from the state's attributes.
 	ImportID expr.Form
 	// Owner names the argument of a GuestPart that refers to its guest.
 	Owner string

@@ -1,13 +1,14 @@
 # These blocks hand the state over. Delete this file once every workspace has been applied.
 
 import {
-  to = proxmox_acl.team["watchers:PVEAuditor:/vms"]
-  id = "@watchers:PVEAuditor:/vms"
-}
+  for_each = merge([
+    for key, value in local.grants : {
+      for acl_key, acl in value : "${key}:${acl}:${acl_key}" => { path = acl_key, role = acl, propagate = false, owner = key }
+    }
+  ]...)
 
-import {
-  to = proxmox_acl.team["watchers:PVEDatastoreUser:/storage"]
-  id = "@watchers:PVEDatastoreUser:/storage"
+  to = proxmox_acl.team[each.key]
+  id = "@${proxmox_group.team[each.value.owner].name}:${each.value.role}:${each.value.path}"
 }
 
 moved {
@@ -115,11 +116,6 @@ removed {
   }
 }
 
-import {
-  to = proxmox_firewall.admin
-  id = "security_group/admin"
-}
-
 moved {
   from = proxmox_virtual_environment_container.dns
   to   = proxmox_container.dns
@@ -132,7 +128,7 @@ moved {
 
 import {
   to = proxmox_acl.staff
-  id = "@staff:Operator:/pool/shop"
+  id = "@${proxmox_group.staff.name}:${proxmox_role.operator.name}:/pool/${proxmox_pool.shop.name}"
 }
 
 moved {

@@ -1,0 +1,51 @@
+package convert_test
+
+import "testing"
+
+func TestImportsBelongToTheirWorkspace(t *testing.T) {
+	t.Parallel()
+	const (
+		pool, vm = `proxmox_pool.a {"pool_id": "p"}`, `proxmox_vm.a {"id": "104"}`
+		ofProd   = `id = { "prod" = "p" }[terraform.workspace]`
+		header   = "variable \"x\" {}\nvariable \"secret\" { sensitive = true }\n"
+	)
+	for name, test := range map[string]struct{ typ, body, stored, want string }{
+		"constant":      {"proxmox_pool", `pool_id = "p"`, pool, `id = "p"`},
+		"variable":      {"proxmox_pool", `pool_id = var.x`, pool, `id = var.x`},
+		"for_each":      {"proxmox_pool", `for_each = var.x; pool_id = each.key`, pool, `for_each = var.x to = proxmox_pool.a_pve[each.key] id = each.key`},
+		"sensitive":     {"proxmox_pool", `pool_id = var.secret`, pool, ofProd},
+		"maybe unknown": {"proxmox_pool", `pool_id = random_pet.a.id`, pool, ofProd},
+		"assigned VMID": {"proxmox_vm", `name = "a"`, vm, `{ "prod" = "adopt:104" }`},
+		"optional VMID": {"proxmox_vm", `name = "a"; id = var.x`, vm, `{ "prod" = "adopt:104" }`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			files := tree{"main.tf": requiring("bpg/proxmox") + header + block(test.typ, "a", test.body), ".terraform/environment": "prod"}
+			expect(t, run(t, files, options(stateOf("registry.opentofu.org/bpg/proxmox", test.stored))).files["pveconvert.tf"], test.want)
+		})
+	}
+}
+
+func TestSecurityGroupWaitsUnlessTheClusterNeedsIt(t *testing.T) {
+	t.Parallel()
+	const group = "proxmox_virtual_environment_cluster_firewall_security_group.ssh"
+	common := requiring("bpg/proxmox") + block("@firewall_ipset", "office", `name = "office"`) +
+		block("@cluster_firewall_security_group", "ssh", `name = "ssh"; rule {; type = "in"; action = "ACCEPT"; source = "+${@firewall_ipset.office.name}"; }`) +
+		block("@cluster_firewall_security_group", "web", `name = "web"`) +
+		block("terraform_data", "later", "input = local.group") + "locals { group = " + group + ".name }\n"
+	for rules, waits := range map[string]bool{
+		`rule { security_group = "web" }`:                                      true,
+		`rule { security_group = @cluster_firewall_security_group.web.name }`:  true,
+		`rule { security_group = "ssh" }`:                                      false,
+		`rule { security_group = var.any }`:                                    false,
+		`rule { security_group = ` + group + `.name }`:                         false,
+		`depends_on = [terraform_data.later]; rule { security_group = "web" }`: false,
+	} {
+		got := run(t, tree{"main.tf": common + block("@firewall_rules", "cluster", rules)}, options(""))
+		want := []string{"!depends_on = [proxmox_firewall.office]", "no longer waits"}
+		if waits {
+			want = []string{"depends_on = [proxmox_firewall.office]", "!no longer waits"}
+		}
+		expect(t, got.files["main.tf"]+got.report, want...)
+	}
+}
