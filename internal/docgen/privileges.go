@@ -163,10 +163,8 @@ func (p page) privileges() (string, error) {
 		return "## Privileges\n\nNone are required.\n", nil
 	}
 	var b strings.Builder
-	b.WriteString("## Privileges\n\nEach privilege is listed once, under the first [capability](../resources/connection.md#capabilities) that needs it.\n\n" +
+	b.WriteString("## Privileges\n\nGrant the privileges of each [capability](../resources/connection.md#capabilities) that you use.\n\n" +
 		"| Privilege | Path | Needed to |\n|---|---|---|\n")
-	type right struct{ path, privilege string }
-	shown := map[right]bool{}
 	for _, name := range p.capabilities {
 		c, known := privileges.CapabilityOf(name)
 		if !known {
@@ -174,10 +172,7 @@ func (p page) privileges() (string, error) {
 		}
 		fmt.Fprintf(&b, "| **`%s`** | | %s |\n", c.Name, c.Doc)
 		for _, need := range c.Needs {
-			if this := (right{need.Path, need.Privilege}); !shown[this] {
-				shown[this] = true
-				b.WriteString(row(need))
-			}
+			b.WriteString(row(need))
 		}
 	}
 	if len(p.reads) > 0 && len(p.capabilities) > 0 {

@@ -6,7 +6,8 @@
 //
 // Add a capability to one of the files table*.go, and its exercise to this package's tests. The rows of
 // settings name it in Uses. Grant it in the bootstrap script's tables, which the lab reads through
-// scripts/grants.go. Then rewrite the manual's table:
+// scripts/grants.go. The tests build their roles from docs/, so rewrite the manual's tables:
 //
 //	go test ./internal/privileges -run TestPrivilegesGuide -update
+//	make docs
 package privileges

@@ -24,7 +24,7 @@ import (
 )
 
 // TestCapabilities checks each row of the table against both lab versions. A capability must work
-// with exactly the listed privileges. Without any one of them it must fail, and that privilege must
+// with exactly the privileges that the manual prints. Without any one of them it must fail, and that privilege must
 // be named.
 func TestCapabilities(t *testing.T) {
 	tier.Long(t)
@@ -119,7 +119,7 @@ func (b *bench) test(t *testing.T, capability privileges.Capability) {
 	if !known {
 		t.Fatal("the table has a capability that no test exercises")
 	}
-	full := b.subject(t, capability, nil)
+	full := b.subject(t, privileges.Capability{Name: capability.Name, Needs: printedNeeds(t, capability.Name)}, nil)
 	if proof, lacks := full.check(t, capability); proof != privileges.Proven {
 		t.Errorf("with exactly its privileges it is %s: %v", proof, lacks)
 	}

@@ -38,7 +38,7 @@ var (
 	needNewDisk      = Need{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"}
 	needAddDisk      = Need{Path: guestPath, Privilege: "VM.Config.Disk", Why: "add the disk"}
 	needNetwork      = Need{Path: guestPath, Privilege: "VM.Config.Network", OnlyFor: "network", Why: "set network devices"}
-	needBridge       = Need{Path: bridgePath, Privilege: "SDN.Use", OnlyFor: "network", Why: "attach a guest to the bridge"}
+	needBridge       = Need{Path: bridgePath, Privilege: "SDN.Use", Why: "attach a guest to the bridge"}
 	needCluster      = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "list the cluster's members and identify the node that responds"}
 	needHA           = Need{Path: rootPath, Privilege: "Sys.Audit", Why: "check whether the HA manager would restart the guest"}
 	needAgent        = Need{Path: guestPath, Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted", Why: "query the guest agent"}
@@ -209,7 +209,7 @@ var capabilities = []Capability{
 		Needs: []Need{needAgent, needAudit},
 	},
 	{
-		Name: "vm.cloud-init-status", Doc: "Wait until cloud-init has finished in a VM",
+		Name: "vm.cloud-init-status", Doc: "Wait until cloud-init has finished in a VM, which also needs `vm.addresses`",
 		Needs: []Need{{
 			Path: guestPath, Privilege: "VM.GuestAgent.FileRead", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted",
 			Why: "read cloud-init's result through the agent",
