@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -26,6 +27,10 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 	}
 	if !c.Diags.HasError() {
 		checkForeignChanges(ctx, c)
+	}
+	if c.State.Exists() {
+		recordPorts(c)
+		warnOfLostAddress(ctx, c)
 	}
 }
 
@@ -46,6 +51,37 @@ func checkPlannedInterface(ctx context.Context, c *objects.Change) {
 	checkOtherInterfaces(c, network)
 	if !settings.IsTrue(c.Plan.Values["allow_lockout"]) {
 		refuseLockoutByChange(ctx, c, network)
+	}
+	if !c.Diags.HasError() {
+		warnOfPortsInUse(c, network)
+	}
+}
+
+// plannedPorts has the ports that the plans so far leave to existing interfaces, by import ID.
+var plannedPorts runfacts.Map[string, []string]
+
+func recordPorts(c *objects.Change) {
+	var ports []string
+	if !c.Deletes {
+		ports = portsOf(c.Plan)
+	}
+	plannedPorts.Put(c.Client.Facts, c.State.Text("node")+"/"+c.State.Text("name"), ports)
+}
+
+// warnOfPortsInUse warns of a port that another interface has, and does not release first. A bridge that takes this
+// interface as its new port cannot come first.
+func warnOfPortsInUse(c *objects.Change, network proxmox.NetworkConfig) {
+	node, name := c.Plan.Text("node"), c.Plan.Text("name")
+	for _, other := range network.Interfaces {
+		has := strings.Fields(other["bridge_ports"] + " " + other["ovs_ports"] + " " + other["slaves"] + " " + other["ovs_bonds"])
+		kept, isPlanned := plannedPorts.Get(c.Client.Facts, node+"/"+other["iface"])
+		for _, port := range portsOf(c.Plan) {
+			isReleased := isPlanned && !slices.Contains(kept, port) && !slices.Contains(kept, name)
+			if slices.Contains(has, port) && !isReleased && other["iface"] != name && other["iface"] != c.State.Text("name") {
+				c.Diags.AddWarning("The apply fails while another interface has the port", fmt.Sprintf("Remove %s from %s of node %s in an earlier apply, "+
+					"because Proxmox VE gives a port to one interface only. If the node needs that port to stay reachable, %s", port, other["iface"], node, changeInPVE))
+			}
+		}
 	}
 }
 

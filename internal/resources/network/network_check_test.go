@@ -167,3 +167,42 @@ func TestInterfaceInUse(t *testing.T) {
 	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, "bridge vmbr7 of node pve1: 101 (db).", "These zones use bridge vmbr7 of node pve1: lab.")
 	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().WantContains(t, "101 (db).", "create_before_destroy")
 }
+
+func TestPortInUse(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	on := func(ports ...any) o { return named("vmbr7", o{"bridge": o{"ports": append([]any{}, ports...)}}) }
+	bridge, bond := newInterface(t, lab, on("eth1")), lab.Manage(t, objecttest.NetworkCourse.Kind)
+	bonded := named("bond0", o{"bond": o{"slaves": []any{"eth1", "eth2"}}})
+	for _, each := range []struct {
+		bridge o
+		warns  bool
+	}{{on("eth1"), true}, {on("bond0"), true}, {on(), false}, {nil, false}} {
+		objecttest.PlanOf(t, lab, bridge, each.bridge)
+		if _, said := bond.Plan(t, bonded); said.Warnings().Contains("Remove eth1 from vmbr7") != each.warns {
+			t.Errorf("after the plan of %v, want a warning: %t, got %s", each.bridge, each.warns, said)
+		}
+	}
+	if said := bridge.Save(t, protocol.Step{Config: on("eth1").With(t, "name", "vmbr8")}).Planning; len(said) > 0 {
+		t.Errorf("a renamed bridge keeps its own port: %s", said)
+	}
+	lab.NextRun(t)
+	bond.Apply(t, bonded).Errors().Single(t, "already used")
+	objecttest.Settle(t, lab, bridge, on())
+	objecttest.Settle(t, lab, bond, bonded)
+	objecttest.Settle(t, lab, bridge, on("bond0"))
+}
+
+func TestAllowedLockoutWarnsOfTheLostAddress(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	bridge := objecttest.Imported(t, lab, objecttest.NetworkCourse.Kind, "pve1/vmbr0")
+	config := named("vmbr0", o{"bridge": bridge.State["bridge"], "ipv4": bridge.State["ipv4"], "allow_lockout": true})
+	objecttest.Settle(t, lab, bridge, config)
+	for _, edited := range []o{config.With(t, "ipv4", nil), config.With(t, "ipv4", o{"address": "10.9.0.1/24"}), nil} {
+		objecttest.PlanOf(t, lab, bridge, edited).Warnings().WantContains(t, "removes a management address of node pve1", "vmbr0 loses 10.99.0.1")
+	}
+	if said := objecttest.PlanOf(t, lab, bridge, config.With(t, "ipv4", o{"address": "10.99.0.1/23"})); len(said) > 0 {
+		t.Errorf("the address stays: %s", said)
+	}
+}

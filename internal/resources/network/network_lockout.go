@@ -55,6 +55,30 @@ func refuseLockoutByDeletion(ctx context.Context, c *objects.Change) {
 	}
 }
 
+const changeInPVE = `make the whole change in Proxmox VE, and import the result: see "Move the node's address" in the guide "Bridges, VLANs and SDN".`
+
+// warnOfLostAddress warns if allow_lockout lets a plan remove an address that the node depends on.
+func warnOfLostAddress(ctx context.Context, c *objects.Change) {
+	if !settings.IsTrue(c.Plan.Values["allow_lockout"]) && (c.Plan.Exists() || !settings.IsTrue(c.State.Values["allow_lockout"])) {
+		return
+	}
+	for _, family := range []string{"ipv4", "ipv6"} {
+		planned := settings.Field(c.Plan.Values[family], "address")
+		before, _ := netip.ParsePrefix(settings.TextOf(settings.Field(c.State.Values[family], "address")))
+		after, _ := netip.ParsePrefix(settings.TextOf(planned))
+		mayStay := after.Addr() == before.Addr() || settings.IsUnknown(planned) || settings.IsUnknown(c.Plan.Values[family])
+		if !before.IsValid() || mayStay && !c.Deletes {
+			continue
+		}
+		node := c.State.Text("node")
+		vital, _ := vitalAddresses(ctx, c.Client, node) // allow_lockout also serves a token that cannot read them.
+		if link, is := vital[before.Addr()]; is {
+			c.Diags.AddAttributeWarning(path.Root(family), "The apply removes a management address of node "+node, "To move the address, "+changeInPVE+"\n\n"+
+				c.State.Text("name")+" loses "+link.why+". Each interface is reloaded by itself, so the address is gone before another interface can get it.")
+		}
+	}
+}
+
 // losesAddress reports whether a change removes an address that comes from DHCP or
 // autoconfiguration.
 func losesAddress(c *objects.Change, was proxmox.Object) bool {

@@ -78,6 +78,36 @@ func TestAccNetworkGuide_existingBridge(t *testing.T) {
 	}
 }
 
+// TestAccNetworkGuide_movedAddress plans to move the node's address to a VLAN, and follows the warning.
+func TestAccNetworkGuide_movedAddress(t *testing.T) {
+	t.Parallel()
+
+	const bridge = `
+import {
+  to = proxmox_network_interface.bridge
+  id = "pve1/vmbr0"
+}
+resource "proxmox_network_interface" "bridge" {
+  node          = "pve1"
+  name          = "vmbr0"
+  bridge        = { ports = ["eth0"], vlan_aware = true }
+  allow_lockout = true
+}
+`
+	r := newTokenReader(t, "9.2", blockWith(t, tokenGuide, "sh", "pveum user add")+blockWith(t, networkGuide, "sh", "pveum"))
+	shown := strings.NewReplacer("192.168.1.10", "10.99.0.1", "192.168.1.1", "10.99.0.254").Replace(blockWith(t, networkGuide, "hcl", "vmbr0.10"))
+	_, withoutImport, _ := strings.Cut(shown, "\n\n")
+	r.write(t, tokenGuideProvider(t)+bridge+withoutImport)
+	acctest.OutputContains(t, acctest.MustRun(t, r.workspace, "plan"), "removes a management address of node pve1", "Move the node's address")
+
+	samples.Replay(t, r.target, []samples.Request{
+		{Method: http.MethodPut, Path: "/nodes/pve1/network/vmbr0", Form: "type=bridge&bridge_ports=eth0&bridge_vlan_aware=1&delete=cidr,gateway"},
+		{Method: http.MethodPost, Path: "/nodes/pve1/network", Form: "iface=vmbr0.10&type=vlan&autostart=1&cidr=10.99.0.1/24&gateway=10.99.0.254"},
+		{Method: http.MethodPut, Path: "/nodes/pve1/network"},
+	})
+	acctest.OutputContains(t, r.apply(t, tokenGuideProvider(t)+strings.Replace(bridge, "allow_lockout = true", "", 1)+shown), "2 to import, 0 to add, 0 to change, 0 to destroy")
+}
+
 // get reads an API path as root.
 func (r tokenReader) get(t *testing.T, path string, into any) {
 	t.Helper()
