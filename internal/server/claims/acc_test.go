@@ -246,3 +246,28 @@ func TestAccSavedRotationNeedsNoLocalFiles(t *testing.T) {
 	acctest.MustRun(t, workspace, "plan", "-var=year=2031", "-out=tfplan")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "tfplan"), "1 added, 1 changed, 1 destroyed")
 }
+
+func TestAccEncryptedRotationNamesTheWayOut(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "creates a token")
+	workspace := target.Workspace(t)
+	if !acctest.IsOpenTofu(t, workspace) {
+		t.Skip("only OpenTofu encrypts plans")
+	}
+	workspace.Setenv("TF_ENCRYPTION", `
+key_provider "pbkdf2" "test" {
+  passphrase = "sixteen characters or more"
+  iterations = 200000
+}
+method "aes_gcm" "test" { keys = key_provider.pbkdf2.test }
+plan { method = method.aes_gcm.test }
+`)
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=year=2029")
+	acctest.MustRun(t, workspace, "plan", "-out=tfplan")
+	wantFailure(t, workspace, "first plan and apply with `-target=<old address>`", "apply", "tfplan")
+	for _, command := range []string{`plan -target=proxmox_user_token.ci["2029"] -out=tfplan`, "apply tfplan", "plan -out=tfplan", "apply tfplan"} {
+		acctest.MustRun(t, workspace, strings.Fields(command)...)
+	}
+	acctest.EmptyPlan(t, workspace)
+}

@@ -184,11 +184,17 @@ func (s *server) recreate(ctx context.Context, req *tfprotov6.ApplyResourceChang
 	}
 	if isInTheWay && hasError(resp.Diagnostics) {
 		e.set(&e.blockedCreate)
+		if n := s.notes.Load(); n.command.PlanFile != "" && n.saved == nil {
+			failure := resp.Diagnostics[slices.IndexFunc(resp.Diagnostics, isError)]
+			failure.Detail = unreadablePlan + failure.Detail
+		}
 	}
 	resp.Diagnostics = append(before, resp.Diagnostics...)
 	return resp, nil
 }
 
 func hasError(diagnostics []*tfprotov6.Diagnostic) bool {
-	return slices.ContainsFunc(diagnostics, func(d *tfprotov6.Diagnostic) bool { return d.Severity == tfprotov6.DiagnosticSeverityError })
+	return slices.ContainsFunc(diagnostics, isError)
 }
+
+func isError(d *tfprotov6.Diagnostic) bool { return d.Severity == tfprotov6.DiagnosticSeverityError }
