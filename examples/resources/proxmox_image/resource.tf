@@ -16,14 +16,20 @@ resource "proxmox_image" "debian" {
 
 # The ISO is downloaded, then inserted into the VM's CD-ROM drive.
 resource "proxmox_image" "talos" {
-  storage  = "local"
-  content  = "iso"
-  url      = "https://images.example.com/talos-1.11-metal-amd64.iso"
-  checksum = "sha256:62e52adf4c20b14bfc01991097457c67f818554676bfe941a95a76dcfe2ff233"
+  storage   = "local"
+  content   = "iso"
+  file_name = "talos-1.11-metal-amd64.iso"
+  url       = "https://images.example.com/talos-1.11-metal-amd64.iso"
+  checksum  = "sha256:62e52adf4c20b14bfc01991097457c67f818554676bfe941a95a76dcfe2ff233"
+
+  # The VM gets the next ISO, under another file_name, before this one is deleted.
+  lifecycle { create_before_destroy = true }
 }
 
 resource "proxmox_vm" "talos" {
   name    = "talos-1"
+  cpu     = { cores = 2, type = "x86-64-v2-AES" } # Talos does not boot on the default, kvm64.
+  memory  = { mib = 4096 }
   disks   = { scsi0 = { storage = "local-lvm", size_gib = 20 } }
   cdrom   = { ide0 = { volume_id = proxmox_image.talos.volume_id } }
   network = { net0 = { bridge = "vmbr0" } }

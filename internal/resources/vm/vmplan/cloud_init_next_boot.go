@@ -107,6 +107,10 @@ func (v *vmFacts) describeOwnDrive(c *guestplan.Change, boot *seedconfig.NextBoo
 	if c.Differs(name) {
 		after = plannedEffective(c)
 	}
+	// Proxmox VE's user data asks for the upgrade by default, and cloud-init runs it once for each instance id.
+	if !settings.IsFalse(after["upgrade"]) && settings.IsNull(settings.Fields(after["custom"])["user"]) && !plansWindows(c) {
+		boot.KeepHostKeys += " That boot also upgrades all packages, unless cloud_init.upgrade is false."
+	}
 	if before == nil || after == nil {
 		if c.Differs(name, "name") {
 			boot.Instance = seedconfig.MaybeNewInstance

@@ -88,7 +88,7 @@ var NetworkGroup = &settings.Group{
 var CloudInitGroup = &settings.Group{
 	Name: "cloud_init", Presence: true, InDevices: true, // Its drive is listed in devices.
 	Doc: "PVE's built-in cloud-init settings. A cloud-init drive is added if the template has none. " +
-		"A change regenerates the drive and takes effect at the next boot, at which cloud-init also creates new SSH host keys. " +
+		"A change regenerates the drive and takes effect at the next boot, at which cloud-init also creates new SSH host keys and, unless `upgrade` is `false`, upgrades all packages. " +
 		"Until then `reboot_required` lists it; only `reboot = \"auto-cloud-init\"` reboots the VM for it. " +
 		"The data source `proxmox_vm` shows the values inherited from the template.",
 	Settings: []settings.Setting{
@@ -100,11 +100,12 @@ var CloudInitGroup = &settings.Group{
 		{
 			Name: "ssh_keys", Live: settings.AtCloudInit, Key: "sshkeys", Place: settings.Whole{},
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
-			Doc:  "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them.",
+			Doc: "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them. " +
+				"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",
 		},
 		{
 			Name: "upgrade", Live: settings.AtCloudInit, Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			Doc: "Whether all packages are upgraded at the first boot.",
+			Doc: "Whether all packages are upgraded at the first boot, and at the next boot after each change of `cloud_init` or of the VM's name.",
 		},
 		{
 			Name: "type", Live: settings.AtCloudInit, Key: "citype", Implied: impliedCloudInitType, Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
