@@ -18,7 +18,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.LongPackage()
+	tier.LongPackage(
+		TestBrokenImageAffectsOneMember, TestSeveralMembersGoDownTogether, TestMembersThatAreDownCount, TestMemberOnANodeThatIsDownCounts,
+		TestNodeDiesDuringATurn, TestPlanWarnsOfABlockedGroup, TestAntiAffinity, TestIllnessAfterItsTurnKeepsTheNextMembersOldDisks,
+	)
 	acctest.Main(m)
 }
 

@@ -4,6 +4,10 @@ package tier
 import (
 	"flag"
 	"os"
+	"path"
+	"reflect"
+	"runtime"
+	"strings"
 	"testing"
 )
 
@@ -16,14 +20,22 @@ func Long(t testing.TB) {
 	}
 }
 
-// LongPackage skips all tests of a package under -short, unless TF_ACC asks for its short acceptance
-// tests. Call it first in TestMain. go test then reports "no tests to run".
-func LongPackage() {
+// LongPackage skips the tests of a package under -short, unless TF_ACC asks for its short acceptance
+// tests. Call it first in TestMain. The tests in except still run, unless -run is set.
+func LongPackage(except ...func(*testing.T)) {
 	flag.Parse()
 	if !testing.Short() || os.Getenv("TF_ACC") != "" {
 		return
 	}
-	if err := flag.Set("test.skip", "."); err != nil {
+	option, pattern := "test.skip", "."
+	if len(except) > 0 && flag.Lookup("test.run").Value.String() == "" {
+		names := make([]string, len(except))
+		for i, test := range except {
+			names[i] = path.Ext(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name())[1:]
+		}
+		option, pattern = "test.run", "^("+strings.Join(names, "|")+")$"
+	}
+	if err := flag.Set(option, pattern); err != nil {
 		panic(err)
 	}
 }

@@ -17,7 +17,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	tier.LongPackage()
+	tier.LongPackage(
+		TestJobThatHasLostItsTarget, TestDeadTargetIsReplacedInOneApply, TestApplyLeavesAUsableReplica, TestMTUOfTheTargetsBridge,
+		TestWhatOnlyOneNodeHasIsNamed, TestGuestIsMovedWhileHAStillStartsIt, TestApplyEndsWhenHAHasFinished,
+		TestGuestIsKeptIfTheNodeOfItsReplacementFails, TestNodeInMaintenanceGetsNoGuest, TestRuleKeepsAGuestWithItsReplica,
+	)
 	acctest.Main(m)
 }
 
