@@ -86,7 +86,13 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 	earlier, _ := of.survey.doubt(host)
 	// That is also what a node reports whose corosync has stopped.
 	seesAll := m.NoQuorum == nil && len(m.Offline) == 0
-	mayHaveHealed := seesAll && earlier != nil && of.survey.checkedAt.Before(m.CheckedAt)
+	isNewer := seesAll && of.survey.checkedAt.Before(m.CheckedAt)
+	mayHaveHealed := isNewer && earlier != nil
+	if isNewer && mustKnow && m.HasOtherResponder && earlier == nil && len(of.survey.responders) > 0 {
+		if of.survey.checkedAt = m.CheckedAt; isContradicted(ctx, m) {
+			of.survey = survey{}
+		}
+	}
 	switch {
 	case seesAll && !m.HasOtherResponder && (earlier == nil || mayHaveHealed):
 		if mayHaveHealed {
@@ -144,6 +150,19 @@ var notForwarded = lazyregexp.New(`^/nodes/[^/]+/((qemu|lxc)/\d+/firewall/(rules
 func IsForwarded(path string) bool {
 	node := nodeOf(path)
 	return node != "" && node != "localhost" && !notForwarded.MatchString(path)
+}
+
+// isContradicted reports whether a second node has lost one, although the responder of a check sees all. If another node
+// has confirmed the quorum, nothing else shows that the responder's corosync has stopped since the survey.
+func isContradicted(ctx context.Context, m Membership) bool {
+	ctx, cancel := context.WithTimeout(ctx, shortPatience) // A hung node must not fail the proof.
+	defer cancel()
+	for range BalancerAttempts {
+		if next, err := m.Identify(ctx); err != nil || next.Name != m.Name {
+			return len(next.Offline) > 0
+		}
+	}
+	return false
 }
 
 // takeSurvey asks an endpoint for its node. A balancer may still send some of the requests to a node that is down.
