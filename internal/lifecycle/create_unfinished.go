@@ -174,7 +174,7 @@ func (s *unfinishedCheck) examine(ctx context.Context, vmid int, node string) (u
 		// permanently unreadable.
 		return s.scanned.Cloning[vmid], nil
 	case apierrors.IsUnavailable(err):
-		s.warnUnreachable(node)
+		s.warnUnreachable(vmid, node)
 		return false, nil
 	default:
 		return false, fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
@@ -187,7 +187,7 @@ func (s *unfinishedCheck) examineElsewhere(ctx context.Context, vmid int, node s
 	config, err := s.c.ConfigElsewhere(ctx, proxmox.Resource{Type: string(s.kind), VMID: vmid, Node: node})
 	switch {
 	case proxmox.HasOwnership(err, proxmox.Unreachable):
-		s.warnUnreachable(node)
+		s.warnUnreachable(vmid, node)
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("cannot check for an unfinished guest named %q: %w", s.name, err)
@@ -197,8 +197,11 @@ func (s *unfinishedCheck) examineElsewhere(ctx context.Context, vmid int, node s
 	return s.examineConfig(config)
 }
 
-// warnUnreachable warns that a node could not be checked.
-func (s *unfinishedCheck) warnUnreachable(node string) {
+// warnUnreachable warns that a candidate could not be checked, unless it merely has no name, like all guests of a node that is off.
+func (s *unfinishedCheck) warnUnreachable(vmid int, node string) {
+	if listed, _ := s.scanned.Guest(vmid); !listed.IsKnownAs(s.name) && !s.scanned.Cloning[vmid] {
+		return
+	}
 	s.warnings = appendNew(s.warnings, fmt.Sprintf("node %s does not respond, so the provider cannot check it for an unfinished guest "+
 		"named %q from an earlier run",
 		node, s.name))

@@ -123,6 +123,10 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "")), notHere5, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10005, "pve2", "")}),
 				pvetest.On("GET /nodes/pve2/qemu/10005/pending").Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true}, "name", "db")), ends), 0, "",
 		},
+		"on an offline node, without a name": {
+			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve3", "")), pvetest.On("GET /nodes/pve3/qemu/10005/pending").Fail(595, "No route to host"),
+				pvetest.On("GET /nodes").Data([]proxmox.Node{{Node: "pve1"}, {Node: "pve2"}, {Node: "pve3", Status: "offline"}}), ends), 0, "",
+		},
 		"on an offline node: one warning and one request": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10004, "pve3", "web"), pvetest.VMResource(10005, "pve3", "")),
 				pvetest.On("GET /nodes/pve3/qemu/10004/pending").Fail(595, "No route to host"),

@@ -48,12 +48,12 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 		}
 	}
 	if len(lines) > 0 {
-		summary, consequence := "A destroyed guest loses ", "Proxmox VE deletes these with %s. Ignore those that this plan also changes or destroys."
+		lost := strings.Join(nouns, " and ")
+		summary, consequence := "A destroyed guest loses "+lost, "Proxmox VE deletes these with %s. Ignore those that this plan also changes or destroys."
 		if l.Replaced {
-			summary, consequence = mayLose, "These belong to %s, and the new guest gets only those that the plan shows as updated or replaced. "+
-				"Set the others up again afterwards."
+			summary = mayLose + lost + ", unless this plan restores that"
+			consequence = "These belong to %s. There is nothing to do for those that the plan shows as updated or replaced. Set the others up again afterwards."
 		}
-		summary += strings.Join(nouns, " and ")
 		diags.AddWarning(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
