@@ -39,12 +39,16 @@ report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LO
 		if ends(" is reinstalled by this apply", " may be reinstalled")
 			or starts("The update deletes volumes with their data: ", "The update may delete volumes with their data: ",
 				"The update erases the encryption key of storage ", "The update may erase the encryption key of storage ",
-				"The backup prunes older backups", "Cannot tell which older backups the action prunes")
+				"The backup prunes older backups", "Cannot tell which older backups the action prunes",
+				"A shorter retention prunes backups: ", "A shorter retention may prune backups: ", "A backup job prunes the backups of another job")
 		then "data loss"
 		elif ends(" is restarted by this apply", " may be restarted", " is shut down by this apply", " may be shut down",
 				" is paused by this apply", " may be paused", " is migrated with downtime by this apply", " may be migrated with downtime",
-				" is disconnected from a network by this apply", " may be disconnected from a network")
-			or starts("HA may migrate guests when this plan is applied", "Copying a disk interrupts the running VM that owns it")
+				" is disconnected from a network by this apply", " may be disconnected from a network",
+				" has a disk unplugged by this apply", " may have a disk unplugged")
+			or starts("HA may migrate guests when this plan is applied", "Copying a disk interrupts the running VM that owns it",
+				"A backup job interrupts its guests at each run: ", "A backup job may interrupt its guests at each run: ",
+				"Guests lose access to their volumes on a changed storage", "Guests lose their network ")
 		then "downtime"
 		else empty end;
 

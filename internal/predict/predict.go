@@ -155,7 +155,7 @@ type run struct {
 }
 
 func (p *prepared) follow(c course) Result {
-	result := Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}, Disconnected: map[string]Fact{}}
+	result := Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}, Disconnected: map[string]Fact{}, Unplugged: map[string]Fact{}}
 	r := &run{Result: result, steps: p, course: c, isUp: c.isUp, needBoot: map[string]Fact{}}
 	r.deleteLeftovers()
 	if c.stops {

@@ -131,6 +131,8 @@ type Result struct {
 	MigratesLive, MigratesWithDowntime Fact
 	// Disconnected has the network devices of the running guest that are removed or reconnected.
 	Disconnected map[string]Fact
+	// Unplugged has the slots whose disks leave the running VM.
+	Unplugged map[string]Fact
 }
 
 // Disconnects tells whether any network device of the running guest is removed or reconnected.
@@ -155,7 +157,7 @@ func (r Result) or(other Result) Result {
 	}
 	r.Current, r.Wanted, r.Outgoing = r.Current.or(other.Current), r.Wanted.or(other.Wanted), r.Outgoing.or(other.Outgoing)
 	r.Pending, r.Deleted, r.Unused = either(r.Pending, other.Pending), either(r.Deleted, other.Deleted), either(r.Unused, other.Unused)
-	r.Waited, r.Disconnected = either(r.Waited, other.Waited), either(r.Disconnected, other.Disconnected)
+	r.Waited, r.Disconnected, r.Unplugged = either(r.Waited, other.Waited), either(r.Disconnected, other.Disconnected), either(r.Unplugged, other.Unplugged)
 	r.Up, r.GoesDown, r.Reboots = r.Up.or(other.Up), r.GoesDown.or(other.GoesDown), r.Reboots.or(other.Reboots)
 	r.Restarts, r.ShutsDown = r.Restarts.or(other.Restarts), r.ShutsDown.or(other.ShutsDown)
 	r.MigratesLive, r.MigratesWithDowntime = r.MigratesLive.or(other.MigratesLive), r.MigratesWithDowntime.or(other.MigratesWithDowntime)

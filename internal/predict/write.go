@@ -94,6 +94,9 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	}
 	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {
 		r.needBoot[key] = Maybe
+		if guestconfig.DiskSlots.Has(key) && !current.IsCDROM() {
+			r.Unplugged[key] = waits.Not()
+		}
 	}
 	if r.isUp && r.steps.RebootsFor != nil && r.steps.RebootsFor(key) {
 		r.needBoot[key] = differs

@@ -43,6 +43,12 @@ func (r Retention) Limit() (limit int) {
 	return limit
 }
 
+// KeepsLess reports whether the retention may prune a backup that another one keeps.
+func (r Retention) KeepsLess(other Retention) bool {
+	isLower := func(period string) bool { return r.Count(period) < other.Count(period) }
+	return r.Limit() > 0 && (other.Limit() == 0 || slices.ContainsFunc(RetentionPeriods, isLower))
+}
+
 // standardBackupName matches the names of the backups that can be pruned. A renamed file is kept.
 var standardBackupName = lazyregexp.New(`:backup/(vm/|ct/|vzdump-\w+-\d+-\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d\.(tgz|tar|vma)(\.\w+)?$)`)
 

@@ -126,10 +126,10 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 }
 
 // Settle applies a configuration, and checks that there are no diagnostics and that the next plan
-// is empty.
+// is empty. A course undoes each change, so one of two retentions is always announced as shorter.
 func Settle(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config protocol.Object) {
 	t.Helper()
-	if diagnostics := object.Apply(t, config); len(diagnostics) != 0 {
+	if diagnostics := object.Apply(t, config).Without("A shorter retention prunes"); len(diagnostics) != 0 {
 		t.Fatalf("%v: %s", config, diagnostics)
 	}
 	if config == nil {

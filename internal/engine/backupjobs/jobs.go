@@ -57,8 +57,7 @@ func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	if own.Limit() == 0 || other.Protected || j.Retention == "" && other.Retention == "" {
 		return false
 	}
-	return wanted.Limit() == 0 || wanted.Count("last") > 0 && !j.Protected ||
-		slices.ContainsFunc(proxmox.RetentionPeriods, func(period string) bool { return own.Count(period) < wanted.Count(period) })
+	return own.KeepsLess(wanted) || wanted.Count("last") > 0 && !j.Protected
 }
 
 // plans is what the run has planned so far. Of two plans that conflict, the later one warns.

@@ -24,6 +24,7 @@ const (
 	LiveMigration
 	MigrationWithDowntime
 	Disconnection
+	Unplug
 	Pending
 	Reinstall
 	Deletion
@@ -42,6 +43,7 @@ var summaries = [Count]struct{ will, may string }{
 	LiveMigration:         {"A VM is migrated live by this apply", "A VM may be migrated live"},
 	MigrationWithDowntime: {"{Guest} is migrated with downtime by this apply", "{Guest} may be migrated with downtime"},
 	Disconnection:         {"{Guest} is disconnected from a network by this apply", "{Guest} may be disconnected from a network"},
+	Unplug:                {"{Guest} has a disk unplugged by this apply", "{Guest} may have a disk unplugged"},
 	Pending:               {"Changes are pending until the {kind} is rebooted", "Changes may be pending until the {kind} is rebooted"},
 	Reinstall:             {"{Guest} is reinstalled by this apply", "{Guest} may be reinstalled"},
 	Deletion:              {"The update deletes volumes with their data: {guest}", "The update may delete volumes with their data: {guest}"},

@@ -29,6 +29,12 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 		read, _ := c.Read(ctx) // After an error, the statements stay uncertain.
 		statements = announcement{read, f}.statements(ctx)
 	}
+	kept := c.describeKeptVolumes()
+	if i := slices.IndexFunc(statements, func(s consequences.Statement) bool { return s.Of == consequences.Unplug && s.Holds != predict.No }); i >= 0 {
+		statements[i].Detail += kept
+	} else if kept != "" {
+		k.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy", kept)
+	}
 	for _, s := range statements {
 		s.Warn(k.Diags, c.Kind.Kind, c.who())
 		warnsOfPending = warnsOfPending || s.Of == consequences.Pending && s.Holds != predict.No
@@ -50,7 +56,7 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	var others []consequences.Statement
 	if guests.WasSeenUp(a.State) {
 		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())
-		others = []consequences.Statement{a.shutdown(), a.pause(), a.liveMigration(), a.pendingChanges()}
+		others = []consequences.Statement{a.unplug(), a.shutdown(), a.pause(), a.liveMigration(), a.pendingChanges()}
 	}
 	if i := slices.IndexFunc(outages, func(s consequences.Statement) bool { return s.Holds != predict.No }); i >= 0 {
 		outages[i].Detail += a.describeTurn()
@@ -64,9 +70,11 @@ func (a announcement) restart() consequences.Statement {
 	const allowed = " The reboot attribute allows the restart."
 	switch cause := a.describeCauseOfReboot(); {
 	case s.Holds == predict.No:
+	case a.Decided.StopsToMove && a.DeletesMountPoint() == predict.Yes:
+		s.Detail = "It is down during the update, because a running container cannot give up a mount point." + allowed
 	case a.Decided.StopsToMove:
 		s.Detail = "It is down while its volumes move, because " + a.explainStop() + allowed
-	case a.MayStopToMove && after.Reboots != predict.Yes:
+	case a.MayStopToMove && after.Reboots != predict.Yes && a.DeletesMountPoint() == predict.No:
 		s.Detail = fmt.Sprintf("The place of a volume is unknown until apply. If it differs, the %s is down while that volume moves.", a.Kind)
 	case s.Holds == predict.Yes:
 		s.Detail = fmt.Sprintf("The %s has to restart for %s.%s", a.Kind, cause, allowed)
@@ -205,6 +213,23 @@ func (a announcement) disconnection() consequences.Statement {
 		}
 	}
 	s.Detail = strings.TrimSpace(s.Detail)
+	return s
+}
+
+// unplug is silent for a VM that goes down anyway, and for a disk whose deletion is announced.
+func (a announcement) unplug() consequences.Statement {
+	after := a.After()
+	s := consequences.Statement{Of: consequences.Unplug, At: settings.At("disks")}
+	var slots []string
+	for _, slot := range slices.Sorted(maps.Keys(after.Unplugged)) {
+		if after.GoesDown != predict.Yes && !a.Decided.Deletes.Has(a.OwnVolume(slot)) {
+			slots, s.Holds = append(slots, slot), max(s.Holds, after.Unplugged[slot])
+		}
+	}
+	s.Detail = fmt.Sprintf("Unmount %s in the guest first, because whatever uses a disk fails when it leaves the running VM. ", strings.Join(slots, ", "))
+	if s.Holds == predict.Maybe {
+		s.Detail = "That depends on a value that the plan does not know. " + s.Detail
+	}
 	return s
 }
 

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -85,49 +86,71 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 	}
 }
 
-// planRemovals decides what happens to the volumes of removed devices, and warns of those that stay.
-func (d *Draft) planRemovals() {
-	wasDestroyedByReinstall := d.Unfinished() && d.IsLost()
-	if d.Recreates() || d.ResumesReinstall || wasDestroyedByReinstall {
-		return
+// removedVolumes returns the removals that take one of its own volumes from the guest, unless a reinstall decides on those.
+func (c *Change) removedVolumes() []Removal {
+	wasDestroyedByReinstall := c.Unfinished() && c.IsLost()
+	if c.Recreates() || c.ResumesReinstall || wasDestroyedByReinstall {
+		return nil
 	}
+	return slices.DeleteFunc(c.Removals(), func(r Removal) bool { return c.OwnVolume(r.Slot) == "" || c.IsAlsoElsewhere(r.Slot) })
+}
+
+// DeletesMountPoint tells whether a running container is restarted for a removed mount point with on_removal = "destroy".
+// A reboot would only detach its volume, so the container has to be stopped for the update.
+func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
+	for _, r := range c.removedVolumes() {
+		if r.Destroys && guestconfig.IsMount(r.Slot) && c.Outgoing()[r.Slot] == "" && c.mayReboot() {
+			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot")))
+		}
+	}
+	return deletes
+}
+
+// planRemovals decides which volumes of removed devices are deleted.
+func (d *Draft) planRemovals() {
 	// PVE removes a mount point of a running container only at its next start.
 	unmountsLater := d.Kind.Kind == guestconfig.KindContainer && d.KeepsRunning() && !d.Decided.StopsToMove
-	var detached []string
-	wayBack := ""
-	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
-	for _, r := range d.Removals() {
-		volid := d.OwnVolume(r.Slot)
+	for _, r := range d.removedVolumes() {
 		switch {
-		case volid == "", d.IsAlsoElsewhere(r.Slot):
 		case r.undecided && r.Destroys:
 			d.PlanDeletion(r.Slot, "if the configuration, which is unknown until apply, no longer has it")
 		case r.undecided:
 		case unmountsLater && d.Outgoing()[r.Slot] != "" && !codec.RequestsVolume(d.Device(r.Slot)):
 			d.Diags.AddError(fmt.Sprintf("Cannot remove %s of %s: it has a pending volume change", r.Slot, d.Kind.Describe(d.State)),
-				"Proxmox VE would drop its only reference to "+volid+". Reboot the container first.")
-		case r.Destroys && unmountsLater:
-			detached = append(detached, r.Slot+" ("+volid+")")
-			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" in the same apply.`
-		case r.Destroys:
+				"Proxmox VE would drop its only reference to "+d.OwnVolume(r.Slot)+". Reboot the container first.")
+		case r.Destroys && !unmountsLater:
 			d.PlanDeletion(r.Slot, "")
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
-		case codec.RequestsVolume(volid) && d.staysAttached(d.Outgoing()[r.Slot]):
-		default:
-			if codec.RequestsVolume(volid) { // A pending mount point has no volume yet, unlike the one that it replaces.
-				volid = cmp.Or(d.Outgoing()[r.Slot], volid)
-			}
-			detached = append(detached, r.Slot+" ("+volid+")")
-			if guestconfig.DiskSlots.Has(r.Slot) {
-				wayBack = ", unless you set attach to the volume's ID"
-			}
+		case r.Destroys && d.MayStopToMove:
+			d.PlanDeletion(r.Slot, "if a value that is unknown until apply has the container stopped")
 		}
 	}
-	if len(detached) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
-		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
-			fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one%s. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
-				`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(d.Kind.Describe(d.State)), strings.Join(detached, ", "), wayBack, remedy))
+}
+
+// describeKeptVolumes returns sentences on the volumes of removed devices that stay and block the destroy, or "".
+func (c *Change) describeKeptVolumes() string {
+	var detached []string
+	wayBack := ""
+	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
+	for _, r := range c.removedVolumes() {
+		volid := c.OwnVolume(r.Slot)
+		switch {
+		case r.undecided, r.Destroys && c.Decided.Deletes.Has(volid), codec.RequestsVolume(volid) && c.staysAttached(c.Outgoing()[r.Slot]):
+			continue
+		case r.Destroys:
+			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" or reboot = "auto" in the same apply.`
+		case codec.RequestsVolume(volid): // A pending mount point has no volume yet, unlike the one that it replaces.
+			volid = cmp.Or(c.Outgoing()[r.Slot], volid)
+		case guestconfig.DiskSlots.Has(r.Slot):
+			wayBack = ", unless you set attach to the volume's ID"
+		}
+		detached = append(detached, r.Slot+" ("+volid+")")
 	}
+	if len(detached) == 0 || guests.DestroysUnknownDisks(c.Plan) {
+		return ""
+	}
+	return fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one%s. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
+		`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(c.Kind.Describe(c.State)), strings.Join(detached, ", "), wayBack, remedy)
 }
 
 // IsAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a

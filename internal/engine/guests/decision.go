@@ -70,7 +70,7 @@ type Decision struct {
 	RestoresOldDisks bool `json:"Returns"`
 	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
 	OldDisks OldDisks
-	// StopsToMove is set if a running guest is stopped while its volumes move.
+	// StopsToMove is set if a running guest is stopped while its volumes move, or a container while one is deleted.
 	StopsToMove bool
 	// StorageMap has the changes of storage that the migration makes itself.
 	StorageMap proxmox.StorageMap `json:",omitempty"`

@@ -82,7 +82,7 @@ func (a *containerApply) change(ctx context.Context) error {
 	return a.wait(ctx)
 }
 
-// changeStopped applies the plan to a container that must be stopped while its volumes move.
+// changeStopped applies the plan to a container that must be stopped while its volumes move or are deleted.
 func (a *containerApply) changeStopped(ctx context.Context) error {
 	if err := a.Power.ChangeStopped(ctx, a.configure); err != nil {
 		return err

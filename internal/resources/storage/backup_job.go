@@ -174,24 +174,19 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {
 		c.Diags.AddAttributeError(path.Root("fleecing"), "Missing storage for fleecing", "Set fleecing.storage, or set fleecing.enabled = false.")
 	}
-	checkJobRetention(c)
+	if checkJobRetention(c); !c.Diags.HasError() {
+		announceJob(ctx, c)
+	}
 	if !c.Diags.HasError() && !settings.IsFalse(c.Plan.Values["enabled"]) && settings.IsFullyKnown(c.Plan.Values["retention"]) { //nolint:contextcheck // It makes no call.
 		backupjobs.Plan(ctx, c.Client, plannedJob(c.Plan), c.Diags)
 	}
 }
 
 func plannedJob(plan settings.Document) backupjobs.Job {
-	var kept []string
-	counts := settings.Fields(plan.Values["retention"])
-	for _, row := range retention {
-		if count := counts[row.Name]; settings.IsKnown(count) {
-			kept = append(kept, strings.ReplaceAll(row.Name, "_", "-")+"="+row.Form.Print(count))
-		}
-	}
 	return backupjobs.Job{
 		ID: plan.Text("id"), Storage: plan.Text("storage"), Mode: plan.Text("mode"), Node: plan.Text("node"), Pool: plan.Text("pool"),
 		All: settings.IsTrue(plan.Values["all"]), Protected: settings.IsTrue(plan.Values["protected"]),
-		Guests: objects.GuestsIn("guests")(plan), Excluded: objects.GuestsIn("exclude")(plan), Retention: proxmox.Retention(strings.Join(kept, ",")),
+		Guests: objects.GuestsIn("guests")(plan), Excluded: objects.GuestsIn("exclude")(plan), Retention: retentionOf(plan),
 	}
 }
 

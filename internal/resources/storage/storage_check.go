@@ -181,6 +181,7 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	checkBaseIsFree(ctx, c)
 	if !isNew {
 		warnOfHiddenVolumes(ctx, c, name)
+		announceRetention(c, "storage "+c.State.Text("name"), "")
 		checkVolumeChainsOff(ctx, c)
 		checkKeyChange(ctx, c)
 	}

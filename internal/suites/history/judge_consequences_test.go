@@ -31,12 +31,13 @@ var (
 	liveMigration  = saying("a live migration", `is migrated live by this apply`, `may be migrated live`)
 	coldMigration  = saying("a migration with downtime", named+` is migrated with downtime by this apply`, named+` may be migrated with downtime`)
 	disconnection  = saying("a disconnection", named+` is disconnected`, named+` may be disconnected`)
+	unplugging     = saying("an unplugged disk", named+` has a disk unplugged`, named+` may have a disk unplugged`)
 	pendingChange  = saying("a pending change", `Changes are pending`, `Changes may be pending`)
 	reinstallation = saying("a reinstall", named+` is reinstalled by this apply`, named+` may be reinstalled`)
 	deletion       = saying("a deletion", `deletes volumes with their data: `+named, `may delete volumes with their data: `+named)
 	userDataRun    = saying("a run of the user data", `runs the user data again`, `may run the user data again`)
 
-	allConsequences = []consequence{restart, shutdown, liveMigration, coldMigration, disconnection, pendingChange, reinstallation, deletion, userDataRun}
+	allConsequences = []consequence{restart, shutdown, liveMigration, coldMigration, disconnection, unplugging, pendingChange, reinstallation, deletion, userDataRun}
 	// sideEffects are those that no configuration asks for, so nothing is missing if they do not happen.
 	sideEffects = []consequence{restart, disconnection, pendingChange}
 )
@@ -124,7 +125,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
 	hasUnlisted := len(awaiting) > 0 || after.instance != before.instance
 
-	deleted := r.deletionOf(s, before)
+	deleted, left := r.deletionOf(s, before), r.disksThatLeft(before, after)
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
 		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold},
@@ -132,6 +133,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
+		unplugging.name:    {len(left) > 0, keepsRunning && slices.ContainsFunc(left, r.now.has)}, // A deletion has its own warning.
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
 			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
@@ -140,6 +142,19 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		deletion.name:       deleted,
 		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall},
 	}
+}
+
+// disksThatLeft returns the disks that were in effect in a slot of a running guest, and no longer are.
+func (r *run) disksThatLeft(before, after *guest) (disks []int) {
+	for slot, setting := range before.current {
+		disk := find(r.before.volumes, before.node, volumeIn(setting)).Contents.Disk
+		hasOtherName := volumeIn(after.current[slot]) != volumeIn(setting)
+		isMoved := after.current[slot] != "" && find(r.now.volumes, after.node, volumeIn(after.current[slot])).Contents.Disk == disk
+		if before.running && isDisk(slot, setting) && hasOtherName && !isMoved {
+			disks = append(disks, disk)
+		}
+	}
+	return disks
 }
 
 // firstStop returns when the apply has first stopped a guest, or the zero time.

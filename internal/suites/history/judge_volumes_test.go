@@ -18,7 +18,7 @@ func (r *run) checkContents() {
 		s := r.plan.said(address)
 		for disk, word := range s.approvals() {
 			if g := r.before.guestOf(s.Before); g != nil && g.kind == "lxc" && (g.running || text(s.Before, "status") == "running") {
-				word.removed = false // As on_removal says, a running container's volume may only be detached.
+				word.removed = word.removed && s.warns(deletion.will) // A container that is not stopped for it only detaches the volume.
 			}
 			approved[disk] = word
 		}

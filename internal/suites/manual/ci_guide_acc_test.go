@@ -2,6 +2,7 @@ package manual_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -76,6 +77,56 @@ func TestAccCheckPlan(t *testing.T) {
 	check("proxmox_vm.web", "proxmox_container.cache", change...).want(t, 0)
 	acctest.MustRun(t, workspace, "apply", "tfplan")
 	check("", "", change[0]).want(t, 0, "no downtime")
+}
+
+func TestAccCheckPlanWithDisksBackupsAndStorages(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	needJQ(t)
+	workspace := applied(t, target, `
+variable "edit" { default = false }
+variable "enabled" { default = true }
+resource "proxmox_vm" "removed" {
+  name     = "removed"
+  template = 9000
+  disks    = { scsi1 = var.edit ? null : { size_gib = 5 } }
+}
+resource "proxmox_vm" "moved" {
+  name     = "moved"
+  template = 9000
+  disks    = { (var.edit ? "virtio1" : "scsi1") = { size_gib = 5, storage = proxmox_storage.files.name } }
+}
+resource "proxmox_volume" "data" {
+  name     = "data"
+  storage  = "local-lvm"
+  size_gib = 10
+}
+resource "proxmox_vm" "shared" {
+  name     = "shared"
+  template = 9000
+  disks    = { scsi1 = var.edit ? null : { volume = proxmox_volume.data.volume_id } }
+}
+resource "proxmox_backup_job" "nightly" {
+  id        = "nightly"
+  schedule  = "02:00"
+  storage   = "local"
+  guests    = [proxmox_vm.shared.vmid]
+  mode      = var.edit ? "stop" : "snapshot"
+  retention = { keep_last = var.edit ? 1 : 30 }
+}
+resource "proxmox_storage" "files" {
+  name      = "files"
+  dir       = { path = "/srv/files" }
+  content   = ["images", "backup"]
+  enabled   = var.enabled
+  retention = { keep_last = var.edit ? 1 : 30 }
+}`)
+	runScript(t, workspace, checkPlanScript, nil, "-var=enabled=false").want(t, 2, "NOT ALLOWED: downtime: proxmox_storage.files: Guests lose access")
+	runScript(t, workspace, checkPlanScript, nil, "-var=edit=true", "-out=tfplan").want(t, 2,
+		"downtime: proxmox_vm.removed", "downtime: proxmox_vm.moved", "downtime: proxmox_vm.shared", `"shared" has a disk unplugged by this apply`,
+		"downtime: proxmox_backup_job.nightly", "data loss: proxmox_backup_job.nightly", "data loss: proxmox_storage.files")
+	acctest.MustRun(t, workspace, "apply", "tfplan")
+	runScript(t, workspace, checkPlanScript, nil, "-var=edit=true").want(t, 0, "no downtime")
 }
 
 func TestAccCheckPlanWithOddKeys(t *testing.T) {
@@ -187,6 +238,49 @@ resource "proxmox_firewall" "far" {
 	runScript(t, workspace, driftScript, nil, "-var=undeclared=1").want(t, 1, "undeclared", "The refresh has failed")
 	acctest.Must(t, target.Lab.Faults().NodeOffline("pve2"))
 	report().want(t, 1, "The report is incomplete", "pve2")
+}
+
+func TestAccDriftReportAfterAReboot(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	needJQ(t)
+	workspace := applied(t, target, `
+variable "mib" { default = 2048 }
+locals { old = var.mib == 2048 }
+resource "proxmox_vm" "web" {
+  name       = "web"
+  template   = 9000
+  memory     = { mib = var.mib }
+  cloud_init = { user = local.old ? "old" : "new" }
+  disks = {
+    sata1 = local.old ? { size_gib = 1 } : null
+    sata2 = local.old ? { size_gib = 2, on_removal = "destroy" } : null
+    sata3 = local.old ? null : { size_gib = 3 }
+    scsi0 = { ssd = !local.old }
+  }
+}
+resource "proxmox_container" "cache" {
+  hostname     = "cache"
+  template     = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
+  root_volume  = { storage = "local-lvm", size_gib = 2 }
+  mount_points = { mp0 = local.old ? { storage = "local-lvm", size_gib = 1, path = "/data" } : null }
+}
+resource "proxmox_vm" "db" {
+  name     = "db"
+  template = 9000
+  power    = "running"
+}`)
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=4096")
+	target.PowerByHand(t, "web", "reboot")
+	cache := acctest.Resource(t, workspace, "proxmox_container.cache").Values["vmid"].(float64)
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/pve1/lxc/%.0f/status/reboot", cache), nil))
+	runScript(t, workspace, driftScript, nil, "-var=mib=4096").want(t, 0)
+
+	target.ConfigureByHand(t, "web", byhand.Params{"cores": 3, "scsi5": "local-lvm:1"})
+	target.PowerByHand(t, "db", "stop")
+	runScript(t, workspace, driftScript, nil, "-var=mib=4096").want(t, 2, "proxmox_vm.web: changed: devices, reboot_required", "proxmox_vm.db: changed: status")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=8192")
+	runScript(t, workspace, driftScript, nil, "-var=mib=8192").want(t, 0)
 }
 
 // TestAccConditionals plans each line that the guide on settings shows as working or failing.

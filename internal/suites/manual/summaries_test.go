@@ -39,6 +39,13 @@ var promised = map[string]string{
 	"HA may migrate guests when this plan is applied":       downtime,
 	"Copying a disk interrupts the running VM that owns it": downtime,
 
+	"… has a disk unplugged by this apply":                     downtime,
+	"… may have a disk unplugged":                              downtime,
+	"Guests lose their network …":                              downtime,
+	"Guests lose access to their volumes on a changed storage": downtime,
+	"A backup job interrupts its guests at each run: …":        downtime,
+	"A backup job may interrupt its guests at each run: …":     downtime,
+
 	"… is reinstalled by this apply":                       dataLoss,
 	"… may be reinstalled":                                 dataLoss,
 	"The update deletes volumes with their data: …":        dataLoss,
@@ -47,6 +54,9 @@ var promised = map[string]string{
 	"The update may erase the encryption key of storage …": dataLoss,
 	"The backup prunes older backups":                      dataLoss,
 	"Cannot tell which older backups the action prunes":    dataLoss,
+	"A shorter retention prunes backups: …":                dataLoss,
+	"A shorter retention may prune backups: …":             dataLoss,
+	"A backup job prunes the backups of another job":       dataLoss,
 
 	"A VM is migrated live by this apply":                                     neither,
 	"A VM may be migrated live":                                               neither,

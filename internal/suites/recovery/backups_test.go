@@ -124,13 +124,13 @@ func TestGuestLeavesPoolOfItsJob(t *testing.T) {
 
 func TestStopModeUnderHA(t *testing.T) {
 	t.Parallel()
-	const warning = "stop mode fails"
+	const warning, interrupts = "stop mode fails", "interrupts its guests"
 	lab, cold := newLab(t, "full"), poolJob("cold").With(t, "mode", "stop")
 	config := vmOn("shared-nfs").With(t, "vmid", 20010).With(t, "power", "running").With(t, "ha", object{})
 	vm, job := lab.Manage(t, "proxmox_vm"), lab.Manage(t, "proxmox_backup_job")
 	vm.Save(t, step{Config: config})
-	job.Save(t, step{Config: cold}).Planning.Single(t, warning, "20010")
-	wantQuiet(t, settle(t, job, protocol.Create, cold).Planning)
+	job.Save(t, step{Config: cold}).Planning.Without(interrupts).Single(t, warning, "20010")
+	settle(t, job, protocol.Create, cold).Planning.Single(t, interrupts)
 	settle(t, vm, protocol.Create, config).Planning.WantContains(t, warning, "job cold")
 	lab.PlanAction(t, "proxmox_backup", object{"vmid": 20010, "storage": "local", "mode": "stop"}).Single(t, warning)
 	settle(t, job, protocol.Update, cold.With(t, "schedule", "03:00")).Planning.Single(t, warning, "20010")

@@ -83,7 +83,7 @@ func TestContainer(t *testing.T) {
 		{
 			`deletes it only with power = "stopped"`,
 			do(data, applied("mount_points.mp0.on_removal", "destroy"), omit("mount_points")),
-			either(do(stopped, apply, destroy)),
+			either(do(stopped, apply, destroy), do(set("reboot", "auto"), apply, destroy)),
 		},
 		{"Remove the slot from reinstall.keep.", do(reinstall, data, set("reinstall.keep", list{"mp0"})), either(omit("reinstall.keep"))},
 		{

@@ -40,7 +40,7 @@ func keepsVolume(c *guestplan.Change, slot string) bool {
 	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
 }
 
-// movesVolume tells whether the update moves a volume, which PVE cannot do while the container runs.
+// movesVolume tells whether the update moves or deletes a volume, which PVE cannot do while the container runs.
 func movesVolume(c *guestplan.Change) predict.Fact {
 	moves := predict.No.Unless(c.HasUnknown("root_volume") || c.HasUnknown("mount_points"))
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
@@ -48,7 +48,7 @@ func movesVolume(c *guestplan.Change) predict.Fact {
 		isElsewhere := ctmodel.IsElsewhere(mount, storage) && !c.MigratesTo(mount.Storage(), settings.TextOf(storage))
 		moves = max(moves, predict.Known(isElsewhere).Unless(c.Device(slot) != "" && settings.IsUnknown(storage)))
 	}
-	return moves
+	return max(moves, c.DeletesMountPoint())
 }
 
 // checkMoves rejects moving volumes that belong to other guests or are configured by ID, and moves

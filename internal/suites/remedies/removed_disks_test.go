@@ -1,0 +1,49 @@
+package remedies
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func TestADiskThatLeavesARunningVMIsAnnouncedOnce(t *testing.T) {
+	t.Parallel()
+	const unplugged, kept = `VM 20000 "web" has a disk unplugged by this apply`, "blocks the guest's destroy"
+	for name, test := range map[string]struct {
+		first, edit action
+		want        []string
+	}{
+		"kept":          {do(), planSays("as an unused disk"), []string{unplugged}},
+		"unknown_disks": {do(), set("on_destroy.unknown_disks", "destroy"), []string{unplugged}},
+		"deleted":       {set("disks.scsi1.on_removal", "destroy"), do(), []string{`deletes volumes with their data: VM 20000 "web"`}},
+		"stopped":       {stopped, do(), []string{kept}},
+		"restarted":     {do(), set("reboot", "auto", "memory.mib", 4096), []string{kept, restarted}},
+		"no hotplug":    {set("hotplug", list{"network"}), do(), []string{kept, "pending until the VM is rebooted"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(t, vm, set("disks.scsi1.size_gib", 1), test.first, apply, later, omit("disks"), test.edit, announces(test.want...), noRefresh, announces(test.want...), appliesQuietly)
+		})
+	}
+}
+
+// withUnknown plans the configuration with one unknown value, and expects some words.
+func withUnknown(path string, words ...string) action {
+	return func(u *user) {
+		_, said := u.managed.Plan(u.t, u.config.With(u.t, path, protocol.Unknown))
+		said.WantContains(u.t, words...)
+	}
+}
+
+func TestAnUnknownDiskMayBeUnplugged(t *testing.T) {
+	t.Parallel()
+	story(t, vm, applied("disks.scsi1.size_gib", 1), later, withUnknown("disks", "may have a disk unplugged", "Unmount scsi1 in"))
+}
+
+func TestARestartDeletesARemovedMountPoint(t *testing.T) {
+	t.Parallel()
+	mount := object{"storage": "local-zfs", "size_gib": 1, "path": "/data", "backup": true, "on_removal": "destroy"}
+	story(t, container, applied("reboot", "auto", "mount_points.mp0", mount), later,
+		withUnknown("mount_points", "may delete volumes"), omit("mount_points"), withUnknown("reboot", "may delete volumes", "may be restarted"),
+		announces(restarted, `deletes volumes with their data: container 20000 "web"`), planSays("cannot give up a mount point"),
+		appliesQuietly, has("status", "running"), destroy)
+}
