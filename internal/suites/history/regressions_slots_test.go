@@ -22,6 +22,19 @@ func TestChangeOfSlotIsRefusedOnlyIfAVolumeIsDeleted(t *testing.T) {
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
 
+func TestKilledWhileARestartDeletesAMountPoint(t *testing.T) {
+	const ct, mount = "proxmox_container.c", `{"on_removal":"destroy","size_gib":1,"path":"/data"}`
+	// After a kill between the detach and the deletion, nothing proves who has detached the volume, so it stays.
+	obstacles := map[int][]outcome{2: {refused + "Cannot destroy container: it has disks that are not configured"}}
+	for calls := range 5 {
+		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+			{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reboot", "auto"), {Of: ct, Path: "mount_points.mp0", Value: mount}}, Want: succeeded},
+			{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: killedAfter, After: calls}}, Want: killed},
+			{Want: succeeded},
+		}, Obstacles: obstacles[calls]})
+	}
+}
+
 func TestAdviceAboutTheSizeOfALentDisk(t *testing.T) {
 	const vm, cannotGrow = "proxmox_vm.a", refused + "Cannot grow scsi2 of VM: the volume belongs to another guest"
 	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
