@@ -32,12 +32,16 @@ func namesOf(t *testing.T, target *Target) *strings.Replacer {
 	zfs := cmp.Or(os.Getenv("PROXMOX_ZFS_STORAGE"), disks)
 	seeds := cmp.Or(os.Getenv("PROXMOX_SEED_STORAGE"), "local")
 	container := cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE"), "local:vztmpl/none")
-	names := []string{
-		seeds + ":", seeds + ":", // Keep a name that is already translated: it may end with the lab's name.
-		"local-lvm", disks, "local-zfs", zfs, "shared-nfs", shared, `"seeds"`, `"` + seeds + `"`, "seeds:", seeds + ":",
+	names := []string{ // The first pair that matches wins.
 		"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", container,
 		"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", cmp.Or(os.Getenv("PROXMOX_CONTAINER_TEMPLATE_2"), container),
 	}
+	for _, name := range []string{disks, zfs, shared, seeds} { // Keep a name that is already translated, and contains one of the lab's.
+		if slices.ContainsFunc([]string{"local-lvm", "local-zfs", "shared-nfs", "seeds"}, func(lab string) bool { return name != lab && strings.Contains(name, lab) }) {
+			names = append(names, name, name)
+		}
+	}
+	names = append(names, "local-lvm", disks, "local-zfs", zfs, "shared-nfs", shared, `"seeds"`, `"`+seeds+`"`, "seeds:", seeds+":")
 	if bridges := target.bridges(t); !slices.Contains(bridges, "vmbr1") {
 		names = append(names, "vmbr1", bridges[0])
 	}

@@ -70,6 +70,7 @@ func TestAccVM_unresponsiveAgent(t *testing.T) {
 func TestAccVM_changedWhileRunning(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
+	target.NeedCloudInit(t)
 	config := func(host int, body string) string {
 		return target.Provider() + vmBlock("test", target, "acc-changed", fmt.Sprintf(`
   agent      = { enabled = true }

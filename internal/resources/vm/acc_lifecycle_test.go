@@ -1,7 +1,9 @@
 package vm_test
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -161,7 +163,7 @@ resource "proxmox_vm" "test" {
 					statecheck.ExpectKnownValue(address, tfjsonpath.New("uid"), knownvalue.StringRegexp(uuid)),
 				},
 				Check: target.CheckConfig(address, map[string]acctest.Want{
-					facts.BootDisk: acctest.Contains(facts.Storage + ":"),
+					facts.BootDisk: acctest.Contains(cmp.Or(os.Getenv("PROXMOX_STORAGE"), facts.Storage) + ":"),
 				}),
 			},
 			{

@@ -105,6 +105,7 @@ func TestAccVM_seed(t *testing.T) {
 
 func seedLifecycle(t *testing.T, target *acctest.Target) {
 	t.Helper()
+	target.NeedCloudInit(t)
 	storage := target.SeedStorage(t)
 	workspace := target.Workspace(t)
 	base := []string{`agent = { enabled = true }`, `wait_for = "agent"`, `network = { net0 = { bridge = "vmbr0" } }`}
@@ -170,6 +171,7 @@ func TestAccVM_seedOfNewDevice(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	target := acctest.New(t)
+	target.NeedCloudInit(t)
 	workspace := target.Workspace(t)
 	vm := applyVMLines(t, target, workspace, "acc-seed-nic",
 		`agent = { enabled = true }`, `wait_for = "agent"`, `network = { net0 = {}, net1 = { bridge = "vmbr1" } }`,
