@@ -12,14 +12,14 @@ import (
 // permission checks read.
 type accessState struct {
 	pools map[string]*pool
-	// secondFactor is the set of users whose password alone yields only a partial ticket.
-	secondFactor map[string]bool
+	// secondFactor has the TOTP entries of the users whose password alone yields only a partial ticket.
+	secondFactor map[string]*totpEntry
 	// directories are the LDAP servers, by realm.
 	directories map[string]Directory
 }
 
 func (l *Lab) initAccess() {
-	l.pools, l.secondFactor, l.directories = map[string]*pool{}, map[string]bool{}, map[string]Directory{}
+	l.pools, l.secondFactor, l.directories = map[string]*pool{}, map[string]*totpEntry{}, map[string]Directory{}
 	l.objects = map[string]*objectFile{realmFile: builtinRealms()}
 }
 
@@ -76,7 +76,12 @@ func createTicket(c *call) (any, error) {
 	if u == nil || !u.enabled || u.expired(l.clock.Now()) {
 		return nil, noAuthentication
 	}
-	if l.ticketUser(password) != name && (u.password == "" || u.password != password) {
+	isResponse := c.params.has("tfa-challenge") && !c.params.has("path")
+	if isResponse && (c.params.has("otp") || !l.meetsChallenge(name, c.params.str("tfa-challenge"), password)) {
+		return nil, noAuthentication
+	}
+	isComplete := isResponse || l.ticketUser(password) == name
+	if !isComplete && (u.password == "" || u.password != password) {
 		return nil, noAuthentication
 	}
 	if path := c.params.str("path"); path != "" {
@@ -85,7 +90,7 @@ func createTicket(c *call) (any, error) {
 		}
 		return map[string]any{"username": name, "cap": l.capabilities(name)}, nil
 	}
-	if l.secondFactor[name] && l.ticketUser(password) == "" {
+	if l.secondFactor[name] != nil && !isComplete {
 		return partialTicket(l, name), nil
 	}
 	ticket, csrf := l.issueTicket(name)

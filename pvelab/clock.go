@@ -45,6 +45,9 @@ func (c *Clock) Skew(d time.Duration) {
 	c.skew = d
 }
 
+// Speed returns [Options].Speed.
+func (c *Clock) Speed() float64 { return c.speed }
+
 // scale converts a simulated duration to real time.
 func (c *Clock) scale(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / c.speed)

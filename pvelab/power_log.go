@@ -31,6 +31,9 @@ func (l *Lab) setRun(g *guest, run *guestProcess) {
 		}
 		l.powerChanges = append(l.powerChanges, PowerChange{Time: l.clock.Now(), VMID: g.vmid, Running: run != nil})
 	}
+	if g.run != nil && run == nil && g.kind != kindLXC {
+		l.startCleanup(g.node, g.vmid)
+	}
 	g.run = run
 }
 

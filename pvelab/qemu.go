@@ -37,6 +37,11 @@ type qemuState struct {
 	leaseTime time.Duration
 	// mediaHeld are the guests whose CD-ROM drives do not eject their media.
 	mediaHeld map[int]bool
+	// cleanupDelay is that of [Faults.DelayCleanup]. cleanups has a channel for each VM, which its latest cleanup closes.
+	cleanupDelay time.Duration
+	cleanups     map[int]chan struct{}
+	// guestBridges are the names of the bridges inside guests, by VMID.
+	guestBridges map[int]string
 }
 
 // IgnoreShutdown makes a guest ignore shutdown requests. Passing false clears the fault. The guest
@@ -49,6 +54,12 @@ func (f *Faults) IgnoreShutdown(vmid int, ignore bool) {
 // need not exist yet.
 func (f *Faults) MuteAgent(vmid int, mute bool) {
 	f.lab.locked(func() { f.lab.agentMuted[vmid] = mute })
+}
+
+// BridgeInGuest makes a VM's first network device the port of a bridge inside the guest. The bridge has the device's
+// IP addresses and a MAC address of its own, as under systemd. An empty name clears the fault. The VM need not exist yet.
+func (f *Faults) BridgeInGuest(vmid int, name string) {
+	f.lab.locked(func() { f.lab.guestBridges[vmid] = name })
 }
 
 // HoldMedia prevents a running guest's CD-ROM drives from ejecting their media, so that the QEMU
@@ -86,6 +97,7 @@ func (l *Lab) initQemu() {
 	l.blockedRPCs, l.removedPrograms, l.frozen = map[int][]string{}, map[int][]string{}, map[int]bool{}
 	l.refusesUnplug = map[int]bool{}
 	l.failingPlugs = map[int]int{}
+	l.cleanups, l.guestBridges = map[int]chan struct{}{}, map[int]string{}
 	l.cloudInitErrors, l.withoutCloudInit, l.mediaHeld = map[int]string{}, map[int]bool{}, map[int]bool{}
 }
 

@@ -19,7 +19,7 @@ var agentCommands = map[string]struct {
 }{
 	"ping":                   {"POST", func(*Lab, *guest) any { return map[string]any{} }},
 	"info":                   {"GET", func(*Lab, *guest) any { return agentInfo() }},
-	"network-get-interfaces": {"GET", func(l *Lab, g *guest) any { return g.interfaces(l.leases(g)) }},
+	"network-get-interfaces": {"GET", func(l *Lab, g *guest) any { return g.interfaces(l.leases(g), l.guestBridges[g.vmid]) }},
 	"get-osinfo":             {"GET", func(*Lab, *guest) any { return osInfo }},
 	"get-host-name":          {"GET", func(_ *Lab, g *guest) any { return map[string]any{"host-name": g.run.host} }},
 	"get-fsinfo":             {"GET", func(*Lab, *guest) any { return fsInfo }},
@@ -141,9 +141,10 @@ func (g *guest) vcpus() []map[string]any {
 
 // interfaces returns the guest's interfaces: the loopback and one per NIC. They have the addresses
 // from cloud-init, and those from DHCP if leases is set.
-func (g *guest) interfaces(leases bool) []map[string]any {
+func (g *guest) interfaces(leases bool, bridge string) []map[string]any {
 	list := []map[string]any{networkInterface("lo", "00:00:00:00:00:00",
 		netip.MustParsePrefix("127.0.0.1/8"), netip.MustParsePrefix("::1/128"))}
+	var bridges []map[string]any
 	eth := 0
 	for n := range 32 {
 		value, ok := g.conf[indexed("net", n)]
@@ -155,10 +156,13 @@ func (g *guest) interfaces(leases bool) []map[string]any {
 		if !leases {
 			addresses = without(addresses, func(a netip.Prefix) bool { return a == leasedAddress(dev) })
 		}
+		if eth == 0 && bridge != "" {
+			bridges, addresses = append(bridges, networkInterface(bridge, "6a:1f:3c:52:90:e4", addresses...)), nil
+		}
 		list = append(list, networkInterface(indexed("eth", eth), strings.ToLower(dev["macaddr"]), addresses...))
 		eth++
 	}
-	return list
+	return append(list, bridges...)
 }
 
 func networkInterface(name, mac string, addresses ...netip.Prefix) map[string]any {

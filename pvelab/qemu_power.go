@@ -368,6 +368,7 @@ func (l *Lab) startAgain(node string, vmid int) {
 		if l.clock.Sleep(l.server.ctx, cleanupTime) != nil {
 			return
 		}
+		l.awaitCleanup(vmid)
 		l.locked(func() {
 			if _, err := l.vmOn(node, vmid); err != nil || !l.reaches(l.nodes[node]) {
 				return

@@ -82,6 +82,8 @@ const (
 	ownImports = feature(pve92)
 	// resizePreallocation: a resize passes the preallocation mode to qemu-img.
 	resizePreallocation = feature(pve92)
+	// cleanupWaits: qm cleanup waits for a running VM to exit (since qemu-server 9.1.13).
+	cleanupWaits = feature(pve91)
 	// bareBooleans: a property string's default key also accepts "yes" and "on".
 	bareBooleans = feature(pve92)
 )
