@@ -39,6 +39,7 @@ type inProcess struct {
 
 func (target *Target) newInProcess(ctx context.Context, used *usedTypes) tfprotov6.ProviderServer {
 	p := provider.New("test")()
+	protocol.MatchSpeed(p, target.Lab)
 
 	return inProcess{pluginserver.Serve(messages.WithSchemas(ctx, allSchemas), p), target, used, p.(interface{ SetTransport(http.RoundTripper) }).SetTransport}
 }

@@ -119,6 +119,9 @@ func online(s proxmox.ClusterStatus, node string) bool {
 // only a request, which is repeated if the manager takes too long, because an earlier stop request
 // may have overridden it.
 func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, permit func(context.Context) (proxmox.PowerPermission, string, error), vmid int) error {
+	if err := c.Tasks.AwaitCleanup(ctx, vmid); err != nil {
+		return err
+	}
 	return c.Retry(ctx, func() (again bool, _ error) {
 		for {
 			p, node, err := permit(ctx)

@@ -85,6 +85,11 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	if p.AllowUnmanaged && !slices.Contains(unmanagedVerbs, p.Verb) {
 		return &NotPossibleError{Command: string(p.Verb), Permanent: true, Reason: "unmanaged VMs can only be started, stopped and shut down"}
 	}
+	if p.Verb == VerbStart {
+		if err := c.Tasks.AwaitCleanup(ctx, p.VMID); err != nil {
+			return err
+		}
+	}
 	permit, err := c.Gate.Power(ctx, p.guest(), p.AllowUnmanaged)
 	if err != nil {
 		return err

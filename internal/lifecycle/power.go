@@ -96,6 +96,9 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 // paused or not, unless HA manages it. HA counts a paused VM as started.
 func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Owned, error) {
 	ctx = proxmox.Recovering(ctx) // What somebody has changed while the guest was down must not keep it down.
+	if err := c.Tasks.AwaitCleanup(ctx, guest.VMID); err != nil {
+		return nil, err
+	}
 	var status proxmox.GuestStatus
 	o.reached = &status
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)

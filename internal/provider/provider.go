@@ -40,6 +40,8 @@ type proxmoxProvider struct {
 	clock proxmox.Clock
 	// transport is nil for the network.
 	transport http.RoundTripper
+	// speed is zero, except in tests.
+	speed float64
 	// moduleDir is the root module's directory, or "" unless the CLI started this process there.
 	moduleDir string
 }
@@ -66,6 +68,9 @@ func NewOver(version string, transport http.RoundTripper) provider.Provider {
 // SetTransport makes a provider under test send its requests through transport, from the next time
 // that it is configured.
 func (p *proxmoxProvider) SetTransport(transport http.RoundTripper) { p.transport = transport }
+
+// SetSpeed sets [proxmox.Options.Speed] for a provider under test.
+func (p *proxmoxProvider) SetSpeed(speed float64) { p.speed = speed }
 
 // Serve returns the provider's protocol server.
 func Serve(ctx context.Context, version string) tfprotov6.ProviderServer {
@@ -116,7 +121,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	options := settings.options(&resp.Diagnostics)
 	overlap := settings.dropOverlappingTemplateRange(&options)
 	options.UserAgent = fmt.Sprintf("terraform-provider-proxmox/%s Terraform/%s", p.version, req.TerraformVersion)
-	options.Transport = p.transport
+	options.Transport, options.Speed = p.transport, p.speed
 	if level, _ := p.env(logLevelVariable); level != "off" { // Describing a request takes time even if the log drops it.
 		options.Log = tfbase.Log
 	}

@@ -29,6 +29,8 @@ type Options struct {
 	Notes notes.Store
 	// VMIDNotes is nil if only this process knows the configured VMIDs.
 	VMIDNotes VMIDNotes
+	// Speed is how much faster than PVE a test's lab runs, which shortens [TaskService.AwaitCleanup]. Defaults to 1.
+	Speed float64
 }
 
 // The connection types of package wire. The rest of that package stays private to the client,

@@ -193,6 +193,7 @@ func (w *waiter) finish(ctx context.Context, exitStatus string) (TaskResult, err
 		return TaskResult{}, &apierrors.TaskError{UPID: w.upid, ExitStatus: withoutQEMUArguments(exitStatus), Log: result.Log, LogTail: result.Log.Tail()}
 	}
 	failures.add(w.upid, result.Log)
+	w.tasks.recordStop(w.upid)
 	if !warned {
 		return result, nil
 	}

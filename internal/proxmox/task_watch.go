@@ -26,8 +26,8 @@ const (
 	watchLimit = 500
 )
 
-// taskWatches has the [taskWatch] of each node.
-type taskWatches struct{ nodes sync.Map }
+// taskWatches has the [taskWatch] of each node, and the time of each VM's last stop.
+type taskWatches struct{ nodes, stops sync.Map }
 
 func (t *taskWatches) of(node string) *taskWatch {
 	watch, _ := t.nodes.LoadOrStore(node, &taskWatch{watched: map[*waiter]bool{}})

@@ -96,6 +96,7 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 	t.Helper()
 
 	s.lab = l
+	MatchSpeed(s.provider, l.Lab)
 	if l.network != nil {
 		p, ok := s.provider.(divertible)
 		if !ok {
@@ -105,6 +106,13 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 	}
 	if diagnostics := s.Configure(t, l.config); len(diagnostics) != 0 {
 		t.Fatalf("the provider is not configured: %s", diagnostics)
+	}
+}
+
+// MatchSpeed shortens a provider's pause between a stop and a start as much as the lab shortens its tasks. lab may be nil.
+func MatchSpeed(p provider.Provider, lab *pvelab.Lab) {
+	if paced, ok := p.(interface{ SetSpeed(float64) }); ok && lab != nil {
+		paced.SetSpeed(lab.Clock().Speed())
 	}
 }
 
