@@ -105,9 +105,17 @@ func reportedInterfaces(ctx context.Context, client *proxmox.Client, config *gue
 func addressOf(config *guestconfig.Config, reported []proxmox.AgentInterface) netip.Addr {
 	slots := slices.DeleteFunc(slices.Collect(maps.Keys(config.Current)), func(key string) bool { return !guestconfig.NetworkSlots.Has(key) })
 	slices.SortFunc(slots, compareNames)
+	devices := make([]proxmox.NetworkDevice, len(slots))
+	for i, slot := range slots {
+		devices[i] = deviceIn(config, slot)
+	}
 	var all []netip.Addr
-	for _, slot := range slots {
-		all = append(all, deviceAddresses(config, slot, reported)...)
+	for i, each := range proxmox.AssignAddresses(devices, reported) {
+		addresses := proxmox.ReachableAddresses(each.IPs, devices[i].Static)
+		if len(addresses) == 0 {
+			addresses = devices[i].Static
+		}
+		all = append(all, addresses...)
 	}
 	all = slices.DeleteFunc(all, func(address netip.Addr) bool { return !address.IsGlobalUnicast() || address.Is4In6() })
 	if len(all) == 0 {
@@ -116,31 +124,16 @@ func addressOf(config *guestconfig.Config, reported []proxmox.AgentInterface) ne
 	return all[max(0, slices.IndexFunc(all, netip.Addr.Is4))]
 }
 
-// deviceAddresses returns the addresses that a device has, or its static ones if it reports none.
-// Static ones come first. Other host addresses (/32, /128) come last, because they usually float.
-func deviceAddresses(config *guestconfig.Config, slot string, reported []proxmox.AgentInterface) []netip.Addr {
-	var static, confirmed, leased, floating []netip.Addr
+// deviceIn returns the network device in a slot.
+func deviceIn(config *guestconfig.Config, slot string) (device proxmox.NetworkDevice) {
 	for _, match := range staticAddress.FindAllStringSubmatch(config.Get(slot)+","+config.Get("ipconfig"+strings.TrimPrefix(slot, "net")), -1) {
 		if prefix, err := netip.ParsePrefix(match[1]); err == nil {
-			static = append(static, prefix.Addr())
+			device.Static = append(device.Static, prefix.Addr())
 		}
+		device.Leases = device.Leases || match[1] == "dhcp" || match[1] == "auto"
 	}
-	mac := macAddress.FindStringSubmatch(config.Get(slot))
-	for _, each := range reported {
-		for _, prefix := range each.IPs {
-			switch address := prefix.Addr(); {
-			case mac == nil, !strings.EqualFold(each.MAC, mac[1]), !address.IsGlobalUnicast():
-			case slices.Contains(static, address):
-				confirmed = append(confirmed, address)
-			case prefix.IsSingleIP():
-				floating = append(floating, address)
-			default:
-				leased = append(leased, address)
-			}
-		}
+	if mac := macAddress.FindStringSubmatch(config.Get(slot)); mac != nil {
+		device.MAC = mac[1]
 	}
-	if all := slices.Concat(confirmed, leased, floating); len(all) > 0 {
-		return all
-	}
-	return static
+	return device
 }

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -45,12 +44,16 @@ func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, erro
 	return f
 }
 
-// AddByMAC adds the addresses that a guest reports to the matching devices. slots maps uppercase
-// MAC addresses to slots. Bridges and VLANs inside the guest share the MAC address of a device, which
-// is listed before them.
-func (f FoundAddresses) AddByMAC(slots map[string]string, interfaces []proxmox.AgentInterface) {
-	for _, each := range interfaces {
-		if slot, ours := slots[strings.ToUpper(each.MAC)]; ours {
+// AddReported adds the addresses that a guest reports to its devices. macs has their MAC addresses, by slot.
+func (f FoundAddresses) AddReported(macs map[string]string, interfaces []proxmox.AgentInterface) {
+	slots := SortedSlots(macs)
+	devices := make([]proxmox.NetworkDevice, len(slots))
+	for i, slot := range slots {
+		given := f.Given[slot]
+		devices[i] = proxmox.NetworkDevice{MAC: macs[slot], Static: given.Static, Leases: given.Leases4 || given.Leases6}
+	}
+	for i, each := range proxmox.AssignAddresses(devices, interfaces) {
+		if slot := slots[i]; each.Name != "" || len(each.IPs) > 0 {
 			f.Slots[slot] = append(f.Slots[slot], each.IPs...)
 			f.Interfaces[slot] = cmp.Or(f.Interfaces[slot], each.Name)
 		}
@@ -83,31 +86,11 @@ func (f FoundAddresses) Complete() bool {
 	return false
 }
 
-// reachable returns a slot's addresses by family, omitting those that cannot be reached from
-// outside. Configured addresses come first, then the rest in reported order. Host addresses (/32,
-// /128) come last, because they are usually floating addresses such as keepalived's.
+// reachable returns a slot's [proxmox.ReachableAddresses] by family.
 func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
-	rank := func(prefix netip.Prefix) int {
-		switch {
-		case slices.Contains(f.Given[slot].Static, prefix.Addr()):
-			return 0
-		case !prefix.IsSingleIP():
-			return 1
-		}
-		return 2
-	}
-	ordered := slices.SortedStableFunc(slices.Values(f.Slots[slot]), func(a, b netip.Prefix) int { return cmp.Compare(rank(a), rank(b)) })
-	for _, prefix := range ordered {
-		switch address := prefix.Addr(); {
-		case slices.Contains(ipv4, address), slices.Contains(ipv6, address):
-		case address.IsLinkLocalUnicast() || address.IsLoopback() || address.IsMulticast() || address.IsUnspecified():
-		case address.Is4():
-			ipv4 = append(ipv4, address)
-		default:
-			ipv6 = append(ipv6, address)
-		}
-	}
-	return ipv4, ipv6
+	all := proxmox.ReachableAddresses(f.Slots[slot], f.Given[slot].Static)
+	ipv4 = slices.DeleteFunc(slices.Clone(all), netip.Addr.Is6)
+	return ipv4, slices.DeleteFunc(all, netip.Addr.Is4)
 }
 
 // Element returns the addresses element for a slot. If f is stale, the last known addresses are

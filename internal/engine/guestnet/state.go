@@ -66,7 +66,7 @@ func FirstAddress(devices map[string]attr.Value, family string) attr.Value {
 }
 
 // SortedSlots returns the slots of a device map in numeric order.
-func SortedSlots(devices map[string]attr.Value) []string {
+func SortedSlots[V any](devices map[string]V) []string {
 	return slices.SortedFunc(maps.Keys(devices), func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 }
 

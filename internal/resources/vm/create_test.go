@@ -50,7 +50,7 @@ func TestHostDeviceSlot(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	t.Parallel()
-	agent := vmmodel.AddressesByMAC(
+	agent := vmmodel.ReportedAddresses(
 		map[string]string{"net0": "virtio=bc:24:11:00:00:01,bridge=vmbr0", "net1": "virtio=BC:24:11:00:00:02,bridge=vmbr0"}, nil,
 		[]proxmox.AgentInterface{
 			{Name: "lo", MAC: "00:00:00:00:00:00", IPs: prefixes("127.0.0.1/8")},

@@ -2,7 +2,6 @@ package ctmodel
 
 import (
 	"context"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -36,14 +35,14 @@ func configuredAddresses(config *guestconfig.Config) guestnet.FoundAddresses {
 
 // queryAddresses returns the addresses that a running container reports, plus the configured ones.
 func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guestnet.FoundAddresses, error) {
-	found, slots := configuredAddresses(config), map[string]string{}
+	found, macs := configuredAddresses(config), map[string]string{}
 	for key, value := range guests.EffectiveValues(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && NetworkGroup.Has(key) {
-			slots[strings.ToUpper(mac)] = key
+			macs[key] = mac
 		}
 	}
 	interfaces, err := client.Containers.Interfaces(ctx, config.Node, config.VMID)
-	found.AddByMAC(slots, interfaces)
+	found.AddReported(macs, interfaces)
 	return found, err
 }
 

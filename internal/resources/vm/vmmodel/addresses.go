@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -41,7 +40,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 func agentAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guestnet.FoundAddresses, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
 	values := guests.EffectiveValues(config)
-	return AddressesByMAC(values, Addressing(values, d), interfaces), err
+	return ReportedAddresses(values, Addressing(values, d), interfaces), err
 }
 
 func agentEnabled(values map[string]string) bool {
@@ -78,17 +77,16 @@ func SeededAddressing(device attr.Value) guestnet.Addressing {
 	return guestnet.ParseAddressing(how("ipv4"), how("ipv6"))
 }
 
-// AddressesByMAC assigns the addresses that the agent reports to the network devices, by MAC
-// address.
-func AddressesByMAC(values map[string]string, given map[string]guestnet.Addressing, interfaces []proxmox.AgentInterface) guestnet.FoundAddresses {
-	slots := map[string]string{}
+// ReportedAddresses assigns the addresses that the agent reports to the network devices.
+func ReportedAddresses(values map[string]string, given map[string]guestnet.Addressing, interfaces []proxmox.AgentInterface) guestnet.FoundAddresses {
+	macs := map[string]string{}
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
 		if mac, ok := (vmsettings.NICMAC{}).Get(values[slot]); ok {
-			slots[strings.ToUpper(mac)] = slot
+			macs[slot] = mac
 		}
 	}
 	found := guestnet.FoundAddresses{FromAgent: true, Slots: map[string][]netip.Prefix{}, Interfaces: map[string]string{}, Given: given}
-	found.AddByMAC(slots, interfaces)
+	found.AddReported(macs, interfaces)
 	return found
 }
 
