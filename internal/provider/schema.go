@@ -89,8 +89,8 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			"username": schema.StringAttribute{
 				Optional: true,
-				MarkdownDescription: "A user, `user@realm`, to log in with a password instead of an API token. An account with two-factor authentication cannot log in: " +
-					"create a token for it. Environment: `PROXMOX_USERNAME`.",
+				MarkdownDescription: "A user, `user@realm`, to log in with a password instead of an API token. With two-factor authentication, " +
+					"[the password is a ticket](guides/tokens-and-privileges.md#user-and-password). Environment: `PROXMOX_USERNAME`.",
 			},
 			"password": schema.StringAttribute{
 				Optional: true, Sensitive: true,

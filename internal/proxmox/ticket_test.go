@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -74,6 +75,34 @@ func TestTicketIsRenewed(t *testing.T) {
 		}
 		if got := pve.last(t, "POST /pools").header.Get("CSRFPreventionToken"); got != want.csrf {
 			t.Errorf("call %d came with %q, want %q", i, got, want.csrf)
+		}
+	}
+}
+
+// TestTicketAsPasswordIsRenewedWithTheCurrentTicket also checks that an ordinary password is sent each time.
+func TestTicketAsPasswordIsRenewedWithTheCurrentTicket(t *testing.T) {
+	t.Parallel()
+	const given, first, second = "PVE:ops@pve:6B0C0000::abc/+=", "PVE:ops@pve:6B0C0001::abc/+=", "PVE:ops@pve:6B0C0002::abc/+="
+	for password, want := range map[string][]string{given: {given, first, second, given}, testPassword: {testPassword, testPassword, testPassword}} {
+		pve := newRecordedPVE(t).on("POST /pools", data("null")).on(signInCall, ticketReply("ops@pve:6B0C0001"), ticketReply("ops@pve:6B0C0002"),
+			ticketReply("ops@pve:6B0C0003"), failure(401, "authentication failure"), ticketReply("ops@pve:6B0C0004"))
+		clock := newFakeClock()
+		c := pve.client(t, byPassword, func(o *Options) { o.Clock, o.Password = clock, password })
+		call := func() error { return c.Pools.Create(t.Context(), "x", "") }
+		login := func() error { _, err := c.Access.Login(t.Context(), testUser, ""); return err }
+		var got []string
+		for _, step := range []func() error{call, call, login, call} {
+			before := pve.count(signInCall)
+			if err := step(); err != nil {
+				t.Fatal(err)
+			}
+			if pve.count(signInCall) > before {
+				got = append(got, pve.last(t, signInCall).params.Get("password"))
+			}
+			clock.advance(61 * time.Minute)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("logged in with %q, want %q", got, want)
 		}
 	}
 }

@@ -206,6 +206,8 @@ type LoginError struct {
 	User string
 	// SecondFactor is set if PVE requires a second factor, which the provider cannot supply.
 	SecondFactor bool
+	// ByTicket is set if the rejected password is a ticket.
+	ByTicket bool
 	// Hint is a sentence about what is suspect in a rejected password, or "".
 	Hint string
 	// Err is PVE's error response or the connection error. It is nil if SecondFactor is set.
@@ -214,7 +216,7 @@ type LoginError struct {
 
 func (e *LoginError) Error() string {
 	if e.SecondFactor {
-		return fmt.Sprintf("%s needs a second factor to log in, which the provider cannot supply: use an API token", e.User)
+		return fmt.Sprintf("%s needs a second factor to log in, which the provider cannot supply: use an API token, or a ticket as the password", e.User)
 	}
 	return fmt.Sprintf("log in as %s: %v", e.User, e.Err)
 }

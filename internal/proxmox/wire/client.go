@@ -32,6 +32,7 @@ type Client struct {
 	http        http.RoundTripper
 	endpoints   *failoverTransport
 	memberships *memberships
+	credentials credentials
 	// host is the placeholder in a request's URL until an endpoint is chosen.
 	host string
 
@@ -47,7 +48,7 @@ func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, 
 	hosts := o.endpoints(p)
 	c := &Client{options: o, host: hosts[0]}
 	c.health = &health{c: c, notes: shared, targets: map[string]*target{}}
-	credentials := newCredentials(c, p)
+	c.credentials = newCredentials(c, p)
 	config := o.tlsConfig(p)
 	o.presentCertificate(config, p)
 	proxy := reverseProxy{prefixes: o.prefixes(p), headers: o.headers(p)}
@@ -65,7 +66,7 @@ func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, 
 	var chain http.RoundTripper = execTransport{innermost}
 	chain = &logTransport{next: chain, log: o.Log, clock: o.Clock}
 	chain = &limitTransport{next: chain, slots: make(chan struct{}, single(requests)), clock: o.Clock}
-	chain = &authTransport{next: chain, credentials: credentials}
+	chain = &authTransport{next: chain, credentials: c.credentials}
 	chain = &stallTransport{next: &errorTransport{next: chain}, health: c.health}
 	c.memberships = &memberships{clock: o.Clock, first: o.Cluster != "", probe: func(ctx context.Context, host string) (Membership, error) {
 		return probe(ctx, Endpoint{Host: host, c: c, chain: chain})

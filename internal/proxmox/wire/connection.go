@@ -34,7 +34,7 @@ type Connection struct {
 	TokenSecretFile string
 
 	// Username, "user@realm", selects password login instead of a token. The ticket is kept in
-	// memory and renewed before it expires. Accounts with a second factor are not supported.
+	// memory and renewed before it expires. With a second factor, the password has to be a ticket.
 	Username string
 	// Password is the user's password.
 	Password string

@@ -16,8 +16,14 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// ticketTTL is how long a ticket is used. PVE accepts it for two hours.
-const ticketTTL = 110 * time.Minute
+// PVE accepts a ticket for two hours. It is used for ticketTTL, or for chainedTTL if only it can get the next one.
+const (
+	ticketTTL  = 110 * time.Minute
+	chainedTTL = time.Hour
+)
+
+// ticketPattern matches a password that is a ticket, with which PVE asks for no second factor.
+var ticketPattern = lazyregexp.New(`PVE:\S+:[0-9A-F]{8}::\S`)
 
 // ticketPath is the login endpoint.
 var ticketPath = At("access", "ticket")
@@ -49,7 +55,7 @@ type Ticket struct {
 	CSRF  string `json:"CSRFPreventionToken"`
 	// NeedTFA marks a partial ticket, which is valid only for submitting the second factor.
 	NeedTFA codec.Bool `json:"NeedTFA"`
-	since   time.Time
+	renewAt time.Time
 }
 
 // newPasswordAuth validates the username and password, and adds problems to p.
@@ -94,7 +100,7 @@ func (s *passwordAuth) readFile() error {
 // authorize logs in if the ticket is missing or about to expire.
 func (s *passwordAuth) authorize(req *http.Request, next http.RoundTripper) (string, error) {
 	current := s.current()
-	if current.Value == "" || s.c.options.Clock.Now().Sub(current.since) > ticketTTL {
+	if current.Value == "" || s.c.options.Clock.Now().After(current.renewAt) {
 		var err error
 		if current, err = s.renewTicket(req.Context(), req.URL.Host, next, current.Value); err != nil {
 			return "", err
@@ -137,7 +143,7 @@ func (s *passwordAuth) renewTicket(ctx context.Context, host string, next http.R
 	if s.refusal != nil && s.refused == s.password {
 		return Ticket{}, s.refusal
 	}
-	fresh, err := s.requestTicket(ctx, host, next)
+	fresh, err := s.requestTicket(ctx, host, &errorTransport{next: next}, s.password)
 	if err != nil {
 		s.remember(err)
 		return Ticket{}, err
@@ -157,9 +163,15 @@ func (s *passwordAuth) remember(err error) {
 	}
 }
 
-// requestTicket logs in at the endpoint of the current request. All nodes of a cluster accept the ticket.
-func (s *passwordAuth) requestTicket(ctx context.Context, host string, next http.RoundTripper) (Ticket, error) {
-	return s.c.tryPassword(ctx, host, &errorTransport{next: next}, s.user, s.password)
+// requestTicket logs in at an endpoint. All nodes of a cluster accept the ticket. A password that is itself a ticket
+// may have expired by now, so the current ticket is tried before it.
+func (s *passwordAuth) requestTicket(ctx context.Context, host string, chain http.RoundTripper, password string) (Ticket, error) {
+	if current := s.current().Value; current != "" && ticketPattern.MatchString(password) {
+		if fresh, err := s.c.newTicket(ctx, host, chain, s.user, current); !apierrors.IsUnauthorized(err) {
+			return fresh, err
+		}
+	}
+	return s.c.tryPassword(ctx, host, chain, s.user, password)
 }
 
 // tryPassword tries each reading of a password, until PVE accepts one.
@@ -171,18 +183,21 @@ func (c *Client) tryPassword(ctx context.Context, host string, chain http.RoundT
 	}
 	var refusal *apierrors.LoginError
 	if errors.As(err, &refusal) {
-		refusal.Hint = textfile.PasswordHint(password)
+		refusal.Hint, refusal.ByTicket = textfile.PasswordHint(password), ticketPattern.MatchString(password)
 	}
 	return ticket, err
 }
 
-// Login requests a ticket for a user. If password is empty, it uses the client's own password.
+// Login requests a ticket for a user. If password is empty, it logs in as the client does.
 func (c *Client) Login(ctx context.Context, user, password string) (Ticket, error) {
-	if password == "" {
+	if own, ok := c.credentials.(*passwordAuth); password == "" {
 		var p Problems
 		password = newPasswordAuth(c, &p).password
 		if err := p.Err(); err != nil {
 			return Ticket{}, err
+		}
+		if ok && user == own.user {
+			return own.requestTicket(ctx, c.host, c.http, password)
 		}
 	}
 	return c.tryPassword(ctx, c.host, c.http, user, textfile.Decode(password))
@@ -194,7 +209,11 @@ func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTri
 	if err != nil {
 		return Ticket{}, err
 	}
-	fresh := Ticket{since: c.options.Clock.Now()}
+	ttl := ticketTTL
+	if ticketPattern.MatchString(password) {
+		ttl = chainedTTL
+	}
+	fresh := Ticket{renewAt: c.options.Clock.Now().Add(ttl)}
 	err = read(chain, req, &fresh)
 	var lost *apierrors.LostResponseError
 	if errors.As(err, &lost) {

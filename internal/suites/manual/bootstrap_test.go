@@ -40,7 +40,7 @@ func TestShellcheck(t *testing.T) {
 	if err != nil {
 		t.Skip("shellcheck is not installed")
 	}
-	output, err := child.Command(t, shellcheck, "--shell=sh", bootstrapScript, checkPlanScript, driftScript).CombinedOutput()
+	output, err := child.Command(t, shellcheck, "--shell=sh", bootstrapScript, checkPlanScript, driftScript, ticketScript).CombinedOutput()
 	if err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}

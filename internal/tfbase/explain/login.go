@@ -8,6 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
+const ticketRemedy = "get a ticket with the provider's script proxmox-ticket.sh, and set it as the password or in PROXMOX_PASSWORD. See the guide \"Tokens and privileges\"."
+
 // loginFailed explains a failed password login. Connection errors during login are explained like
 // those of any other call.
 func loginFailed(err error) (explanation, bool) {
@@ -19,8 +21,14 @@ func loginFailed(err error) (explanation, bool) {
 		return explanation{
 			cause:   "the account requires a second factor",
 			message: Sentence(refused.Error()),
-			remedy: fmt.Sprintf("Create an API token, which needs no second factor (for example `pveum user token add %s terraform`), and set token_id and token_secret.",
-				refused.User),
+			remedy: fmt.Sprintf("Create an API token, which needs no second factor (for example `pveum user token add %s terraform`), and set token_id and token_secret. "+
+				"For what no token may set, such as bind mounts, %s", refused.User, ticketRemedy),
+		}, true
+	case refused.ByTicket:
+		return explanation{
+			cause:   "the ticket has expired or is not valid",
+			message: fmt.Sprintf("The password of %s is a ticket, which Proxmox VE accepts for two hours, and only for its own user and cluster.", refused.User),
+			remedy:  "To log in again, " + ticketRemedy,
 		}, true
 	case apierrors.IsUnauthorized(err):
 		return explanation{
