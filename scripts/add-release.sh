@@ -17,5 +17,5 @@ git archive "$rev" | tar -x -C "$source"
 (cd "$source" && go build -buildvcs=false -o bin/ .)
 
 TF_ACC=1 PROXMOX_ENDPOINT='' scripts/with-cli.sh go test -count=1 -timeout 30m -parallel 4 ./internal/suites/releases \
-	-run '^TestRecord(Release|Scenarios)$' -release "$rev" -source "$source"
+	-run '^TestRecord(Release|Scenarios|DeletedLines)$' -release "$rev" -source "$source"
 echo "Recorded in internal/suites/releases/testdata/$rev."

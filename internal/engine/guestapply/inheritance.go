@@ -50,6 +50,18 @@ func (h *Inheritance) Renew(keys []string) { h.renewed = keys }
 
 // save records what the lines of the plan replace.
 func (h *Inheritance) save(ctx context.Context) {
+	record := h.next(ctx)
+	if record == nil {
+		return
+	}
+	if guests.IsFromOwnBackup(h.Plan, h.Guest.VMID) { // The backup has the former values of the guest's own lines.
+		record.ForgetMasked(h.Kind.Table)
+	}
+	guests.PrivateInheritance.Set(ctx, h.Private, record, h.Diags)
+}
+
+// next returns the record after the apply, or nil if it stays as it is.
+func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 	table := h.Kind.Table
 	lines := table.Lines(h.Decided.Applied, h.Plan)
 	if !h.State.Exists() {
@@ -57,15 +69,14 @@ func (h *Inheritance) save(ctx context.Context) {
 		if h.copied != nil {
 			start = settings.AtCopy
 		}
-		guests.PrivateInheritance.Set(ctx, h.Private, new(table.NewInheritance(start, h.copied, lines)), h.Diags)
-		return
+		return new(table.NewInheritance(start, h.copied, lines))
 	}
 	before := h.lastRead()
 	if writes := h.writes(); len(writes) > 0 {
 		before = writes[0].Before
 	}
 	if before == nil || len(before.Current) == 0 {
-		return // The update has not come to read the guest.
+		return nil // The update has not come to read the guest.
 	}
 	edit := settings.Edit{Applied: h.Applied, State: h.State, Lines: lines, Guest: guests.EffectiveValues(before)}
 	if h.IsAsCopied() { // The creation may have written any line, and has recorded what it could.
@@ -82,7 +93,7 @@ func (h *Inheritance) save(ctx context.Context) {
 	if h.Configured {
 		record.Settle(table, lines, table.Lines(h.Applied, h.State), h.Decided.Baseline)
 	}
-	guests.PrivateInheritance.Set(ctx, h.Private, &record, h.Diags)
+	return &record
 }
 
 // startLate starts the record of a guest that has lines already. What they have replaced is not known. The same

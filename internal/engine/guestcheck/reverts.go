@@ -20,7 +20,8 @@ func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
 	}
-	warnOfLookups(c, f)
+	warnOfKeptValues(c, f)
+	warnOfResults(c, f)
 	warnOfDeletedTags(c, f)
 	warnOfOtherNetworks(c, f)
 	guest := c.Kind.Describe(c.State)
@@ -44,26 +45,70 @@ func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// warnOfLookups names the values that removed settings get if the guest's record does not have them.
-func warnOfLookups(c *guestplan.Change, f *guestplan.Findings) {
-	var results, remedies []string
-	var origin *guestplan.Origin
-	for _, r := range c.Reverts().Changed() {
-		if r.Origin.Source != "" && !r.Result.IsUnknown() && !r.Row.ByName { // The diff shows which items go.
-			origin = r.Origin
-			results, remedies = append(results, fmt.Sprintf("%s = %s", r.At, settings.Abridged(r.Result))), append(remedies, r.String())
+// warnOfKeptValues names the removed settings that do not change for lack of a template.
+func warnOfKeptValues(c *guestplan.Change, f *guestplan.Findings) {
+	var lines []string
+	cause := ""
+	for _, r := range c.Reverts().Settings {
+		if r.IsKept() {
+			lines, cause = append(lines, r.String()), cmp.Or(r.Origin.Problem, "its "+r.Origin.Source+" is not the build that its system comes from")
 		}
 	}
-	switch guest := c.Kind.Describe(c.State); {
-	case origin == nil:
-	case origin.Problem != "":
-		f.AddWarning("Removed settings get Proxmox VE's defaults: "+strings.Join(results, ", "),
-			fmt.Sprintf("To keep the present values of %s, set:\n%s\n\nThey cannot return to what the guest has inherited, because %s.", guest, losses.Bullets(remedies), origin.Problem))
-	default:
-		f.AddWarning("Removed settings get today's values of the "+origin.Source+": "+strings.Join(results, ", "),
-			fmt.Sprintf("To keep the present values of %s, set:\n%s\n\nThe state has no record of what these lines have replaced, and the source may have changed since the guest was created.",
-				guest, losses.Bullets(remedies)))
+	if len(lines) > 0 {
+		f.AddWarning("Removed settings keep their present values",
+			fmt.Sprintf("To change one of these settings of %s, set it to the value that you want, or change it in Proxmox VE after this apply:\n%s\n\nThe plan cannot tell what they should return to, because %s.",
+				c.Kind.Describe(c.State), losses.Bullets(lines), cause))
 	}
+}
+
+// warnOfResults names, in one warning, the values of removed settings that do not come from the guest's record, and
+// those that may keep the guest from booting or move it to another network.
+func warnOfResults(c *guestplan.Change, f *guestplan.Findings) {
+	var results, remedies []string
+	var origin *guestplan.Origin
+	hasRecorded := false
+	for _, r := range c.Reverts().Changed() {
+		switch {
+		case r.Result.IsUnknown(), r.IsKept(), r.Row.ByName, r.Row.BootHardware && isInEffect(c, r): // The diff shows which items go.
+			continue
+		case r.Origin.Source != "":
+			origin = r.Origin
+		case mayCutOff(c, r):
+			hasRecorded = true
+		default:
+			continue
+		}
+		results, remedies = append(results, r.With(r.Result)), append(remedies, r.String())
+	}
+	if len(results) == 0 {
+		return
+	}
+	values, remedy := strings.Join(results, ", "), fmt.Sprintf("To keep the present values of %s, set:\n%s\n\n", c.Kind.Describe(c.State), losses.Bullets(remedies))
+	switch {
+	case hasRecorded:
+		f.AddWarning("Removed settings change the boot hardware or the network: "+values, remedy+"With the new values, the guest may not boot, or may be unreachable.")
+	case origin.Problem != "":
+		f.AddWarning("Removed settings get Proxmox VE's defaults: "+values, remedy+"They cannot return to what the guest has inherited, because "+origin.Problem+".")
+	default:
+		f.AddWarning("Removed settings get today's values of the "+origin.Source+": "+values,
+			remedy+"The state has no record of what the guest's system would have without these lines, and the source may have changed since that system was installed.")
+	}
+}
+
+// mayCutOff reports whether a removed setting changes the boot hardware or the network. A network
+// device that stays without its entry has its own warning.
+func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
+	isNetwork := c.Kind.Network.Has(r.Key) && !c.Stays(r.Key) && slices.Contains([]string{"bridge", "vlan", "trunks"}, r.Row.Name)
+	return r.Row.BootHardware || isNetwork && !isInEffect(c, r)
+}
+
+// isInEffect reports whether the guest already has the result of a removed setting: its line is still pending, or only
+// spells out a default.
+func isInEffect(c *guestplan.Change, r guestplan.Revert) bool {
+	current := c.Before().Current
+	around := settings.Surroundings{Get: func(key string) string { return current.Get(key).Text }}
+	isDefault := r.Result.IsNull() && r.Row.Implied != nil && r.Row.Implied(r.Row.Form.Print(r.Prior), around)
+	return isDefault || r.Result.Equal(r.Row.Predicted(current.Get(r.Key)))
 }
 
 // warnOfOtherNetworks says where a network device ends up that stays although its entry is deleted. The diff shows it

@@ -6,12 +6,17 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Origin is the guest from before a line: what its record has or, for an unrecorded line, what its source has today.
+// Origin is the guest from before a line: what its record has or, if that does not tell, what its source has today.
 type Origin struct {
 	// IsNone is set for a guest that is created without a source.
 	IsNone bool
@@ -19,6 +24,10 @@ type Origin struct {
 	Source string
 	// Problem is a clause on why the source is gone or not known, or "".
 	Problem string
+	// IsRebuilt is set if the source is another build of the guest's template.
+	IsRebuilt bool
+	// isPresent is set if the values are the guest's present ones, because of the Problem.
+	isPresent bool
 	// values is what a new guest would keep of it.
 	values map[string]string
 	// isOpen is set if it may be different by the time of the apply.
@@ -39,22 +48,33 @@ func (o *Origin) has(device settings.Omission) bool {
 
 // origins finds the [Origin] of each deleted line of one plan.
 type origins struct {
-	c *Change
+	c     *Change
+	diags *diag.Diagnostics
 	// record is nil for a guest without one.
 	record *settings.Inheritance
-	// recorded and lookedUp are nil until a line needs them.
-	recorded, lookedUp *Origin
+	// lines are the deleted settings.
+	lines []settings.Omission
+	// isReinstalled tells whether a reinstall from the planned template has given or gives the VM its system.
+	isReinstalled predict.Fact
+	// recorded, lookedUp, template and present are nil until a line needs them.
+	recorded, lookedUp, template, present *Origin
 	// blocked are the lines whose result depends on a source that cannot be read.
 	blocked []settings.Omission
 }
 
-// of returns the origin of a line. It makes calls only for one that the record lacks.
+// of returns the origin of a line. It makes calls only for one that the record does not decide.
 func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	r, unit := all.record, line.Unit()
+	if all.followsTemplate(line) {
+		if origin := all.ofTemplate(ctx, line); origin != nil {
+			all.c.Decided.Baseline.Corrected[unit] = true
+			return origin
+		}
+	}
 	// Deleting the entry of a device that stays is no request to unset its imported options.
 	if r == nil || r.Unrecorded[unit] || r.Repeated[unit] && !all.c.Stays(line.Key) {
 		if all.lookedUp == nil {
-			all.lookedUp = all.lookUp(ctx)
+			all.lookedUp = all.lookUp(ctx, all.c.Kind.SourceName(all.c.Config, all.c.Plan))
 		}
 		return all.lookedUp
 	}
@@ -73,6 +93,74 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	return &replaced
 }
 
+// followsTemplate reports whether the template decides on a line although a record or a backup could. After a
+// reinstall those have the boot hardware of an erased system, and after a recovery the line's own value.
+func (all *origins) followsTemplate(line settings.Omission) bool {
+	r, unit := all.record, line.Unit()
+	switch {
+	case line.Row == nil, line.Row.Kept && !line.Row.Returns:
+		return false
+	case line.Row.BootHardware && all.isReinstalled != predict.No:
+		return true
+	case !guests.IsFromOwnBackup(all.c.State, all.c.State.VMID()):
+		return false
+	case r == nil, r.Unrecorded[unit], line.Row.ByName:
+		return true
+	case line.Row.Masked:
+		_, hasReplaced := r.Replaced[unit]
+		return hasReplaced
+	}
+	return !slices.ContainsFunc(all.lines, func(each settings.Omission) bool { return each.Unit() == unit && !each.Repeats(r.Before(each)) })
+}
+
+// ofTemplate returns the origin of a line that follows the template. Without a template that can be read, the guest
+// keeps its value. It returns nil for a network device that stays although the template lacks it.
+func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Origin {
+	if all.template == nil {
+		all.template = all.lookUpTemplate(ctx)
+	}
+	switch origin := all.template; {
+	case origin.isOpen, line.Row.ByName: // No line could delete an item that stays.
+		return origin
+	case origin.Problem == "" && origin.values[line.Key] == "" && all.c.Kind.Network.Has(line.Key) && all.c.Stays(line.Key):
+		return nil
+	case origin.Problem == "":
+		return origin
+	}
+	if all.present == nil {
+		all.present = &Origin{Source: all.template.Source, Problem: all.template.Problem, isPresent: true}
+		guest, err := all.peek(ctx)
+		if explain.AddError(all.diags, "read the guest's present settings", err); err == nil {
+			all.present.values = guests.EffectiveValues(guest)
+		}
+	}
+	return all.present
+}
+
+// lookUpTemplate reads the template of a reinstalled or recovered guest, and never its backup.
+func (all *origins) lookUpTemplate(ctx context.Context) *Origin {
+	origin := all.lookUp(ctx, all.c.Kind.SourceAttribute)
+	if origin.IsNone && !all.isFromImage() { // restore_from may have taken the template's place in the configuration.
+		origin = &Origin{Source: "template", Problem: "its template is not known"}
+	}
+	if origin.err != nil {
+		origin.Problem, origin.err = fmt.Sprintf("its %s cannot be read: %v", origin.Source, origin.err), nil
+	}
+	origin.isOpen = origin.isOpen || all.isReinstalled == predict.Maybe || all.c.Client == nil
+	return origin
+}
+
+// isFromImage reports whether the state names the OS template of a container, or the image of a VM's boot disk.
+func (all *origins) isFromImage() bool {
+	boot, _ := (&guestconfig.Config{Current: all.c.bootValues()}).BootDisk()
+	return all.c.State.Text("template") != "" || !settings.IsNull(settings.Field(all.c.State.Disks()[boot], "import_from"))
+}
+
+// isOpen reports whether a source that was read may be different by the time of the apply.
+func (all *origins) isOpen() bool {
+	return all.lookedUp != nil && all.lookedUp.isOpen || all.template != nil && all.template.isOpen
+}
+
 // require is [origins.of] for a line whose result cannot be planned without its origin.
 func (all *origins) require(ctx context.Context, line settings.Omission) *Origin {
 	origin := all.of(ctx, line)
@@ -82,9 +170,8 @@ func (all *origins) require(ctx context.Context, line settings.Omission) *Origin
 	return origin
 }
 
-// lookUp reads the source of an existing guest.
-func (all *origins) lookUp(ctx context.Context) *Origin {
-	name := all.c.Kind.SourceName(all.c.Config, all.c.Plan)
+// lookUp reads the source of an existing guest that an attribute names.
+func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	planned := all.c.Plan.Values[name]
 	switch {
 	case settings.IsNull(planned):
@@ -98,11 +185,12 @@ func (all *origins) lookUp(ctx context.Context) *Origin {
 	}
 	origin.isOpen = origin.isOpen || all.c.Data.Run().Guest(named.Integer(name)).Template.AwaitsChange
 	var guest *guestconfig.Config
-	if mayReinstall := !settings.IsNull(all.c.Plan.Values["reinstall"]) && all.c.Differs(name, "reinstall"); named.Integer(name) != 0 && !mayReinstall {
+	if named.Integer(name) != 0 && all.isReinstalled == predict.No {
 		guest, _ = all.peek(ctx) // The refresh or the apply reports a guest that cannot be read.
 	}
 	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.Resembling(guest, all.c.State, all.c.Applied))
 	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, all.withoutDropped(source.Values), err
+	origin.IsRebuilt = source.IsRebuilt
 	return origin
 }
 

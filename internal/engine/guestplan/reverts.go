@@ -44,12 +44,19 @@ type Revert struct {
 
 // Changed returns the settings that get another value, or may.
 func (r Reverts) Changed() []Revert {
-	return slices.DeleteFunc(slices.Clone(r.Settings), func(each Revert) bool {
-		if each.Result.IsNull() {
-			return each.Row.Form.Print(each.Prior) == ""
-		}
-		return !each.Result.IsUnknown() && each.Row.Form.Same(each.Prior, each.Result)
-	})
+	return slices.DeleteFunc(slices.Clone(r.Settings), Revert.isUnchanged)
+}
+
+func (r Revert) isUnchanged() bool {
+	if r.Result.IsNull() {
+		return r.Row.Form.Print(r.Prior) == ""
+	}
+	return !r.Result.IsUnknown() && r.Row.Form.Same(r.Prior, r.Result)
+}
+
+// IsKept reports whether a setting keeps its value only because the plan lacks the template that should decide.
+func (r Revert) IsKept() bool {
+	return r.Origin.isPresent || r.Row.BootHardware && r.Origin.Source != "" && r.isUnchanged() && !r.Repeats(r.Origin.values[r.Key])
 }
 
 // Reverts returns what becomes of that which an update no longer configures. It must not be modified.
@@ -66,8 +73,9 @@ type reverter struct {
 }
 
 // PlanReverts decides what the settings and devices return to that are no longer configured. It follows the plan of
-// the settings and of the source, and reads the source only for a line that the guest's record lacks.
-func (d *Draft) PlanReverts(ctx context.Context) {
+// the settings and of the source, and reads the source only for a line that the guest's record does not decide.
+// isReinstalled tells whether a reinstall from the planned template has given or gives a VM its system.
+func (d *Draft) PlanReverts(ctx context.Context, isReinstalled predict.Fact) {
 	if !d.UpdatesInPlace() || !d.Changes() {
 		return
 	}
@@ -76,11 +84,12 @@ func (d *Draft) PlanReverts(ctx context.Context) {
 	p.planUnlistedNames()
 	if len(p.omitted.Settings)+len(p.omitted.Devices) > 0 {
 		d.LoadARMNodes(ctx)
-		p.origins = &origins{c: d.Change, record: d.inheritance()}
+		p.origins = &origins{c: d.Change, diags: d.Diags, record: d.inheritance(), lines: p.omitted.Settings, isReinstalled: isReinstalled}
+		d.Decided.Baseline.Corrected = settings.Units{}
 		p.planOmittedDevices(ctx)
 		p.planOmittedSettings(ctx)
 		p.rejectBlocked()
-		d.reverts.isOpen = p.origins.lookedUp != nil && p.origins.lookedUp.isOpen
+		d.reverts.isOpen = p.origins.isOpen()
 	}
 	d.Plan.Values[guestschema.RevertedName] = p.reverted()
 }
@@ -215,6 +224,8 @@ func (p reverter) reverted() attr.Value {
 				return unknown
 			case result.IsNull() || o.Row.Form.Print(result) == "":
 				delete(results, at)
+			case o.Row.Masked:
+				results[at] = types.StringValue(settings.MaskedValue)
 			default:
 				results[at] = types.StringValue(settings.Literal(result))
 			}

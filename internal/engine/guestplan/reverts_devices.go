@@ -70,10 +70,16 @@ func (p reverter) remainingNICs(ctx context.Context) []string {
 	})
 }
 
+// bootValues returns the boot order and the devices that the last refresh has found.
+func (c *Change) bootValues() map[string]string {
+	values := map[string]string{guests.BootKey: c.hotplugInputs[guests.BootKey]}
+	maps.Copy(values, guests.DevicesIn(c.State))
+	return values
+}
+
 // bootsFrom reports whether a VM boots from a disk now, at its next start, or with the boot order that it returns to.
 func (p reverter) bootsFrom(ctx context.Context, slot string) bool {
-	configs := []map[string]string{{guests.BootKey: p.hotplugInputs[guests.BootKey]}}
-	maps.Copy(configs[0], guests.DevicesIn(p.State))
+	configs := []map[string]string{p.bootValues()}
 	if p.Client != nil { // The state lacks the legacy key bootdisk.
 		config, err := p.origins.peek(ctx)
 		if err != nil {

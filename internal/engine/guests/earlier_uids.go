@@ -2,6 +2,7 @@ package guests
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -50,6 +51,11 @@ func uidSet(uids []string, current string) attr.Value {
 // IsRecovered reports whether a state's guest has had other uids.
 func IsRecovered(state settings.Document) bool {
 	return len(state.List(guestschema.EarlierUIDsName)) > 0
+}
+
+// IsFromOwnBackup reports whether the guest of a plan or state was recovered from a backup of its own VMID.
+func IsFromOwnBackup(d settings.Document, vmid int) bool {
+	return IsRecovered(d) && proxmox.BackupVMID(d.Text(guestschema.RestoreFromName)) == strconv.Itoa(vmid)
 }
 
 // HasEarlierUID reports whether the guest that has a state's VMID has one of its earlier uids.

@@ -13,7 +13,7 @@ import (
 )
 
 // Source is the template, container or backup that an existing guest was copied from, as it is today. It is read only
-// for lines that the guest's [settings.Inheritance] lacks.
+// for lines that the guest's [settings.Inheritance] does not decide.
 type Source struct {
 	// Name names it in a message. It is "" for a guest that was created without one.
 	Name string
@@ -21,6 +21,8 @@ type Source struct {
 	Values map[string]string
 	// Loss is a clause on why it is gone or not known, or "".
 	Loss string
+	// IsRebuilt is set for a template with another creation time than its clone.
+	IsRebuilt bool
 }
 
 // SourceName returns the attribute that names the source of a guest with this configuration and plan.
@@ -89,16 +91,15 @@ func (k *Kind) readSourceGuest(ctx context.Context, client *proxmox.Client, vmid
 		source.Loss = "its " + source.Name + " is gone, and another guest has that VMID"
 		return source, nil
 	}
-	source.Values = ValuesOfCopy(config)
+	source.Values, source.IsRebuilt = ValuesOfCopy(config), guest != nil && config.CTime() != guest.CTime()
 	return source, nil
 }
 
-// isAnotherGuest reports whether the guest at a source's VMID is evidently not the one that a guest was cloned from.
-// Nothing proves the opposite: all descendants of a VM share its creation time, and a container has none.
+// isAnotherGuest reports whether the guest at a source's VMID is evidently neither that source nor a new build of it.
 func isAnotherGuest(found *guestconfig.Config, listed proxmox.Resource, clone *guestconfig.Config) bool {
 	switch {
 	case found.Kind == guestconfig.KindVM:
-		return !found.Template() || clone != nil && found.CTime() != clone.CTime()
+		return !found.Template()
 	case listed.Status == PowerRunning: // PVE clones no running container, and the guest would take its address.
 		return true
 	}

@@ -154,5 +154,6 @@ const RevertedName = "reverted"
 // Reverted returns the attribute of that name.
 func Reverted() schema.Attribute {
 	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/vm-settings.md#removing-a-setting), " +
-		"by path, such as `memory.mib`. The diff shows such a setting as `-> null`, and its real new value here. The apply writes no others. They are not refreshed. Null if there are none.")
+		"by path, such as `memory.mib`. The diff shows such a setting as `-> null`, and its real new value here, except for `args`, `entrypoint` and `environment`. " +
+		"The apply writes no others. They are not refreshed. Null if there are none.")
 }

@@ -24,11 +24,13 @@ type Baseline struct {
 	Returning Applied `json:",omitempty"`
 	// Unlisted has the names that leave a [Setting.ByName] setting, by its key.
 	Unlisted map[string][]string `json:",omitempty"`
+	// Corrected are the lines whose results replace what the guest's [Inheritance] has for them.
+	Corrected Units `json:",omitempty"`
 }
 
 // Clone returns a baseline that shares no map or list with this one.
 func (b Baseline) Clone() Baseline {
-	return Baseline{maps.Clone(b.Values), slices.Clone(b.Staying), maps.Clone(b.Returning), maps.Clone(b.Unlisted)}
+	return Baseline{maps.Clone(b.Values), slices.Clone(b.Staying), maps.Clone(b.Returning), maps.Clone(b.Unlisted), maps.Clone(b.Corrected)}
 }
 
 // Of returns the baseline's value of an omitted setting, which may be null or unknown.
@@ -92,7 +94,7 @@ type Omission struct {
 // String returns the line that was deleted. For a device, that is the shortest entry which keeps it.
 func (o Omission) String() string {
 	if o.Row != nil {
-		return fmt.Sprintf("%s = %s", o.At, Abridged(o.Prior))
+		return o.With(o.Prior)
 	}
 	var required []string
 	for _, s := range o.Group.Settings {
@@ -110,16 +112,23 @@ func (o Omission) String() string {
 	return fmt.Sprintf("%s = %s in %s", o.Key, entry, o.Group.Name)
 }
 
-// Abridged returns a value as it is configured. A long one, such as an SSH key, is cut off.
-func Abridged(value attr.Value) string {
+// MaskedValue is printed in place of the value of a [Setting.Masked] setting.
+const MaskedValue = "(not shown)"
+
+// With returns the line of a setting with a value. A long one, such as an SSH key, is cut off.
+func (o Omission) With(value attr.Value) string {
 	const longest = 60
-	if IsNull(value) {
-		return "null"
+	line := o.At.String() + " = "
+	switch {
+	case IsNull(value):
+		return line + "null"
+	case o.Row.Masked:
+		return line + MaskedValue
 	}
 	if text := []rune(value.String()); len(text) > longest {
-		return string(text[:longest]) + "…"
+		return line + string(text[:longest]) + "…"
 	}
-	return value.String()
+	return line + value.String()
 }
 
 // Omissions is what a configuration no longer has.

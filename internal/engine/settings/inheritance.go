@@ -263,6 +263,15 @@ func (r Inheritance) ForgetKeys(lines Omissions, keys []string) {
 	maps.DeleteFunc(r.Values, func(key, _ string) bool { return slices.Contains(keys, key) })
 }
 
+// ForgetMasked keeps of each [Setting.Masked] line only that it has replaced something.
+func (r Inheritance) ForgetMasked(table *Group) {
+	for i := range table.Settings {
+		if s := &table.Settings[i]; s.Masked && r.Replaced[s.Name] != "" {
+			r.Replaced[s.Name] = ""
+		}
+	}
+}
+
 // Settle brings the record up to date once an update has written all its lines. earlier are the lines from before it, and
 // baseline has what the deleted ones have returned to.
 func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Baseline) {
@@ -285,7 +294,7 @@ func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Bas
 	for _, line := range earlier.Settings {
 		unit := line.Unit()
 		result, isReverted := baseline.Values[line.At.String()]
-		if !isReverted || configured[unit] || !r.Unrecorded[unit] && !r.Repeated[unit] {
+		if !isReverted || configured[unit] || !r.Unrecorded[unit] && !r.Repeated[unit] && !baseline.Corrected[unit] {
 			continue
 		}
 		if line.differsIn(result.Text, r.Before(line)) {

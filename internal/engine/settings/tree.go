@@ -54,6 +54,10 @@ type Setting struct {
 	// Confidential marks a top-level setting of a guest whose text may contain a secret. An [Inheritance] has it only
 	// while it is configured.
 	Confidential bool
+	// Masked marks a Confidential setting whose value no revert prints, and no record takes from the guest's own backup.
+	Masked bool
+	// BootHardware marks a setting of a VM whose system may not boot with another value.
+	BootHardware bool
 	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
 	AlwaysRecorded bool
 	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured

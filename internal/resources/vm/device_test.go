@@ -52,7 +52,7 @@ func (d *device) apply(t *testing.T, config block) {
 		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
 			strings.HasSuffix(said.Summary, "stays in the guest") || strings.HasSuffix(said.Summary, "stays valid in the guest") ||
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
-			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasSuffix(said.Summary, "has a disk unplugged by this apply") ||
+			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings change the boot hardware") || strings.HasSuffix(said.Summary, "has a disk unplugged by this apply") ||
 			strings.HasSuffix(said.Summary, "is paused by this apply") || strings.HasPrefix(said.Summary, "iothread has no effect") ||
 			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply")
 	}

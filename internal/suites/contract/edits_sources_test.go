@@ -13,7 +13,7 @@ import (
 )
 
 // TestRevertsOutliveTheSource checks that deleting a line restores what it has replaced, whatever has become of the
-// guest's source, and also for an imported or restored guest.
+// guest's source, and also for an imported, restored or recovered guest.
 func TestRevertsOutliveTheSource(t *testing.T) {
 	var jobs []job
 	for _, a := range editable(t) {
@@ -21,16 +21,19 @@ func TestRevertsOutliveTheSource(t *testing.T) {
 			continue
 		}
 		for _, life := range slices.Sorted(maps.Keys(lives)) {
-			isInNoBackup := life == restored && rowOf(a).Name == "backup"
+			isInNoBackup := (life == restored || life == recovered) && rowOf(a).Name == "backup"
 			if life != imported && sourceAttributes[a.subject.kind] == "" || isInNoBackup {
 				continue
 			}
-			name := a.name() + "/" + life
+			name, live := a.name()+"/"+life, lives[life]
+			if life == restored && rowOf(a).Masked { // Only the record of a copy has such a value of its backup.
+				live = restoreAsCopy
+			}
 			jobs = append(jobs, job{name: name, run: func(t *testing.T, s stand) []verdict {
 				if !s.isOptional(t, a) {
 					return nil
 				}
-				return []verdict{{name: name + "/removed", faults: s.revertAfter(t, editOf(t, a), lives[life])}}
+				return []verdict{{name: name + "/removed", faults: s.revertAfter(t, editOf(t, a), live)}}
 			}})
 		}
 	}
@@ -41,7 +44,7 @@ func TestRevertsOutliveTheSource(t *testing.T) {
 // configuration without the line.
 type life func(t testing.TB, w *world, e editPair) o
 
-const imported, restored = "imported", "restored"
+const imported, restored, recovered = "imported", "restored", "recovered"
 
 var lives = map[string]life{
 	"source edited":  cloned(func(kind string) setup { return put(sourcePath(kind)+"/config", otherValues[kind]...) }),
@@ -55,8 +58,9 @@ var lives = map[string]life{
 	"source on a dead node": cloned(func(kind string) setup {
 		return all(deleteSource(kind), createOther(kind, "pve3"), func(t testing.TB, lab *protocol.Lab) { protocol.Must(t, lab.Faults().NodeOffline("pve3")) })
 	}),
-	imported: importAndEdit,
-	restored: restoreWithLine,
+	imported:  importAndEdit,
+	restored:  restoreWithLine,
+	recovered: recoverWithLine,
 }
 
 var (
@@ -107,9 +111,27 @@ func importAndEdit(t testing.TB, w *world, e editPair) o {
 	return e.without
 }
 
-func restoreWithLine(t testing.TB, w *world, e editPair) o {
+func (w *world) backUp(t testing.TB) (volid string) {
 	post("/nodes/pve1/vzdump", "vmid="+plain(w.driver.(*harness).State["vmid"]), "storage=local")(t, w.lab)
-	backup := plain(list(get(t, w.lab, "/nodes/pve1/storage/local/content?content=backup"))[0]["volid"])
+	return plain(list(get(t, w.lab, "/nodes/pve1/storage/local/content?content=backup"))[0]["volid"])
+}
+
+// recoverWithLine replaces a guest by its own backup, which already has the line's value.
+func recoverWithLine(t testing.TB, w *world, e editPair) o {
+	w.mustApply(t, e.with)
+	backup, vmid := w.backUp(t), w.driver.(*harness).State["vmid"]
+	w.destroy(t, e.with)
+	w.mustApply(t, e.with.With(t, "vmid", vmid).With(t, "restore_from", backup))
+	return e.without
+}
+
+func restoreAsCopy(t testing.TB, w *world, e editPair) o {
+	e.with = e.with.With(t, "vmid", 20060)
+	return restoreWithLine(t, w, e)
+}
+
+func restoreWithLine(t testing.TB, w *world, e editPair) o {
+	backup := w.backUp(t)
 	fromBackup := func(config o) o {
 		return config.With(t, sourceAttributes[e.subject.kind], protocol.Omitted).With(t, "restore_from", backup)
 	}

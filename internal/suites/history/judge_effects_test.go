@@ -134,18 +134,30 @@ func (r *run) resetsLeftOption(s said, path string, after *guest) bool {
 	return slices.Contains(r.leftOptions[after.uid()], path) && get(s.block, s.attributeOf(at.key)) != nil && s.changes(path) && at.in(after) == at.in(r.sourceOf(s, after))
 }
 
-// sourceOf reads the template or backup of a guest from the lab. It has no values if there is none.
+// isRecovered reports whether a guest was restored from a backup of itself.
+func (r *run) isRecovered(s said, g *guest) bool {
+	state := r.state.values(s.address)
+	return state["earlier_uids"] != nil && strings.Contains(text(state, "restore_from"), fmt.Sprintf("-%d-", g.vmid))
+}
+
+// backupOf reads the backup that a guest was restored from. It has no values if that is gone.
+func (r *run) backupOf(s said, g *guest) *guest {
+	backup := &guest{kind: g.kind, config: map[string]string{}}
+	lines, _ := r.lab.Do(http.MethodGet, "/nodes/"+g.node+"/vzdump/extractconfig", params{"volume": text(r.state.values(s.address), "restore_from")})
+	for line := range strings.Lines(fmt.Sprint(lines)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		backup.config[key] = value
+	}
+	return backup
+}
+
+// sourceOf reads the template of a guest from the lab, or the backup of a copy. It has no values if there is none.
 func (r *run) sourceOf(s said, g *guest) *guest {
 	source := &guest{kind: g.kind, config: map[string]string{}}
 	state := r.state.values(s.address)
 	vmid, isClone := state[map[string]string{"qemu": "template", "lxc": "clone_from"}[g.kind]].(float64)
-	if backup := text(state, "restore_from"); backup != "" && (s.block["restore_from"] != nil || !isClone) {
-		lines, _ := r.lab.Do(http.MethodGet, "/nodes/"+g.node+"/vzdump/extractconfig", params{"volume": backup}) // It may be gone.
-		for line := range strings.Lines(fmt.Sprint(lines)) {
-			key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
-			source.config[key] = value
-		}
-		return source
+	if text(state, "restore_from") != "" && (s.block["restore_from"] != nil || !isClone) && !r.isRecovered(s, g) {
+		return r.backupOf(s, g)
 	}
 	for _, each := range r.readList("/cluster/resources", params{"type": "vm"}) { // The truth omits the lab's own templates.
 		if source.vmid, source.node = int(vmid), each["node"]; each["vmid"] == strconv.Itoa(source.vmid) {
@@ -174,6 +186,19 @@ func (r *run) returnsToReplaced(s said, path string, g *guest) bool {
 	return before != nil && at.meaningIn(g) == at.meaningIn(before) && (s.Verb != protocol.Update || s.After["reverted"] != nil || at.in(g) == "")
 }
 
+// followsRecovery reports whether the deleted line of a recovered guest has given way to another value of its backup,
+// or has kept its value with a warning because there is no template.
+func (r *run) followsRecovery(s said, path string, g *guest) bool {
+	at, before := s.settings()[path], r.before.guestOf(s.Before)
+	switch {
+	case before == nil || !r.isRecovered(s, g):
+		return false
+	case at.meaningIn(g) == at.meaningIn(before):
+		return len(r.sourceOf(s, g).config) == 0 && s.Planning.Contains("Removed settings keep their present values")
+	}
+	return at.meaningIn(g) == at.meaningIn(r.backupOf(s, g))
+}
+
 // checkOmitted checks that a setting has the value that its line has replaced, or else its source's, once it is no
 // longer configured, and that an added device is gone. That holds for what this update removes, and for what an earlier
 // one has added, even if it failed.
@@ -188,7 +213,7 @@ func (r *run) checkOmitted(s said, g *guest) {
 		if !isDevice && (at.option == "" || g.config[at.key] != "") {
 			source = r.sourceOf(s, g)
 		}
-		if at.meaningIn(g) != at.meaningIn(source) && (isDevice || !r.returnsToReplaced(s, path, g)) {
+		if at.meaningIn(g) != at.meaningIn(source) && (isDevice || !r.returnsToReplaced(s, path, g) && !r.followsRecovery(s, path, g)) {
 			r.fail("a "+typeOf(s.address)+" keeps a setting that is no longer configured", "%s %s is %q, and not %q", s.address, path, at.in(g), at.in(source))
 		}
 		if !isDevice { // The source may change later.

@@ -9,4 +9,5 @@
 //     Replaying them gives a lab that contains what the state describes.
 //   - scenarios.json.gz has the same for states that take several runs to reach, such as that of a
 //     half-done replacement. A new private key that outlives a run gets a scenario in scenarios_test.go.
+//   - deleted-lines.json.gz has a scenario with guests that were reinstalled, recovered or copied.
 package releases

@@ -102,17 +102,18 @@ func TestALaterLineOfAGuestWithoutARecordNeedsNoSource(t *testing.T) {
 func TestAnotherGuestIsNoSource(t *testing.T) {
 	t.Parallel()
 	const isGone = "is gone, and another guest has that VMID"
-	windows := params{"bios": "ovmf", "net0": "e1000,bridge=vmbr1,tag=99"}
-	story(t, vm, stopped, later, applied("bios", "seabios", "network.net0.vlan", 20), withoutRecord, templateIs(windows),
-		omit("bios"), omit("network.net0.vlan"), planSays(resets, isGone), ends, stores("bios", "seabios|"), stores("net0", "virtio=[^,]+,bridge=vmbr0"))
+	windows := params{"vmid": 9000, "bios": "ovmf", "net0": "e1000,bridge=vmbr1,tag=99"}
+	older := do(stopped, later, applied("bios", "seabios", "network.net0.vlan", 20), withoutRecord, omit("bios"), omit("network.net0.vlan"))
+	story(t, vm, older, templateDeleted, unmanagedVM(windows), later, planSays(resets, isGone), ends, stores("bios", "seabios|"), stores("net0", "virtio=[^,]+,bridge=vmbr0"))
+	story(t, vm, older, templateIs(windows), planSays(looksUp, keepsValues), ends, stores("bios", "seabios|"), stores("net0", "virtio=[^,]+,bridge=vmbr0,tag=99"))
 
 	static := do(clonedContainer, applied("network.net0.ipv4.address", "10.0.0.5/24"), withoutRecord)
 	unrelated := inPVE(http.MethodPut, containerCT+"/config", params{"net0": "name=eth0,bridge=vmbr0,ip=10.0.0.99/24"})
 	for _, evidence := range []action{post(containerCT+"/status/start", nil), inPVE(http.MethodPut, containerCT+"/config", params{"ostype": "alpine"})} {
 		story(t, container, static, unrelated, evidence, later, omit("network.net0.ipv4"), planSays(resets, isGone), ends, stores("net0", "[^/]+"))
 	}
-	story(t, vm, stopped, set("vmid", 20000), backedUp, applied("memory.mib", 4096), withoutRecord,
-		func(u *user) { freed(u.config["restore_from"].(string))(u) }, omit("memory"), planSays(resets, "is gone"), ends, stores("memory", ""))
+	story(t, vm, stopped, set("vmid", 20000), backedUp, loseState, applied("vmid", 20001, "name", "copy", "memory.mib", 4096), withoutRecord, prunedBackup,
+		func(u *user) { u.path = "/nodes/pve1/qemu/20001" }, omit("memory"), planSays(resets, "is gone"), ends, stores("memory", ""))
 }
 
 func TestASourceThatCannotBeReachedFailsThePlan(t *testing.T) {

@@ -75,7 +75,7 @@ func TestARevertUndoesACommit(t *testing.T) {
 	auto, static := set("reboot", "auto"), object{"address": "10.0.0.11/24", "gateway": "10.0.0.1"}
 	defaults := set("cpu.numa", false, "cloud_init.upgrade", true)
 	for name, steps := range map[string]action{
-		"settings":       do(auto, reverts(set("memory.mib", 4096, "cpu.type", "host"), showsReverted("memory.mib", "2048"), announces(restarted))),
+		"settings":       do(auto, reverts(set("memory.mib", 4096, "cpu.type", "host"), showsReverted("memory.mib", "2048"), announces(restarted, cutsOff+`cpu.type = "x86-64-v2-AES"`))),
 		"pending":        do(reverts(set("memory.mib", 4096, "bios", "ovmf"), announces()), waitsFor()),
 		"spelled":        do(apply, defaults, apply, applied("cpu.numa", true, "cloud_init.upgrade", false), defaults, announces(), appliesQuietly, waitsFor()),
 		"only device":    do(stopped, reverts(set("network.net0", object{"vlan": 20, "bridge": "vmbr1"}), showsReverted("network.net0", "(the device stays)"), announces(`net0 of VM 20000 "web"`))),
@@ -89,7 +89,7 @@ func TestARevertUndoesACommit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { story(t, vm, steps) })
 	}
-	story(t, template, reverts(set("scsi_controller", "pvscsi"), showsReverted("scsi_controller", "virtio-scsi-single"), announces()))
+	story(t, template, reverts(set("scsi_controller", "pvscsi"), showsReverted("scsi_controller", "virtio-scsi-single"), announces(cutsOff+`scsi_controller = "virtio-scsi-single"`)))
 	story(t, container, clonedContainer, auto, reverts(set("memory.mib", 1024, "network.net0.ipv4", static, "environment", list{"A=3", "C=4"}), announces(restarted)))
 }
 

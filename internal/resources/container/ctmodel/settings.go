@@ -48,13 +48,13 @@ var Table = &settings.Group{
 		},
 		guestschema.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
-			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1", Confidential: true,
+			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1", Confidential: true, Masked: true,
 			Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" },
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to the entrypoint of an OCI image, or `/sbin/init`. " +
 				"If it was set when the container was created or reinstalled, removing it does not restore the image's entrypoint.",
 		},
 		{
-			Name: "environment", Key: "env", ByName: true, Place: settings.Whole{}, Since: "9.1", Confidential: true,
+			Name: "environment", Key: "env", ByName: true, Place: settings.Whole{}, Since: "9.1", Confidential: true, Masked: true,
 			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +

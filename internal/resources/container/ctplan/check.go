@@ -211,7 +211,8 @@ func renamedSlots(c *guestplan.Change) []string {
 // warnOfLostImageSettings warns that removing a setting does not bring back the value of an OCI image.
 func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := c.State.Text("template")
-	if ctmodel.IsClone(c.Plan) || guests.IsRestored(c.Plan) || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
+	isCopy := ctmodel.IsClone(c.Plan) || guests.IsRestored(c.Plan) && !guests.IsFromOwnBackup(c.State, c.State.VMID())
+	if isCopy || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
 		return
 	}
 	for _, s := range ctmodel.ImageSettings {

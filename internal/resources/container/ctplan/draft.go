@@ -67,7 +67,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		return
 	}
 	d.planTemplateVolumes()
-	d.PlanReverts(ctx)
+	d.PlanReverts(ctx, predict.No)
 	d.planStandardBridges(ctx)
 	d.PlanReported(ctx)
 	d.planVolumes()

@@ -36,15 +36,15 @@ func (v *vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, v
 }
 
 // keepBootHardware leaves a VM its firmware and its SCSI controller if no source tells that its system boots with
-// Proxmox VE's defaults, SeaBIOS and an LSI controller. An edit that also removes the EFI disk gives up UEFI on purpose.
+// others: those of a rebuilt template, or Proxmox VE's defaults. An edit that also removes the EFI disk gives up UEFI on purpose.
 func keepBootHardware(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values) {
 	const bios = vmmodel.FirmwareKey
-	isGone, hasEFIDisk := origin.Problem != "", hasDeviceAfter(c, vmsettings.EFIGroup.Device) && !c.Kind.OnlyTemplates
+	isUnproven, hasEFIDisk := origin.Problem != "" || origin.IsRebuilt, hasDeviceAfter(c, vmsettings.EFIGroup.Device) && !c.Kind.OnlyTemplates
 	losesEFIDisk := c.Device(vmsettings.EFIGroup.Device) != "" && !hasEFIDisk
-	if values.Get(bios).Text == "" && (isGone && !losesEFIDisk || origin.IsNone && hasEFIDisk) {
+	if isUnproven && !losesEFIDisk || origin.IsNone && hasEFIDisk && values.Get(bios).Text == "" {
 		values.Set(bios, predict.Value{Text: c.State.Text(bios)})
 	}
-	if isGone && slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
+	if isUnproven && slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
 		values.Set(vmmodel.ControllerKey, predict.Value{Text: c.State.Text("scsi_controller")})
 	}
 }

@@ -101,6 +101,8 @@ func (p vmPlanner) Checks() guestplan.Checks {
 		},
 		Last: []guestplan.Check{
 			guestcheck.Reverts,
+			v.warnOfOtherFirmware,
+			v.warnOfRollbackHardware,
 			guestcheck.Backups,
 			guestcheck.TakenVMID,
 			warnOfTakenVolumes,

@@ -41,7 +41,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		return
 	}
 	d.planImports()
-	d.PlanReverts(ctx)
+	d.PlanReverts(ctx, d.isReinstalledFromTemplate())
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
 	d.planDueSeeds()

@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -36,7 +37,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 	d.loadTemplate(ctx)
 	d.planTemplateStorage()
 	d.planTemplateVolumes(ctx)
-	d.PlanReverts(ctx)
+	d.PlanReverts(ctx, predict.No)
 }
 
 // planTemplatePlace plans where the template is, and its marker.

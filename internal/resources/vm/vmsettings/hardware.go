@@ -67,7 +67,7 @@ var machineGroup = &settings.Group{
 	Doc: "The emulated machine. What is not set is inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "machine", Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
+			Name: "type", Key: "machine", BootHardware: true, Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
 			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",

@@ -34,7 +34,7 @@ var cpuGroup = &settings.Group{
 			Doc: "The number of hotplugged vCPUs, at most `cores` times `sockets`. Defaults to all of them.",
 		},
 		{
-			Name: "type", Key: "cpu", Implied: impliedCPU, Otherwise: cpuByArchitecture, Place: CPUType, Absent: types.StringValue(DefaultCPU),
+			Name: "type", Key: "cpu", BootHardware: true, Implied: impliedCPU, Otherwise: cpuByArchitecture, Place: CPUType, Absent: types.StringValue(DefaultCPU),
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
 			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
 				"An ARM VM gets `host` unless a type is set, or `max` without KVM. " +

@@ -40,11 +40,11 @@ var Table = &settings.Group{
 			Doc:  "The guest OS type, for which PVE tunes the machine: `l26` is Linux; `win11` is Windows 11, 2022 and 2025.",
 		},
 		{
-			Name: "bios", Key: "bios", Place: settings.Whole{}, Absent: types.StringValue("seabios"), Form: settings.Choice("seabios", "ovmf"),
+			Name: "bios", Key: "bios", BootHardware: true, Place: settings.Whole{}, Absent: types.StringValue("seabios"), Form: settings.Choice("seabios", "ovmf"),
 			Doc: "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`. An ARM VM that is created without a template gets `ovmf`.",
 		},
 		{
-			Name: "scsi_controller", Key: "scsihw", Place: settings.Whole{}, Absent: types.StringValue("lsi"), Uses: []settings.Use{hardware},
+			Name: "scsi_controller", Key: "scsihw", BootHardware: true, Place: settings.Whole{}, Absent: types.StringValue("lsi"), Uses: []settings.Use{hardware},
 			Form: settings.Choice("lsi", "lsi53c810", "virtio-scsi-pci", "virtio-scsi-single", "megasas", "pvscsi"),
 			Doc: "The SCSI controller model; `virtio-scsi-single` gives each disk its own controller. " +
 				"Defaults to `virtio-scsi-single` for a VM created without a template, because many images have no driver for PVE's default, `lsi`.",
@@ -110,7 +110,7 @@ var Table = &settings.Group{
 		},
 		guestschema.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),
 		{
-			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always, Confidential: true,
+			Name: "args", Key: "args", Place: settings.Whole{}, Root: settings.Always, Confidential: true, Masked: true,
 			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
 			Doc:  "Extra arguments for QEMU's command line, for experts.",
 		},

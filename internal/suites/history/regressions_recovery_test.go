@@ -1,0 +1,17 @@
+package history
+
+import "testing"
+
+func TestLinesThatAreDeletedAfterARecovery(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	for _, template := range []string{"9000", ""} {
+		t.Run("template="+template, func(t *testing.T) {
+			replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+				{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"vmid":20100,"power":"stopped","memory":{"mib":4096},"cpu":{"cores":3}}`}}, Want: succeeded},
+				{Before: []act{{Do: "back up", On: vm}}, Edits: []edit{{Of: vm, Path: "cpu.cores", Value: "4"}}, Want: succeeded},
+				{Edits: []edit{{Of: vm, Path: "restore_from", Value: lastBackup}, {Of: vm, Path: "template", Value: template}}, Want: succeeded},
+				{Edits: []edit{{Of: vm, Path: "memory"}, {Of: vm, Path: "cpu"}}, Want: succeeded},
+			}})
+		})
+	}
+}
