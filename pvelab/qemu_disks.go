@@ -172,6 +172,9 @@ func (m *diskCreator) empty(key string, d guestconf.Drive) error {
 		logTransfer(m.log, size, 1)
 		size = v.size
 		m.c.lab.fillEFIDisk(v, d)
+		if v.storage.kind == typeRBD { // The variables are in its only object.
+			v.filled = v.size
+		}
 	}
 	return m.finish(key, d, v, size, true)
 }

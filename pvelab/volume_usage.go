@@ -26,17 +26,20 @@ func (v *volume) write(node string) {
 // reportedUse returns the used space that the API reports. It depends on the contents, so a copy has that of its
 // source, and all empty volumes of a size have the same.
 func (v *volume) reportedUse() int64 {
-	unit, empty := int64(4096), v.used
+	unit, empty, filled := int64(4096), v.used, v.filled
 	switch s := v.storage; {
 	case s.isLVM() && v.format == "raw", s.path != "" && v.format == "subvol":
 		return 0
 	case s.kind == typeZFS && time.Now().Before(v.syncsAt):
 		return v.usedUntilSync
+	case s.kind == typeRBD && (v.base || len(v.snapshots) > 0 && v.snapshots[len(v.snapshots)-1].contents == v.contents):
+		return 0 // It counts only what was written since the last snapshot, which a base image has too.
 	case s.kind == typeRBD: // It counts whole objects.
 		unit, empty = cephObjectSize, 0
+		filled = (filled + unit - 1) / unit * unit
 	}
-	if v.filled > 0 {
-		return min(v.size, v.filled+unit*int64(v.contents.Write))
+	if filled > 0 {
+		return min(v.size, filled+unit*int64(v.contents.Write))
 	}
 	if v.contents.Write == 0 {
 		return empty

@@ -3,6 +3,7 @@ package pvelab_test
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,4 +69,31 @@ func TestCTimeAndUsedSpaceFollowTheStorageType(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRBDCountsTheObjectsWrittenSinceTheLastSnapshot(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newContentsLab(t)
+		storage := l.DiskStorage("rbd")
+		want := func(when string, bytes int64) {
+			_, text := l.ctimeAndUse(storage)
+			if used, err := strconv.ParseFloat(text, 64); err != nil || int64(used) != bytes {
+				t.Errorf("%s uses %s bytes, want %d", when, text, bytes)
+			}
+		}
+		l.do(http.MethodPost, "/nodes/pve1/qemu", "vmid=100", "scsi0="+storage+":0.03125")
+		if err := l.FillVolume("pve1", l.find("images", 100).ID, 30<<20); err != nil {
+			t.Fatal(err)
+		}
+		want("a disk with data in each object", 32<<20)
+		l.do(http.MethodPost, "/nodes/pve1/qemu/100/snapshot", "snapname=idle")
+		want("a disk after a snapshot", 0)
+		l.do(http.MethodDelete, "/nodes/pve1/qemu/100/snapshot/idle")
+		l.do(http.MethodPost, "/nodes/pve1/qemu/100/template")
+		want("a base image", 0)
+		l.do(http.MethodDelete, "/nodes/pve1/qemu/100")
+		l.do(http.MethodPost, "/nodes/pve1/qemu", "vmid=100", "efidisk0="+storage+":1")
+		want("an EFI disk", l.find("images", 100).Size)
+	})
 }
