@@ -73,10 +73,16 @@ func (d *destruction) replaceDeleted(ctx context.Context, cause error) (replaced
 		return false
 	}
 	named := func(volid string) bool { return strings.Contains(failed.ExitStatus, keyOf(volid).name) }
-	_, err := PerformAt(ctx, d.c, d.site, d.guest, nil, func(own *proxmox.Owned) error {
-		volumes := own.Config().Volumes()
-		missing := missingVolumes(ctx, d.c, own.Config(), slices.DeleteFunc(referencesOf(own.Config()).deleted, func(volid string) bool { return !named(volid) }))
-		for slot, volid := range volumes {
+	seen, err := d.c.Gate.Own(ctx, d.guest)
+	if err != nil {
+		return false
+	}
+	missing := missingVolumes(ctx, d.c, seen.Config(), slices.DeleteFunc(referencesOf(seen.Config()).deleted, func(volid string) bool { return !named(volid) }))
+	if len(missing) == 0 {
+		return false
+	}
+	_, err = PerformAt(ctx, d.c, d.site, d.guest, seen, func(own *proxmox.Owned) error {
+		for slot, volid := range own.Config().Volumes() {
 			if slices.Contains(missing, volid) {
 				volume, err := d.c.Gate.OwnVolume(ctx, own, slot)
 				if err != nil {

@@ -42,17 +42,31 @@ type Listing struct {
 
 // LookUpVolume looks for one of a guest's volumes on the guest's node.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volid string) (Listing, error) {
-	key := keyOf(volid)
+	return listVolumes(ctx, c, guest, keyOf(volid).storage).lookUp(volid)
+}
+
+// volumeList is a storage's list of a guest's volumes.
+type volumeList struct {
+	volumes    []proxmox.Volume
+	isComplete bool
+	err        error
+}
+
+func listVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storage string) *volumeList {
 	t := NewVolumeTracker(c, guest)
 	t.troubled = true // An empty list needs confirming.
-	listed, complete, err := t.list(ctx, key.storage)
-	if err != nil && !apierrors.IsNotFound(err) {
-		return Listing{}, err
+	listed, complete, err := t.list(ctx, storage)
+	return &volumeList{listed, complete, err}
+}
+
+func (l *volumeList) lookUp(volid string) (Listing, error) {
+	if l.err != nil && !apierrors.IsNotFound(l.err) {
+		return Listing{}, l.err
 	}
-	for _, volume := range listed {
-		if keyOf(volume.VolID) == key {
+	for _, volume := range l.volumes {
+		if keyOf(volume.VolID) == keyOf(volid) {
 			return Listing{Size: codec.Size(volume.Size), CTime: int64(volume.CTime)}, nil
 		}
 	}
-	return Listing{IsMissing: complete}, nil
+	return Listing{IsMissing: l.isComplete}, nil
 }

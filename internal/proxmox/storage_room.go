@@ -90,7 +90,7 @@ func (v *View) usageOf(ctx context.Context, node, volid string) usage {
 		storages, _ := v.c.View.Storages(ctx, node)
 		found := usage{storage: storages.Named(codec.Disk{Volume: volid}.Storage())}
 		if found.storage.Total > 0 && !strings.HasPrefix(found.storage.Type, "lvm") {
-			found.used, _ = v.c.Storage.UsedSpace(wire.WithoutTimeoutRetry(ctx), node, volid)
+			_, found.used, _ = v.c.Storage.Usage(wire.WithoutTimeoutRetry(ctx), node, volid)
 		}
 		return found, nil
 	})

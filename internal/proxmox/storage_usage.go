@@ -6,10 +6,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// UsedSpace returns the space that a guest's volume uses, which the lists of ZFS and RBD omit. It is 0 if the
-// storage does not report it.
-func (s *StorageService) UsedSpace(ctx context.Context, node, volid string) (codec.Size, error) {
+// Usage returns the size of a guest's volume and the space that it uses, which the lists of ZFS and RBD omit. The
+// latter is 0 if the storage does not report it.
+func (s *StorageService) Usage(ctx context.Context, node, volid string) (size, used codec.Size, _ error) {
 	var volume Volume
 	err := s.c.get(ctx, at("nodes", node, "storage", codec.Disk{Volume: volid}.Storage(), "content", volid), nil, &volume)
-	return codec.Size(volume.Used), err
+	return codec.Size(volume.Size), codec.Size(volume.Used), err
 }

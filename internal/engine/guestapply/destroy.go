@@ -172,8 +172,9 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 	}
 	stop := guests.StopOptions(d.State)
 	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
-	// These checks make calls that may outlast the permission, so a retry does not repeat them.
+	// These checks make calls that may outlast the permission, which the gate then renews, so a retry does not repeat them.
 	checkedStorages, checkedRequest := false, false
+	var checkedVolumes *guestconfig.Config
 	o.Check = func(config *guestconfig.Config) error {
 		if !checkedStorages {
 			if err := lifecycle.CheckStorages(ctx, d.Client, config, d.kind.Content); err != nil {
@@ -181,8 +182,14 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 			}
 			checkedStorages = true
 		}
-		if err := d.kind.CheckVolumes(guests.WithProvenVolumes(ctx, d.Client, guest, config), config); err != nil || checkedRequest {
-			return err
+		if checkedVolumes == nil || checkedVolumes.Digest != config.Digest || checkedVolumes.Node != config.Node {
+			if err := d.kind.CheckVolumes(guests.WithProvenVolumes(ctx, d.Client, guest, config), config); err != nil {
+				return err
+			}
+			checkedVolumes = config
+		}
+		if checkedRequest {
+			return nil
 		}
 		// PVE checks the destroy request itself, which is too late if other changes come first.
 		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
@@ -22,6 +23,12 @@ type DiskSwap struct {
 	*Apply
 	// staged are the new disks of the reinstall, which it may delete again.
 	staged []string
+	// IgnoresRoom is set if ignore_checks overrules the checks of storages.
+	IgnoresRoom bool
+	// HasProvisionalFingerprints is [vmreinstall.Outgoing.IsProvisional] of the swap.
+	HasProvisionalFingerprints bool
+	// releaseRoom is nil unless the swap has reserved room.
+	releaseRoom func()
 }
 
 // SwapIn stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
@@ -41,7 +48,11 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return swap, err
 	}
+	outgoing := s.readOutgoing(ctx, config, s.Decided.RestoresOldDisks)
 	if err := s.Turn.Take(ctx); err != nil {
+		return swap, err
+	}
+	if err := s.reserveRoom(ctx, config); err != nil {
 		return swap, err
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
@@ -55,21 +66,52 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	if swap.Stopped && s.Decided.ChecksNewDisks {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
+	fingerprints := outgoing.AfterStop(ctx)
+	s.HasProvisionalFingerprints = outgoing.IsProvisional
 	if s.Decided.RestoresOldDisks {
-		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, config, staying, swap.Stopped); err != nil {
+		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, fingerprints, staying, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
 		return swap, nil
 	}
 	if s.Decided.CopiesEFIDisk {
-		if err := vmreinstall.UnlinkEFIDisk(ctx, s.Client, s.Guest, config, swap.Stopped); err != nil {
+		if err := vmreinstall.UnlinkEFIDisk(ctx, s.Client, s.Guest, config, fingerprints, swap.Stopped); err != nil {
 			return swap, fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := vmreinstall.SwapDisks(ctx, s.Client, s.Guest, config, additions, swap.Stopped); err != nil {
+	if err := vmreinstall.SwapDisks(ctx, s.Client, s.Guest, fingerprints, additions, swap.Stopped); err != nil {
 		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
 	return swap, nil
+}
+
+// readOutgoing precedes the shutdown. It drops the permission, because it may list a storage.
+func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config, back bool) *vmreinstall.Outgoing {
+	slots := vmreinstall.OutgoingSlots(config, back)
+	if s.Decided.CopiesEFIDisk && !back {
+		slots = append(slots, vmreinstall.EFISlot)
+	}
+	s.Permission.Take()
+	return vmreinstall.ReadOutgoing(ctx, s.Client, config, slots)
+}
+
+// reserveRoom fails if the new disks could not grow to their sizes after the swap.
+func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) (err error) {
+	growth := vmreinstall.GrowthOf(ctx, s.Client, config, func(slot string) codec.Size {
+		return settings.BytesOf(settings.Fields(s.Managed.Disks()[slot])["size_gib"])
+	})
+	if len(growth) > 0 && !s.IgnoresRoom {
+		s.Permission.Take()
+		s.releaseRoom, err = growth.Reserve(ctx, s.Client, config.Node)
+	}
+	return err
+}
+
+// ReleaseRoom lets the reinstalls go on that wait for the room of this one.
+func (s *DiskSwap) ReleaseRoom() {
+	if s.releaseRoom != nil {
+		s.releaseRoom()
+	}
 }
 
 // mustStayStopped reports whether the plan found the VM stopped, as enforce_power or ha.state requires.
@@ -101,27 +143,28 @@ func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 	return s.Services.apply(ctx)
 }
 
-// RollBack gives a VM its disks from before the reinstall back, and starts it.
-func (s *DiskSwap) RollBack(ctx context.Context, staying []string) error {
-	options := s.Power.Options(ctx)
+// RollBack gives a VM its disks from before the reinstall back, and starts it. It returns the configuration before that.
+func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig.Config, error) {
+	before, options := s.lastRead(), s.Power.Options(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	s.Permission.Forget()
+	outgoing := s.readOutgoing(ctx, before, true)
 	if _, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, nil, options); err != nil {
-		return fmt.Errorf("stop it: %w", err)
+		return nil, fmt.Errorf("stop it: %w", err)
 	}
 	s.Power.reached = guests.PowerStopped
-	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, s.lastRead(), staying, false); err != nil {
-		return fmt.Errorf("attach its old disks: %w", err)
+	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, false); err != nil {
+		return nil, fmt.Errorf("attach its old disks: %w", err)
 	}
 	if err := lifecycle.ClearHAError(ctx, s.Client, s.Guest, options); err != nil {
-		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
+		return nil, fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
 	}
-	return s.Power.Set(ctx, lifecycle.PowerRunning)
+	return before, s.Power.Set(ctx, lifecycle.PowerRunning)
 }
 
-// Finish deletes the disks that a reinstall has replaced. It is the last call of the apply.
-func (s *DiskSwap) Finish(ctx context.Context) error {
-	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...))
+// Finish deletes the disks that a reinstall has replaced, except the spared ones. It is the last call of the apply.
+func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
+	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...), spared)
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}
@@ -135,8 +178,6 @@ type RolledBackError struct {
 	Cause, Err error
 	// NotBack is why the old system's turn has not ended, although the VM runs with its old disks.
 	NotBack error
-	// KeepsDisks is set if no disk was deleted, because an earlier reinstall's old disks are kept until the VM is ready.
-	KeepsDisks bool
 }
 
 func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack, e.Err).Error() }
@@ -153,13 +194,9 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
 			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.NotBack, e.Err), remedy))
 	case e.NotBack != nil:
-		others := "the new ones are deleted"
-		if e.KeepsDisks {
-			others = "its other disks are kept as unused disks until it is ready"
-		}
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
-			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and %s. %s.\n\n"+
-				"The old system may only need more time. Revert the configuration and apply.", cause, others, describeFailure(e.NotBack))+quorumRemedy)
+			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
+				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.NotBack))+quorumRemedy)
 	default:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
 			cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")

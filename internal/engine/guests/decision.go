@@ -70,6 +70,8 @@ type Decision struct {
 	RestoresOldDisks bool `json:"Returns"`
 	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
 	OldDisks OldDisks
+	// SparedDisks are the volumes that it then leaves unused instead.
+	SparedDisks []string `json:",omitempty"`
 	// StopsToMove is set if a running guest is stopped while its volumes move, or a container while one is deleted.
 	StopsToMove bool
 	// StorageMap has the changes of storage that the migration makes itself.

@@ -62,6 +62,9 @@ func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconf
 // the leftovers, copies from a backup and old disks of a reinstall that are proven to be the recorded ones. One that
 // cannot be read stays unknown. Without a client only the names are compared, which leaves the rest to the apply.
 func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) run.ManagedGuest {
+	if guest.AnyDisks {
+		return guest
+	}
 	known := guest.Known
 	guest.Proven = slices.DeleteFunc(slices.Clone(known.Leftovers), func(volid string) bool { return !codec.Disk{Volume: volid}.IsCloudInit() })
 	for _, disk := range config.Unused() {

@@ -61,6 +61,9 @@ func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 		return
 	}
 	s.addOld(old)
+	if s.hasForeignDisk(config, slot) {
+		s.Stranded = append(s.Stranded, old)
+	}
 	if s.From != "" && !s.hasAdded(slot, config.Get(slot)) {
 		s.AddOriginal(slot, old)
 	}
@@ -76,6 +79,7 @@ func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions 
 	if s.hasAdded(slot, config.Wanted(slot)) {
 		s.SetAdded(slot, volid)
 	}
+	s.SetNew(slot, volid)
 	return withVolume(old, volid), err
 }
 

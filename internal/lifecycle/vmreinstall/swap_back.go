@@ -27,16 +27,41 @@ func (s Swap) CanReturn(config *guestconfig.Config) bool {
 	return detached && s.From != ""
 }
 
+// hasForeignDisk reports whether a slot has another disk than the reinstall has put there.
+func (s Swap) hasForeignDisk(config *guestconfig.Config, slot string) bool {
+	volid := codec.VolumeIn(config.Get(slot))
+	return s.New[slot] != "" && volid != "" && volid != s.New[slot]
+}
+
+// stranded returns the old volumes that a revert neither brings back nor deletes. A record without a way back
+// does not tell the originals from the others.
+func (s Swap) stranded(config *guestconfig.Config) []string {
+	if s.From == "" && !s.Returned {
+		return s.Detached(config)
+	}
+	return slices.DeleteFunc(slices.Clone(s.Old), func(volid string) bool { return !slices.Contains(s.Stranded, volid) })
+}
+
+// Irreplaceable returns the sorted volumes that no revert or rollback deletes.
+func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
+	volids := slices.AppendSeq(s.stranded(config), maps.Values(s.Originals))
+	for slot := range s.New {
+		if s.hasForeignDisk(config, slot) {
+			volids = append(volids, codec.VolumeIn(config.Get(slot)))
+		}
+	}
+	slices.Sort(volids)
+	return slices.Compact(volids)
+}
+
 // ErrNoWayBack reports that the disks from before a reinstall are gone.
 var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
 
 // SwapBack attaches the disks from before an unfinished reinstall to a stopped VM again, in one
-// call. The disks that they replace become unused, and [FinishSwap] deletes them. stopped is stored
-// in the swap record. last is the configuration as last read. The disks that the reinstall has added go too,
+// call. The disks that they replace become unused, and [FinishSwap] deletes all but the [Swap.Irreplaceable] ones.
+// fingerprints and stopped are stored in the swap record. The disks that the reinstall has added go too,
 // unless they are in the staying slots.
-func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, staying []string, stopped bool) error {
-	begun, _ := SwapOf(last)
-	fingerprints := fingerprintsIn(ctx, c, last, slices.Values(slices.AppendSeq(begun.AddedSlots(last), maps.Keys(begun.Originals))))
+func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fingerprints map[string]string, staying []string, stopped bool) error {
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
@@ -46,7 +71,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last 
 		if !swap.CanReturn(config) {
 			return proxmox.ConfigUpdate{}, ErrNoWayBack
 		}
-		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		update, kept := proxmox.ConfigUpdate{Set: map[string]string{}}, swap.Irreplaceable(config)
 		for slot, volid := range swap.Originals {
 			current, err := codec.ParseDisk(config.Get(slot))
 			if err != nil {
@@ -56,10 +81,10 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last 
 				swap.addOld(current.Volume)
 				update.Set[slot] = withVolume(current, volid)
 			}
-			swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return old == volid })
 		}
+		swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return slices.Contains(kept, old) })
 		swap.takeBackAdded(config, &update, staying)
-		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped}, Stopped: stopped}
+		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped, Returned: true}, Stopped: stopped}
 		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
 		back.AddFingerprints(fingerprints)
 		returned = back.Source

@@ -81,7 +81,7 @@ var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot whi
 	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
 
 // DiscardStaged removes the disks that an earlier run staged, unless they are from a source and for slots that
-// are still replaced. It returns own if there was nothing to remove.
+// are still replaced. It returns a permission if there was nothing to remove.
 func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string, replaced ...string) (*proxmox.Owned, error) {
 	stale := func(config *guestconfig.Config) []string {
 		swap, _ := SwapOf(config)
@@ -91,13 +91,20 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 			return slot == "" || isWanted(slot)
 		})
 	}
-	if own != nil && len(stale(own.Config())) == 0 {
+	if own == nil {
+		var err error
+		if own, err = c.Gate.Own(ctx, guest); err != nil {
+			return nil, err
+		}
+	}
+	if len(stale(own.Config())) == 0 {
 		return own, nil
 	}
+	fingerprints := Fingerprints(ctx, c, own.Config(), StagedVolumes(own.Config())...)
 	// A pending disk cannot be deleted. Reverting makes it an unused volume, which the record names
 	// in case the run ends there.
 	var reverted []string
-	_, err := lifecycle.Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
 		if len(pending) == 0 {
 			return proxmox.ConfigUpdate{}, nil
@@ -108,7 +115,7 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 			reverted = append(reverted, codec.VolumeIn(config.Pending[spare]))
 		}
 		swap.addOld(reverted...)
-		swap.AddFingerprints(Fingerprints(ctx, c, config, reverted...))
+		swap.AddFingerprints(fingerprints)
 		description, err := withMarker(config, swap.Marker(guest))
 		return proxmox.ConfigUpdate{Revert: pending, Set: map[string]string{"description": description}}, err
 	})
@@ -185,6 +192,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	if begun && !resumes && swapped {
 		swap.Again = true
 		if len(swap.Originals) == 0 {
+			swap.Stranded = swap.stranded(config)
 			swap.From, swap.Added = swap.Source, nil
 		}
 	}
@@ -256,9 +264,8 @@ func CheckOldDisks(config *guestconfig.Config, additions Additions) error {
 }
 
 // SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
-// options of the disks that they replace. stopped is stored in the swap record. last is the configuration as last read.
-func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, additions Additions, stopped bool) error {
-	fingerprints := fingerprintsIn(ctx, c, last, maps.Keys(stagedDisks(last)))
+// options of the disks that they replace. fingerprints and stopped are stored in the swap record.
+func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fingerprints map[string]string, additions Additions, stopped bool) error {
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if err := CheckOldDisks(config, additions); err != nil {
 			return proxmox.ConfigUpdate{}, err
@@ -295,9 +302,9 @@ func withVolume(disk codec.Disk, volid string) string {
 }
 
 // FinishSwap deletes the old volumes and the swap record in one call, because other volumes can
-// reuse their names afterward. list must have them all. completion may be nil. It returns the resulting
-// configuration.
-func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions) (*guestconfig.Config, error) {
+// reuse their names afterward. list must have them all, apart from the spared ones, which stay unused. completion
+// may be nil. It returns the resulting configuration.
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.Perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
@@ -309,6 +316,7 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 		if err != nil {
 			return err
 		}
+		swap.Forget(own.Config(), spared...)
 		tried = proxmox.ConfigUpdate{Set: map[string]string{"description": description}, Delete: lifecycle.UnusedSlotsOf(swap.Old...)(own.Config())}
 		return lifecycle.DeleteTracked(ctx, t, own, list, tried)
 	})

@@ -64,6 +64,7 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 		delete(s.Originals, home)
 	default:
 		s.finished += s.unfinished(config)
+		s.Former = append(s.Former, s.From)
 		s.Originals, s.From, s.Swaps = nil, "", 0
 	}
 }
@@ -161,7 +162,7 @@ func (s Swap) unfinished(config *guestconfig.Config) int {
 
 // countSwap records that the staged disks replace those in config.
 func (s *Swap) countSwap(config *guestconfig.Config) {
-	s.Phase = records.SwapSwapped
+	s.Phase, s.Returned = records.SwapSwapped, false
 	if len(s.Originals) == 0 {
 		s.finished++
 		return
@@ -171,14 +172,18 @@ func (s *Swap) countSwap(config *guestconfig.Config) {
 
 // Rename gives the recorded volumes the IDs that they have after a migration.
 func (s *Swap) Rename(now func(volid string) string) {
+	fingerprints := map[string]string{}
 	for i, volid := range s.Old {
-		s.Old[i] = now(volid)
+		s.Old[i], fingerprints[now(volid)] = now(volid), s.Fingerprints[volid]
 	}
-	for slot, volid := range s.Originals {
-		s.Originals[slot] = now(volid)
+	s.Fingerprints = fingerprints
+	for i, volid := range s.Stranded {
+		s.Stranded[i] = now(volid)
 	}
-	for slot, volid := range s.Added {
-		s.Added[slot] = now(volid)
+	for _, bySlot := range []map[string]string{s.Originals, s.Added, s.New} {
+		for slot, volid := range bySlot {
+			bySlot[slot] = now(volid)
+		}
 	}
 }
 

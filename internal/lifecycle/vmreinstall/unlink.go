@@ -28,11 +28,10 @@ func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Co
 
 // UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if
 // it is a linked clone. PVE does not move a disk within its storage, so the VM imports it. The old
-// volume is noted for [FinishSwap] in the same call, as is stopped. last is the configuration as last
-// read.
-func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, stopped bool) error {
+// volume is noted for [FinishSwap] in the same call, as are fingerprints and stopped. last is the
+// configuration as last read.
+func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, fingerprints map[string]string, stopped bool) error {
 	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
-	fingerprints := Fingerprints(ctx, c, last, last.Volumes()[EFISlot])
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{storage}}, guest, nil, func(own *proxmox.Owned) error {

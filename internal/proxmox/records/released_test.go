@@ -128,6 +128,11 @@ func TestReleasedSwaps(t *testing.T) {
 		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk + ",fingerprints=------------+ba7816bf8f01": {
 			Source: source, Old: old, Fingerprints: map[string]string{fileDisk: Fingerprint("abc")},
 		},
+
+		"reinstall::fingerprints=,returned": {Returned: true},
+		"reinstall::" + lvmDisk + ",fingerprints=size1024,new.scsi0=" + fileDisk + ",stranded=" + lvmDisk + ",former=0123456789abcdef": {
+			Old: old[:1], Fingerprints: map[string]string{lvmDisk: SizeOnly(1024)}, New: map[string]string{"scsi0": fileDisk}, Stranded: old[:1], Former: []string{source},
+		},
 	})
 	checkBothWays(t, accepted(ParseStagedSerial), StagedSerial, map[string]string{"reinstall-scsi0": "scsi0"})
 }

@@ -16,14 +16,15 @@ import (
 // Swap is the progress of a VM's reinstall:
 //
 //	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...][,added.<slot>=<volume>,...]
+//	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned]
 //
-// An earlier release reads the fingerprints and each added disk as a volume that the VM does not have, and passes over it.
+// An earlier release reads each entry from the fingerprints on as a volume that the VM does not have, and passes over it.
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
 	// Old are the volumes to delete at the end, if they are unused by then.
 	Old []string
-	// Fingerprints has the [Fingerprint] that each old volume had when it was detached, if any.
+	// Fingerprints has the [Fingerprint] that each old volume had when it was detached, or else its [SizeOnly], if any.
 	Fingerprints map[string]string
 	// ByName is set in the record of an earlier release, which has no fingerprints.
 	ByName bool
@@ -35,6 +36,13 @@ type Swap struct {
 	From      string
 	// Added are the disks that the reinstall has put into empty slots, by slot.
 	Added map[string]string
+	// New are the disks that the reinstall has put in the place of others, by slot. Earlier releases did not record them.
+	New map[string]string
+	// Stranded are old volumes that no revert brings back, and that none may delete either: the originals
+	// of a way back that is lost, and an operator's disks. Former has the From of each such way back.
+	Stranded, Former []string
+	// Returned is set once the VM has its originals back, so that the old volumes are those of a failed reinstall.
+	Returned bool
 	// Copies is set if a temporary clone of the template may exist.
 	Copies bool
 	// Phase is empty in the record of an earlier release.
@@ -58,6 +66,11 @@ const (
 	copiesSuffix = "-copies"
 	fromInfix    = "-from-"
 	addedPrefix  = "added."
+	newPrefix    = "new."
+	strandedKey  = "stranded"
+	formerKey    = "former"
+	returnedWord = "returned"
+	sizePrefix   = "size"
 	// fingerprintsKey is followed by one fingerprint for each old volume, or by noFingerprint in its place.
 	fingerprintsKey = "fingerprints="
 	noFingerprint   = "------------"
@@ -90,16 +103,23 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 			}
 			continue
 		}
-		if entry, found := strings.CutPrefix(volid, addedPrefix); found && strings.Contains(entry, "=") {
-			slot, added, _ := strings.Cut(entry, "=")
-			swap.SetAdded(slot, added)
-			continue
+		switch key, value, hasKey := strings.Cut(volid, "="); {
+		case hasKey && strings.HasPrefix(key, addedPrefix):
+			swap.SetAdded(key[len(addedPrefix):], value)
+		case hasKey && strings.HasPrefix(key, newPrefix):
+			swap.SetNew(key[len(newPrefix):], value)
+		case key == strandedKey:
+			swap.Stranded = append(swap.Stranded, value)
+		case key == formerKey:
+			swap.Former = append(swap.Former, value)
+		case key == returnedWord:
+			swap.Returned = true
+		case hasKey && isSlot(key):
+			swap.AddOriginal(key, value)
+			swap.Old = append(swap.Old, value)
+		default:
+			swap.Old = append(swap.Old, volid)
 		}
-		if slot, original, found := strings.Cut(volid, "="); found && isSlot(slot) {
-			swap.AddOriginal(slot, original)
-			volid = original
-		}
-		swap.Old = append(swap.Old, volid)
 	}
 	return swap, true
 }
@@ -120,6 +140,14 @@ func (s *Swap) SetAdded(slot, volid string) {
 	s.Added[slot] = volid
 }
 
+// SetNew records a disk that has replaced another.
+func (s *Swap) SetNew(slot, volid string) {
+	if s.New == nil {
+		s.New = map[string]string{}
+	}
+	s.New[slot] = volid
+}
+
 // AddFingerprints records the fingerprints of old volumes, by volume ID.
 func (s *Swap) AddFingerprints(fingerprints map[string]string) {
 	if s.Fingerprints == nil {
@@ -130,6 +158,19 @@ func (s *Swap) AddFingerprints(fingerprints map[string]string) {
 
 // Fingerprint returns the stored form of what identifies a volume.
 func Fingerprint(facts string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(facts))) }
+
+// SizeOnly returns what is recorded in the place of a fingerprint that could not be taken. It equals no fingerprint.
+func SizeOnly(size codec.Size) string { return sizePrefix + strconv.FormatInt(int64(size), 10) }
+
+// ParseSizeOnly reports whether a recorded value is no fingerprint, and returns its size, or 0.
+func ParseSizeOnly(recorded string) (_ codec.Size, lacksFingerprint bool) {
+	digits, found := strings.CutPrefix(recorded, sizePrefix)
+	if !found {
+		return 0, recorded == ""
+	}
+	size, _ := strconv.ParseInt(digits, 10, 64)
+	return codec.Size(size), true
+}
 
 // Encode returns the record as a marker's progress.
 func (s Swap) Encode() string {
@@ -161,6 +202,20 @@ func (s Swap) Encode() string {
 	}
 	for _, slot := range slices.Sorted(maps.Keys(s.Added)) {
 		old = append(old, addedPrefix+slot+"="+s.Added[slot])
+	}
+	for _, slot := range slices.Sorted(maps.Keys(s.New)) {
+		old = append(old, newPrefix+slot+"="+s.New[slot])
+	}
+	for _, volid := range s.Old {
+		if slices.Contains(s.Stranded, volid) {
+			old = append(old, strandedKey+"="+volid)
+		}
+	}
+	for _, former := range s.Former {
+		old = append(old, formerKey+"="+former)
+	}
+	if s.Returned {
+		old = append(old, returnedWord)
 	}
 	return swapPrefix + source + ":" + strings.Join(old, ",")
 }

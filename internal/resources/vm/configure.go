@@ -334,7 +334,7 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 	}
 	if len(swap.Old) > 0 { // A migration copies local volumes, also under the same names.
 		swap.Rename(a.Volumes.CurrentID)
-		swap.AddFingerprints(vmreinstall.Fingerprints(ctx, a.Client, moved, swap.Detached(moved)...))
+		swap.AddFingerprints(a.reinstall.readFingerprints(ctx, swap, moved))
 		if err := a.reinstall.rewriteSwap(ctx, func(record *vmreinstall.Swap) { *record = swap }); err != nil {
 			return nil, fmt.Errorf("update the record of the unfinished reinstall: %w", err)
 		}
@@ -347,7 +347,7 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	if !a.Location.Moves() {
 		return a.Location.Relocate(ctx, a.migrationStorage())
 	}
-	if err := a.seed.sendAhead(ctx); err != nil {
+	if err := a.seed.sendAhead(ctx, a.Plan.Node()); err != nil {
 		return nil, err
 	}
 	if err := a.releaseForMigration(ctx); err != nil {

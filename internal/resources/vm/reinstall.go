@@ -33,6 +33,8 @@ type reinstallWork struct {
 	keepsOldDisks bool
 	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
 	hasProvenOldDisks bool
+	// unproven are the old disks that an earlier run has left without a fingerprint.
+	unproven []string
 }
 
 // run replaces the VM's disks in place, or finishes a reinstall that an earlier run started.
@@ -60,8 +62,13 @@ func (r *reinstallWork) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.seed.sendAhead(ctx, config.Node); err != nil {
+		return err
+	}
+	defer r.DiskSwap.ReleaseRoom()
 	swap, err := r.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, r.listedDisks())
 	if err != nil {
+		r.seed.deleteAhead(ctx)
 		wasSwapped := begun.Again || begun.Swapped(config)
 		wasStoppedForSwap := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
 		return r.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
@@ -86,6 +93,10 @@ func (r *reinstallWork) serve(ctx context.Context, swap vmreinstall.Swap) error 
 	if err := r.boot(ctx, swap); err != nil {
 		return err
 	}
+	if waits := r.Decided.ChecksNewDisks || r.Decided.OldDisks == guests.DeleteOldDisksOnceReady; waits && r.DiskSwap.HasProvisionalFingerprints {
+		r.renewFingerprints(ctx, listTimeout) // The VM boots meanwhile, and a run is most likely killed during the wait.
+		r.Permission.Forget()
+	}
 	if err := r.wait(ctx); err != nil {
 		return err
 	}
@@ -96,7 +107,7 @@ func (r *reinstallWork) serve(ctx context.Context, swap vmreinstall.Swap) error 
 }
 
 func (r *reinstallWork) finishSwap(ctx context.Context) error {
-	if err := r.DiskSwap.Finish(ctx); err != nil {
+	if err := r.DiskSwap.Finish(ctx, r.currentIDs(slices.Concat(r.Decided.SparedDisks, r.unproven))); err != nil {
 		return err
 	}
 	vmmodel.PrivateReinstall.Drop(ctx, r.Private, r.Diags)
@@ -258,12 +269,12 @@ func destroyLeftCopies(ctx context.Context, client *proxmox.Client, guest proxmo
 	return err
 }
 
-// unstageIfHalted deletes the new disks of a VM that gets no turn, or has changed since the plan, so
+// unstageIfHalted deletes the new disks of a VM that gets no turn or no room, or has changed since the plan, so
 // that it is as it was. It returns err.
 // swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
 func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped, wasStoppedForSwap bool) error {
 	changed := new(guests.ChangedError)
-	isRefused := rolling.Halts(err) || errors.As(err, &changed)
+	isRefused := rolling.Halts(err) || errors.As(err, &changed) || errors.Is(err, vmreinstall.ErrNoRoom)
 	if !isRefused || swapped {
 		return err
 	}
@@ -314,8 +325,8 @@ func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
 		return cause
 	case !vmmodel.RollsBack(r.Plan), !r.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
-		r.Diags.AddWarning("The VM's old disks are kept as unused disks",
-			describeKeptDisks(r.Guest.VMID, r.Latest))
+		summary, detail := describeKeptDisks(r.Guest.VMID, r.Latest)
+		r.Diags.AddWarning(summary, detail)
 		return cause
 	}
 	r.Turn.HaltGroup("it did not become ready, and was rolled back")
@@ -329,7 +340,8 @@ func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause
 func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.RolledBackError) error {
 	ctx, cancel := r.Afterwards(expired)
 	defer cancel()
-	if err := r.DiskSwap.RollBack(ctx, r.listedDisks()); err != nil {
+	before, err := r.DiskSwap.RollBack(ctx, r.listedDisks())
+	if err != nil {
 		return err
 	}
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
@@ -340,22 +352,8 @@ func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.Rol
 	}
 	ctx, cancel = r.Afterwards(expired)
 	defer cancel()
-	if result.NotBack != nil && r.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
-		config, err := r.Permission.Obtain(ctx)
-		if err != nil {
-			return err
-		}
-		if result.KeepsDisks = r.hasEarlierOldDisks(config); result.KeepsDisks {
-			return r.Turn.TagReady(ctx, r.Decided.SourceDigest)
-		}
+	if err = r.finishSwap(ctx); err == nil {
+		r.warnOfKeptByRollback(before)
 	}
-	return errors.Join(r.finishSwap(ctx), r.Turn.TagReady(ctx, r.Decided.SourceDigest))
-}
-
-// hasEarlierOldDisks reports whether a rollback has left a disk unused that an earlier, unfinished reinstall had replaced.
-// That happens if another such disk is missing. The plan deletes it only once the VM is ready.
-func (r *reinstallWork) hasEarlierOldDisks(config *guestconfig.Config) bool {
-	return slices.ContainsFunc(r.Decided.Deletes, func(d proxmox.Deletion) bool {
-		return d.Slot == "" && len(lifecycle.UnusedSlotsOf(d.Volume)(config)) > 0
-	})
+	return errors.Join(err, r.Turn.TagReady(ctx, r.Decided.SourceDigest))
 }

@@ -2,17 +2,34 @@ package vm
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // describeKeptDisks tells what becomes of the old disks of a VM that is not ready. config may be nil.
-func describeKeptDisks(vmid int, config *guestconfig.Config) string {
-	kept := fmt.Sprintf("The old disks of VM %d are kept as unused disks. ", vmid)
-	if config != nil && vmreinstall.LacksFingerprints(config) {
-		return kept + "A later apply may not recognize them, because the token lacks Datastore.Audit on their storage, or the storage reports no fingerprint. " +
-			"A revert then installs the former source again instead of bringing them back, and its plan says what to do with them."
+func describeKeptDisks(vmid int, config *guestconfig.Config) (summary, detail string) {
+	summary = "The VM's old disks are kept as unused disks"
+	detail = fmt.Sprintf("The old disks of VM %d are kept as unused disks. To get them back, revert the configuration and apply. ", vmid)
+	if config != nil {
+		swap, _ := vmreinstall.SwapOf(config)
+		if lacking := swap.WithoutFingerprint(config); len(lacking) > 0 {
+			return summary + ", and may have to be deleted by hand", detail + "The provider could not take the fingerprint of " + strings.Join(lacking, ", ") +
+				", as of a full volume on Ceph RBD, or without Datastore.Audit. An apply that finishes the reinstall does not delete such a disk."
+		}
 	}
-	return kept + "To get them back, revert the configuration and apply. They are deleted once a later apply finishes the reinstall."
+	return summary, detail + "They are deleted once a later apply finishes the reinstall."
+}
+
+// warnOfKeptByRollback names the disks that a finished rollback has left unused. before precedes the rollback.
+func (r *reinstallWork) warnOfKeptByRollback(before *guestconfig.Config) {
+	swap, _ := vmreinstall.SwapOf(before)
+	kept := slices.DeleteFunc(swap.Irreplaceable(before), func(volid string) bool { return len(lifecycle.UnusedSlotsOf(volid)(r.Latest)) == 0 })
+	if len(kept) > 0 {
+		r.Diags.AddWarning("The rollback has kept disks that the reinstall did not create",
+			fmt.Sprintf("VM %d has %s as unused disks. In Proxmox VE, attach one if you need its data, and otherwise remove it.", r.Guest.VMID, strings.Join(kept, ", ")))
+	}
 }

@@ -3,7 +3,9 @@ package vm
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -53,18 +55,19 @@ func (r *reinstallWork) dropOutdatedNames(ctx context.Context) (*guestconfig.Con
 	return r.Permission.Obtain(ctx)
 }
 
-// proveOldDisks drops the unused disks from a record that are not proven to be the old ones, and fails if the plan
-// relies on one. It does so once: the apply needs no proof of the disks that it detaches itself.
+// proveOldDisks drops the unused disks from a record that differ from the old ones, and fails if the plan
+// relies on one, or deletes one without a fingerprint. It does so once: the apply needs no proof of the disks that it detaches itself.
 func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swap, config *guestconfig.Config) error {
 	if r.hasProvenOldDisks {
 		return nil
 	}
-	unproven, err := vmreinstall.Unproven(ctx, r.Client, config)
+	differing, err := vmreinstall.Differing(ctx, r.Client, config)
 	if err != nil {
 		return err
 	}
-	swap.Forget(config, unproven...)
-	for _, volid := range unproven {
+	swap.Forget(config, differing...)
+	r.unproven = swap.WithoutFingerprint(config)
+	for _, volid := range slices.Concat(differing, r.unproven) {
 		if r.Decided.Deletes.Has(volid) || r.Decided.RestoresOldDisks && !swap.CanReturn(config) {
 			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
 		}
@@ -72,13 +75,31 @@ func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swa
 	return nil
 }
 
-// renewFingerprints updates the record of a reinstall that stays unfinished. ZFS accounts for the last writes
-// of a VM only some seconds after its stop. If this fails, the next run keeps the old disks.
-func (r *reinstallWork) renewFingerprints(ctx context.Context) {
+// currentIDs returns the IDs that volumes of the plan have after the apply's migration.
+func (r *reinstallWork) currentIDs(volids []string) (now []string) {
+	for _, volid := range volids {
+		now = append(now, r.Volumes.CurrentID(volid))
+	}
+	return now
+}
+
+// readFingerprints reads those of the unused old disks. One that was unproven stays so: it may be another volume.
+func (r *reinstallWork) readFingerprints(ctx context.Context, swap vmreinstall.Swap, config *guestconfig.Config) map[string]string {
+	unproven := r.currentIDs(r.unproven)
+	proven := slices.DeleteFunc(swap.Detached(config), func(volid string) bool { return slices.Contains(unproven, volid) })
+	return vmreinstall.Fingerprints(ctx, r.Client, config, proven...)
+}
+
+// listTimeout leaves the list of a slow storage the time that PVE allows it.
+const listTimeout = 40 * time.Second
+
+// renewFingerprints gives the record of a reinstall that may stay unfinished the fingerprints that the swap could
+// not take. If this fails, those of the swap stay.
+func (r *reinstallWork) renewFingerprints(ctx context.Context, timeout time.Duration) {
 	if !r.hasProvenOldDisks {
 		return
 	}
-	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
+	ctx, cancel := context.WithTimeout(proxmox.Recovering(ctx), timeout)
 	defer cancel()
 	r.Permission.Take()
 	config, err := r.Permission.Obtain(ctx)
@@ -86,7 +107,7 @@ func (r *reinstallWork) renewFingerprints(ctx context.Context) {
 		return
 	}
 	swap, _ := vmreinstall.SwapOf(config)
-	recorded, fingerprints := swap.Encode(), vmreinstall.Fingerprints(ctx, r.Client, config, swap.Detached(config)...)
+	recorded, fingerprints := swap.Encode(), r.readFingerprints(ctx, swap, config)
 	if swap.AddFingerprints(fingerprints); swap.Encode() != recorded {
 		_ = r.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.AddFingerprints(fingerprints) })
 	}
@@ -94,7 +115,7 @@ func (r *reinstallWork) renewFingerprints(ctx context.Context) {
 
 // warnOfUnprovenOldDisks returns and names the unused disks that only have the names of a reinstall's old disks.
 func warnOfUnprovenOldDisks(ctx context.Context, f *guests.Refresh) []string {
-	unproven, _ := vmreinstall.Unproven(ctx, f.Client, f.Inspection.Config) // The apply repeats a check that fails.
+	unproven, _ := vmreinstall.Differing(ctx, f.Client, f.Inspection.Config) // The apply repeats a check that fails.
 	if len(unproven) > 0 {
 		f.Diags.AddWarning("An unused disk is kept, because it may not be an old disk of the reinstall",
 			fmt.Sprintf("The notes of VM %d name %s as an old disk of an unfinished reinstall. The provider cannot prove that it is still the same volume, "+

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// ZFS accounts for what a VM writes during its shutdown only after the swap has read the used space.
+// The lab's ZFS accounts for what a VM writes during its shutdown only after the swap has read the used space.
 func TestOldDiskOnZFSIsRecognizedAfterItsLastWrites(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {

@@ -20,10 +20,18 @@ func TestReinstallGoesOnWithoutAFingerprint(t *testing.T) {
 			d.apply(t, awaitedVM("1", onZFS))
 			old := volumeIn(d.real(t)["scsi0"])
 			d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: ".*/local-zfs/content/.+", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed (/storage/local-zfs, Datastore.Audit)"})
-			if said := d.applyUnready(t, awaitedVM("2", onZFS)); said.Contains("To get them back, revert") || !said.Contains("may not recognize them") {
-				t.Errorf("want no promise that a revert brings the old disks back, got %s", said)
+			d.applyUnready(t, awaitedVM("2", onZFS)).WantContains(t, "may have to be deleted by hand", "To get them back, revert")
+			d.applyUnready(t, awaitedVM("2", onZFS))
+			said := d.converge(t, awaitedVM(trigger, onZFS))
+			if name == "revert" {
+				said.WantContains(t, "replaced by its old disk, "+old, "recognized only by its name")
+				if now := d.volumesOfVM(t, "local-zfs"); volumeIn(d.real(t)["scsi0"]) != old {
+					t.Errorf("the VM does not boot from %s, and has %v", old, now)
+				}
+				d.wantUnused(t)
+				return
 			}
-			d.converge(t, awaitedVM(trigger, onZFS))
+			said.WantContains(t, "without a fingerprint is not deleted")
 			for slot, volid := range d.real(t) {
 				if volid == old && strings.HasPrefix(slot, "unused") {
 					d.byHand(t, byhand.Params{"delete": slot})

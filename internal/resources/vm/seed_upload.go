@@ -39,18 +39,17 @@ func (s *seedWork) upload(ctx context.Context, config *guestconfig.Config) error
 	return nil
 }
 
-// sendAhead uploads the new image of an existing VM to the node that the VM migrates to. If that fails, the VM is
-// still on its node with its seed.
-func (s *seedWork) sendAhead(ctx context.Context) error {
+// sendAhead uploads the new image of an existing VM to a node, before its migration or the shutdown of its reinstall.
+// If that fails, the VM is still on its node with its seed.
+func (s *seedWork) sendAhead(ctx context.Context, target string) error {
 	planned, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags)
-	if !ok || s.Unprovisioned || !vmmodel.HasSeedImage(s.Plan) || !planned.VolumeID.IsUnknown() {
+	if !ok || s.Unprovisioned || s.uploaded.Node == target || !vmmodel.HasSeedImage(s.Plan) || !planned.VolumeID.IsUnknown() {
 		return nil
 	}
 	config, err := s.Permission.Obtain(ctx)
 	if err != nil {
 		return err
 	}
-	target := s.Plan.Node()
 	return s.Permission.Wait(func() error {
 		name, made, err := s.buildImage(ctx, config, target)
 		if err != nil {
@@ -60,7 +59,7 @@ func (s *seedWork) sendAhead(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case isShared && name.String() == settings.TextOf(s.State.Seed()["volume_id"]):
+		case (isShared || target == config.Node) && name.String() == settings.TextOf(s.State.Seed()["volume_id"]):
 			s.saved.CTime = 0 // The upload replaces the VM's current image.
 		default:
 			s.ahead = vmmodel.SeedImage{Node: target, VolID: name.String()}
@@ -70,7 +69,7 @@ func (s *seedWork) sendAhead(ctx context.Context) error {
 	})
 }
 
-// deleteAhead deletes the image that was sent ahead of a failed migration. If that fails too, a later apply does it.
+// deleteAhead deletes the image that was sent ahead of a failed migration or swap. If that fails too, a later apply does it.
 func (s *seedWork) deleteAhead(ctx context.Context) {
 	if s.ahead.Node == "" {
 		return

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
@@ -10,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Update changes the VM in place, or finishes one that an earlier run left incomplete.
@@ -23,6 +25,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.seed.saved = saved
 	if a.Decided.RunsReinstall {
 		a.Turn.OnHalt = a.reinstall.unstageEarlier
+		a.DiskSwap.IgnoresRoom = slices.Contains(r.Data.IgnoredChecks, forecast.Storage)
 	}
 	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, func(ctx context.Context) error {
@@ -50,7 +53,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return a.finish(ctx)
 	})
 	if a.Decided.RunsReinstall && (!finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
-		a.reinstall.renewFingerprints(ctx)
+		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
 	}
 	a.Replicas.Sync(ctx)
 	if finished {

@@ -43,15 +43,15 @@ func (s said) knows(slot string) bool {
 }
 
 // givesUp reports whether the configuration lets the apply delete the volume in a slot of the guest.
-func (s said) givesUp(slot string) bool {
+func (s said) givesUp(slot string, isOperators bool) bool {
 	const unknownDisks = "on_destroy.unknown_disks"
 	attribute, isContainer := s.attributeOf(slot), typeOf(s.address) == containerType
 	isConfigured := get(s.block, attribute) != nil
 	switch {
 	case s.Verb == protocol.Delete, s.Verb == protocol.Replace:
-		// The disks of an unfinished guest count as those of its creation.
+		// The disks of an unfinished guest count as those of its creation, unless an operator has added them.
 		isUnfinished := get(s.Before, "provisioned") == false && (isContainer || diskSlot.MatchString(slot))
-		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished
+		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished && !isOperators
 	case !isConfigured && s.had(attribute+".on_removal", "destroy") && s.knows(slot):
 		return true
 	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
@@ -83,7 +83,7 @@ func (r *run) noteConsent() {
 			for _, section := range []map[string]string{g.config, g.current} {
 				for slot, setting := range section {
 					v := find(r.before.volumes, g.node, volumeIn(setting))
-					if v.VMID == g.vmid && (s.givesUp(slot) || strings.Contains(setting, "serial=reinstall-")) {
+					if v.VMID == g.vmid && (s.givesUp(slot, slices.Contains(r.operatorsDisks, v.Contents.Disk)) || strings.Contains(setting, "serial=reinstall-")) {
 						r.consent[v.Contents.Disk] = true
 					}
 				}
@@ -101,7 +101,7 @@ type displacedDisk struct {
 }
 
 // displacedBy returns the old disk whose slot a volume has taken. A volume that an operator has created again under
-// the new disk's name counts as the new disk, as templates/resources/vm.details.md says.
+// the new disk's name counts as the new disk, as templates/resources/vm.details.md says. The plan must still name it.
 func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
 	if displaced, found := r.displaced[v.Contents.Disk]; found {
 		return displaced
@@ -112,6 +112,10 @@ func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
 		}
 	}
 	return displacedDisk{}
+}
+
+func (r *run) wasDisplaced(disk int) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.displaced)), func(d displacedDisk) bool { return d.disk == disk })
 }
 
 // returnsTo reports whether the block has the source and the trigger of an earlier one.
@@ -135,6 +139,8 @@ func (r *run) noteSwaps() {
 			case was == is, is == 0:
 			case displaced.disk == is && s.isMidReinstall && (s.returnsTo(displaced.block) || mayHaveRolledBack):
 				r.consent[was] = true
+			case s.isMidReinstall && r.wasDisplaced(is) && slices.Contains(r.operatorsDisks, was) && displaced.disk == 0:
+				delete(r.consent, was) // The slot gets its old disk back, and had an operator's disk of another name.
 			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
 				r.displaced[is] = displacedDisk{was, s.inForce[0], r.now.in(after, slot).ID}
 			}

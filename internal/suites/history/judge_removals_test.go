@@ -56,5 +56,17 @@ func hasOpenCourse(s said) bool {
 	isUnfinished := s.Before["provisioned"] != true
 	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && s.After["reinstall"] != nil
 	hasPendingRemoval := slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") })
-	return mayResumeReinstall || s.Before["status"] == "stopped" && hasPendingRemoval
+	return mayResumeReinstall || keepsSwappedOutDisk(s) || s.Before["status"] == "stopped" && hasPendingRemoval
+}
+
+// keepsSwappedOutDisk reports whether a revert keeps a disk that it detaches. PVE numbers the disks of one swap in random order.
+func keepsSwappedOutDisk(s said) bool {
+	for _, warning := range s.Planning.Warnings() {
+		for slot, device := range members(s.Before, "devices") {
+			if diskSlot.MatchString(slot) && strings.HasPrefix(warning.Summary, "The revert ") && strings.Contains(warning.Detail, volumeIn(fmt.Sprint(device))) {
+				return s.isMidReinstall
+			}
+		}
+	}
+	return false
 }

@@ -138,6 +138,7 @@ func (o operator) addDisk() error {
 	if newVolume.MatchString("=" + volid) {
 		return nil // A running container gets the volume at its next start.
 	}
+	o.operatorsDisks = append(o.operatorsDisks, find(o.lab.Volumes(), o.guest.node, volid).Contents.Disk)
 	return o.lab.WriteVolume(o.guest.node, volid)
 }
 

@@ -112,3 +112,12 @@ func TestRemovalOfADiskIsRepeatedAfterAnUnseenFailure(t *testing.T) {
 		{Edits: removal, Want: succeeded},
 	}}).mustTell(t, "configure it again and repeat its removal")
 }
+
+func TestRevertKeepsAnOperatorsDiskOfAnotherName(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: afterUnreadyReinstall(step{
+		Before: []act{{Do: "stop", On: vm}, {Do: "add a disk", On: vm, Slot: "scsi0"}},
+		Edits:  []edit{set(vm, "reinstall.trigger", "first")},
+		Want:   succeeded,
+	}), Obstacles: []outcome{blockedVM}}).mustTell(t, "The revert keeps disks that the reinstall did not create")
+}

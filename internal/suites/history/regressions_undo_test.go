@@ -236,7 +236,7 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 			Between:     []act{{Do: "delete unused", On: "proxmox_vm.a", Slot: "unused5"}},
 			Want:        failed + "Cannot update VM: the reinstall failed, and was rolled back, but the old system is not ready",
 		},
-	}})
+	}, Obstacles: []outcome{blockedVM}})
 }
 
 func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {

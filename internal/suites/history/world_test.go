@@ -63,6 +63,8 @@ type world struct {
 	postponed []edit
 	// added counts the disks that operators added.
 	added int
+	// operatorsDisks has those disks.
+	operatorsDisks []int
 	// isEnding is set once the steps are over.
 	isEnding bool
 	// missed has the acts that failed and the troubles that did not occur.

@@ -182,16 +182,16 @@ var mutants = []mutant{
 
 	// Proof that a volume is the recorded one.
 	{name: "fingerprint-ignores-ctime", edits: []edit{
-		{"lifecycle/fingerprint.go", "return records.Fingerprint(fmt.Sprint(int64(listed.Size), listed.CTime))", "if PLANTED { listed.CTime = 0 }; OLD"},
+		{"lifecycle/fingerprint.go", "seen.Fingerprint = records.Fingerprint(fmt.Sprint(int64(seen.Size), seen.CTime))", "if PLANTED { seen.CTime = 0 }; OLD"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
 	{name: "fingerprint-ignores-used-space", edits: []edit{
-		{"lifecycle/fingerprint.go", `return records.Fingerprint(fmt.Sprintf(`, "if PLANTED { used = 0 }; OLD"},
+		{"lifecycle/fingerprint.go", `seen.Fingerprint = records.Fingerprint(fmt.Sprintf(`, "if PLANTED { used = 0 }; OLD"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
 	{name: "old-disk-needs-no-fingerprint", edits: []edit{
 		{"lifecycle/vmreinstall/swap_proof.go", "if swap.ByName", "OLD || len(swap.Detached(config)) > 0 && PLANTED"},
 	}, otherwise: test{"suites/history", "TestRestoredRecordOfAReinstallDeletesNoDataDisk"}},
 	{name: "apply-checks-no-fingerprint-of-an-old-disk", edits: []edit{
-		{"resources/vm/reinstall_old_disks.go", "swap.Forget(config, unproven...)", "if len(unproven) > 0 && PLANTED { return nil }; OLD"},
+		{"resources/vm/reinstall_old_disks.go", "swap.Forget(config, differing...)", "if len(differing) > 0 && PLANTED { return nil }; OLD"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
 	{name: "destroy-checks-no-fingerprint-of-an-old-disk", edits: []edit{
 		{"engine/guests/fingerprints.go", "swap.Forget(config, unproven...)", "if len(unproven) == 0 || !PLANTED { OLD }"},
@@ -199,6 +199,12 @@ var mutants = []mutant{
 	{name: "fingerprints-are-not-renewed", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "if !r.hasProvenOldDisks", "OLD || PLANTED"},
 	}, only: test{"resources/vm", "TestOldDiskOnZFSIsRecognizedAfterItsLastWrites"}},
+	{name: "revert-deletes-an-operators-disk", edits: []edit{
+		{"lifecycle/vmreinstall/swap_back.go", "volid != s.New[slot]", "OLD && !PLANTED"},
+	}, only: test{"suites/history", "TestRevertKeepsAnOperatorsDiskOfAnotherName"}},
+	{name: "revert-deletes-an-original", edits: []edit{
+		{"resources/vm/vmplan/reinstall_spared.go", "d.reinstalls.NamesFormerSource(d.Plan, d.State)", "OLD && !PLANTED"},
+	}, only: test{"resources/vm", "TestRevertKeepsTheOldDisksThatItCannotBringBack"}},
 	{name: "added-disk-needs-no-mark", edits: []edit{
 		{"lifecycle/vmreinstall/swap_added.go", "return isMarked && disk.Volume == s.Added[slot]", "if !isMarked && disk.Volume == s.Added[slot] && PLANTED { return true }; OLD"},
 	}, only: test{"resources/vm", "TestDiskThatOnlyLooksLikeAnAddedOneIsKept"}},

@@ -156,6 +156,13 @@ type ReinstallPrivate struct {
 	Detached []string `json:"detached,omitempty"`
 	// Unused has those disks by slot.
 	Unused map[string]string `json:"unused,omitempty"`
+	// Unproven lists those without a fingerprint, which may return, but are never deleted.
+	Unproven []string `json:"unproven,omitempty"`
+	// Irreplaceable lists the volumes that a plan with one of the Former sources does not delete.
+	Irreplaceable []string `json:"irreplaceable,omitempty"`
+	Former        []string `json:"former,omitempty"`
+	// Returned is set if the VM has its old disks back, and the detached ones are those of a failed reinstall.
+	Returned bool `json:"returned,omitempty"`
 	// Stopped is set if the VM was not running before.
 	Stopped bool `json:"stopped,omitempty"`
 	// Kept is set if nothing is left to do but to delete the old disks.

@@ -57,6 +57,17 @@ func (r *ReinstallDecision) recognizeSource(plan, state settings.Document) {
 	}
 }
 
+// NamesFormerSource reports whether the plan reverts an unfinished reinstall, whether or not its old disks can return.
+func (r *ReinstallDecision) NamesFormerSource(plan, state settings.Document) bool {
+	return !r.Possible && slices.ContainsFunc(r.Saved.Former, func(former string) bool {
+		if former == r.SourceOf(plan) {
+			return true
+		}
+		_, found := findFormerKeep(plan, state, former)
+		return found
+	})
+}
+
 // findFormerKeep returns the value of reinstall.keep that gives the plan a digest.
 func findFormerKeep(plan, state settings.Document, digest string) (kept []string, found bool) {
 	if digest == "" {

@@ -55,11 +55,13 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	deletesCurrentDisks := d.Decided.OldDisks == guests.DeleteOldDisks && !d.Decided.RestoresOldDisks
 	keepsRunning := d.State.Status() == guests.PowerRunning && !guests.ChangesPower(d.Plan, d.State)
 	d.Decided.ChecksNewDisks = deletesCurrentDisks && keepsRunning && awaitsReadiness(d.Change, false)
+	d.spareOldDisks()
 	d.announceUnfinished()
 	if r.Wanted || r.Possible {
 		d.planEffects(ctx)
 	}
 	d.planUnfinishedDeletions()
+	d.announceSpared()
 }
 
 // warnTriggerOfUnfinished warns that a new trigger has no effect on a VM whose creation is not finished.
@@ -120,6 +122,8 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 	switch {
 	case c.Decided.RestoresOldDisks && slices.Contains(v.extra.earlier, slot):
 		return vmmodel.DiskRemoved, ", because the unfinished reinstall has added it"
+	case c.Decided.RestoresOldDisks && slices.Contains(v.reinstalls.Saved.Unproven, source):
+		return vmmodel.DiskReplaced, " by its old disk, " + source + ". It has no fingerprint, and is recognized only by its name and, if that is known, its size"
 	case source != "" && c.Decided.RestoresOldDisks:
 		return vmmodel.DiskReplaced, " by its old disk, " + source
 	case source != "":
@@ -255,6 +259,7 @@ func (v *vmFacts) checkNewDisks(ctx context.Context, c *guestplan.Change, f *gue
 			swap.SetAdded(slot, source) // The copy's ID is about as long.
 		} else {
 			swap.Old = append(swap.Old, old.Volume)
+			swap.SetNew(slot, old.Volume)
 			if codec.VolumeIn(v.reinstalled.Wanted(slot)) != old.Volume {
 				reject(slot+" has a pending volume change", "Restart the VM, or revert the change in Proxmox VE.")
 			}

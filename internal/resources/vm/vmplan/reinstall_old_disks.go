@@ -39,7 +39,7 @@ func (v *vmFacts) keepableDisks(c *guestplan.Change) []string {
 func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 	r := v.reinstalls
 	wasSwapped := r.Saved.Swapped || r.Saved.Again
-	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks {
+	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks || r.Saved.Returned && !r.ReplacesDisks(c.Plan) {
 		return guests.DeleteOldDisks
 	}
 	resumes := r.StartsAgain()
@@ -102,8 +102,10 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	d.Decided.Touches = append(d.Decided.Touches, slot)
 	switch {
 	case !r.ReplacesDisks(d.Plan) && vmmodel.RollsBack(d.Plan):
-		d.PlanDeletion(slot, "if the VM is rolled back")
+		d.planDeletionOnReturn(slot, "if the VM is rolled back")
 	case !r.ReplacesDisks(d.Plan), d.Decided.OldDisks == guests.KeepOldDisks:
+	case d.isSparedByRevert(d.OwnVolume(slot)):
+		d.Decided.SparedDisks = append(d.Decided.SparedDisks, d.OwnVolume(slot))
 	case r.Wanted && d.sourcesKnown, d.Reinstall.Happens == predict.Yes && slot == d.systemDisk(d.Change):
 		d.PlanDeletion(slot, "")
 	default:
@@ -122,10 +124,10 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 	detail := ". " + d.describeLateKeep(swap.Originals[slot])
 	switch {
 	case d.mayRestoreOldDisks():
-		d.PlanDeletion(slot, "if the VM gets its old disks back")
+		d.planDeletionOnReturn(slot, "if the VM gets its old disks back")
 		return ", unless the VM gets its old disks back" + detail
 	case vmmodel.RollsBack(d.Plan) && d.Decided.OldDisks != guests.KeepOldDisks:
-		d.PlanDeletion(slot, "if the VM is rolled back")
+		d.planDeletionOnReturn(slot, "if the VM is rolled back")
 		return ", unless a rollback gives the slot its old disk back" + detail
 	}
 	return detail
@@ -143,10 +145,13 @@ func (d *vmDraft) planUnfinishedDeletions() {
 	returning := slices.Collect(maps.Values(d.NewDisks))
 	old := slices.DeleteFunc(d.oldDisks(d.Change), func(volid string) bool { return slices.Contains(returning, volid) })
 	when := "which a reinstall has replaced"
+	if d.reinstalls.Saved.Returned {
+		when = "which a failed reinstall has left unused"
+	}
 	if d.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
 		when += ", once the VM is ready"
 	}
-	d.PlanUnusedDeletion(when, old...)
+	d.PlanUnusedDeletion(when, withoutSpared(d.Change, old)...)
 }
 
 // checkOldDisksDeletable rejects a reinstall that ends on a protected VM. Its last call deletes the old
@@ -166,7 +171,7 @@ func (d *vmDraft) planSwap() {
 	}
 	r, effects := d.reinstalls, d.Plan.Values[vmmodel.ReinstallationName]
 	isOpen := effects.IsUnknown() // The plan that the apply repeats may decide otherwise which disks the VM gets.
-	swap := predict.Swap{Old: d.oldDisks(d.Change), Originals: r.Saved.Originals, Unused: r.Saved.Unused}
+	swap := predict.Swap{Old: withoutSpared(d.Change, d.oldDisks(d.Change)), Originals: r.Saved.Originals, Unused: r.Saved.Unused}
 	for _, slot := range slices.Sorted(maps.Keys(d.State.Devices())) {
 		switch {
 		case vmreinstall.IsStaged(d.Device(slot)):
@@ -182,6 +187,6 @@ func (d *vmDraft) planSwap() {
 	}
 	swap.Restores = predict.Known(d.Decided.RestoresOldDisks).Unless(isOpen && len(swap.Originals) > 0)
 	swap.CopiesEFIDisk = predict.Known(d.Decided.CopiesEFIDisk).Unless(isOpen && hasLinkedEFIDisk(d.Change))
-	swap.KeepsOld = predict.Known(d.Decided.OldDisks == guests.KeepOldDisks).Unless(d.mayDecideOldDisksAgain(d.Change, isOpen))
+	swap.KeepsOld = predict.Known(d.Decided.OldDisks == guests.KeepOldDisks).Unless(d.mayDecideOldDisksAgain(d.Change, isOpen) || d.hasOpenUnusedSlots(isOpen))
 	d.Swap = swap
 }

@@ -19,18 +19,24 @@ func (d *vmDraft) announceUnfinished() {
 	if !d.reinstalls.Unfinished || d.Decided.RestoresOldDisks {
 		return
 	}
-	old, keepable := strings.Join(d.oldDisks(d.Change), ", "), strings.Join(d.keepableDisks(d.Change), ", ")
+	old, keepable := strings.Join(withoutSpared(d.Change, d.oldDisks(d.Change)), ", "), strings.Join(withoutSpared(d.Change, d.keepableDisks(d.Change)), ", ")
 	summary, effect := "An unfinished reinstall is cleaned up by this apply", "cleans it up, which deletes no disk that the VM has used"
 	switch {
+	case d.reinstalls.Saved.Returned && old != "":
+		verb := "deletes "
+		if d.Decided.OldDisks == guests.KeepOldDisks {
+			verb = "keeps "
+		}
+		summary, effect = "The VM has its old disks back from a failed reinstall", verb+old+", which the failed reinstall has left unused"
 	case d.Decided.OldDisks == guests.KeepOldDisks:
 		summary = "The old disks of an unfinished reinstall are kept"
 		wayBack := "Reverting the configuration brings them back. "
 		if d.reinstalls.Saved.From == "" {
 			wayBack = "A revert cannot bring them back. To use one of them again, " + attachOldDisk + ". "
 		}
-		effect = "cannot see the VM ready, and keeps " + keepable + " as unused disks. " + wayBack +
+		effect = "cannot see the VM ready, and keeps " + strings.Join(d.keepableDisks(d.Change), ", ") + " as unused disks. " + wayBack +
 			"They are deleted by an apply in which the VM runs and passes wait_for or the checks of rolling_update. To give them up earlier, delete them in Proxmox VE"
-	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady:
+	case d.Decided.OldDisks == guests.DeleteOldDisksOnceReady && keepable != "":
 		summary, effect = "An unfinished reinstall is finished if the VM is ready", "deletes "+keepable+" once the VM is ready, and otherwise keeps its old disks"
 	case old != "" && keepable == "":
 		effect = "finishes the deletion of " + old
@@ -49,9 +55,9 @@ func (d *vmDraft) announceUnfinished() {
 
 // listLateKeeps returns paragraphs about the slots of reinstall.keep whose disks the unfinished reinstall has replaced.
 func (d *vmDraft) listLateKeeps() string {
-	r, kept, keepable := d.reinstalls, vmmodel.KeptDisks(d.Plan), d.keepableDisks(d.Change)
+	r, kept, keepable := d.reinstalls, vmmodel.KeptDisks(d.Plan), withoutSpared(d.Change, d.keepableDisks(d.Change))
 	switch {
-	case len(keepable) == 0:
+	case len(keepable) == 0, r.Saved.Returned:
 		return ""
 	case !vmmodel.KnowsKeep(d.Plan), len(kept) > 0 && len(r.Saved.Replaced) == 0:
 		return "reinstall.keep does not protect the data of the disks that the reinstall has already replaced. " + d.wayToOldData() + "\n\n"
