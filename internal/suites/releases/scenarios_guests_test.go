@@ -3,10 +3,13 @@ package releases
 import (
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/pvelab"
 )
 
 func revertCores(t *testing.T, s *stage) {
@@ -40,7 +43,7 @@ func revertWithoutRecord(t *testing.T, s *stage) {
 }
 
 const (
-	systemDisks        = "local-lvm:vm-20000-disk-"
+	systemDisks        = ":vm-20000-disk-"
 	oldDisk, otherDisk = systemDisks + "0", systemDisks + "1"
 )
 
@@ -51,13 +54,20 @@ func failReinstall(t *testing.T, s *stage) {
 	s.applyFails(t, "the guest agent", "-var=timeout=20s")
 }
 
+// failUnproven is failReinstall without a fingerprint of the old disk.
+func failUnproven(t *testing.T, s *stage) {
+	labtest.Inject(t, s.Lab, pvelab.Fault{Method: http.MethodGet, Path: ".*/local-zfs/content/.+", Times: -1, Status: http.StatusForbidden, Text: "Permission check failed"})
+	failReinstall(t, s)
+}
+
 // endReinstall returns the second half that applies a trigger, after which one of the two disks stays.
 func endReinstall(trigger, deleted, stays string) func(*testing.T, *stage) {
 	return func(t *testing.T, s *stage) {
 		s.set(t, "trigger", trigger)
 		acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan"), "volumes with their data", deleted)
 		s.apply(t)
-		if left := onlyVolume(t, s, systemDisks); left.ID != stays {
+		storage := regexp.MustCompile(`local-\w+`).FindString(s.example.Configuration)
+		if left := onlyVolume(t, s, storage+systemDisks); left.ID != storage+stays {
 			t.Errorf("%s is left, want %s", left.ID, stays)
 		}
 	}
