@@ -103,11 +103,8 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 	if s.Verb == protocol.Update && !r.plan.failed[s.address] {
 		delete(r.leftOptions, after.uid())
 	}
-	if state := r.state.values(s.address); get(state, "provisioned") == false && text(state, "applied") == "" {
-		return // As the manual says, a creation records nothing until the guest is configured.
-	}
 	for path, at := range s.settings() {
-		// The manual's exception for an update: the option of a device that no earlier configuration has listed.
+		// The manual's one exception: the option of a device that no earlier configuration has listed.
 		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && r.isUnlisted(s, at.key, after)
 		switch {
 		case get(s.block, path) == nil, at.in(before) == at.in(after):
