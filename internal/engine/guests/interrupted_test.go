@@ -145,7 +145,7 @@ func TestRemovedDiskOfAnInterruptedCreationIsComparedWithThePlan(t *testing.T) {
 		lab, r, release := c.begin(t)
 		release()
 		saved := r.Save(t, protocol.Step{Config: c.right})
-		saved.Planning.Single(t, "A removed disk keeps its data", "scsi1")
+		saved.Planning.Warnings().WantContains(t, "A removed disk keeps its data", "keeps scsi1")
 		protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": "local-lvm:2"}))
 		saved.Apply(t).Errors().Single(t, "it has changed since the plan", "scsi1")
 	})
