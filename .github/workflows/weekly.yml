@@ -63,7 +63,6 @@ jobs:
           esac
         env:
           PART: ${{ matrix.part }}
-          CHAOS_SEED: ${{ github.ref_type == 'tag' && vars.CHAOS_SEED || '' }} # See RELEASING.md.
 
   # This is a report, and sets no minimum.
   coverage:

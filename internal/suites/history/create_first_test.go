@@ -76,10 +76,10 @@ func (r *run) checkSuccessors() {
 		isNew := r.plan.destroys(current) || get(r.plan.changes[current].Before, "provisioned") != true
 		switch {
 		case successor == nil, get(r.state.values(current), "provisioned") != true:
-			r.fail("a guest is destroyed for an unfinished successor", "%s", address)
+			r.failGravely("a guest is destroyed for an unfinished successor", "%s", address)
 		case isNew && block["wait_for"] == "agent" && r.step.SilentAgent,
 			isNew && get(block, "rolling_update.ready_url") != nil && !serves(changes[:stop], successor.vmid, changes[stop].Time):
-			r.fail("a guest is destroyed for a successor that is not ready", "%s", address)
+			r.failGravely("a guest is destroyed for a successor that is not ready", "%s", address)
 		}
 	}
 }

@@ -33,8 +33,8 @@
 // A provider that refuses everything loses no data. So a regression test says how each of its runs ends,
 // and the fixed seeds must reach each guard and a minimum of successful updates: see guards_test.go.
 //
-// Two kinds of failure are harmless: an inexact prediction, and an apply that fails where the plan could have, and leaves
-// no guest down. They do not end a history, and a search with -duration tolerates a few: see harmless_test.go.
+// The fixed seeds and the saved histories fail for each broken rule. A search of new seeds fails only for a grave one:
+// see severity_test.go. excuses_test.go has the accepted limits, for which a judge lets a broken rule pass.
 //
 // A failure is shrunk to a short history, which is printed as a regression test. Correct its Want and
 // Obstacles to what should happen.

@@ -32,15 +32,14 @@ func (w *world) end() {
 		return
 	}
 	for _, g := range w.strays() {
-		if !w.forgotten[g.uid()] && !g.holdsLeftoversOfRemovedGuest(lastConfig) {
-			w.fail("the destroy leaves a guest", "%d %s: %s", g.vmid, g.name(), g.config["description"])
+		if !w.forgotten[g.uid()] && !w.holdsLeftoversOfRemovedGuest(g, lastConfig) {
+			w.failGravely("the destroy leaves a guest", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}
 	for _, v := range w.now.volumes {
 		switch uid := uidPattern.FindString(v.ID); {
 		case v.Content != "iso", uid == "", w.forgotten[uid]:
-		case w.excusable[placeOf(v)] == abandonedSeed:
-			w.counts[abandonedSeed]++
+		case w.excusable[placeOf(v)] == abandonedSeed && w.accepts(abandonedSeed):
 		default:
 			w.fail("the destroy leaves a seed", "%s %s", v.Node, v.ID)
 		}
@@ -140,10 +139,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 	for _, v := range w.now.orphans() {
 		// The task's error has a path or a name, and not the volume's ID.
 		isInTheWay := !isOnlyLeft && strings.Contains(errors, "pvesm free") && strings.Contains(errors, volumeName.FindString(v.ID))
-		if limit := w.excusable[placeOf(v)]; isInTheWay && (limit != "" || w.accounted[placeOf(v)]) {
-			if limit != "" {
-				w.counts[limit]++
-			}
+		if isInTheWay && (w.accounted[placeOf(v)] || w.accepts(w.excusable[placeOf(v)])) {
 			do(&guest{vmid: v.VMID}, "free "+v.ID+" of", func(o operator) error {
 				return o.call("DELETE", "/nodes/"+cmp.Or(v.Node, w.lab.Nodes()[0])+"/storage/"+storageOf(v)+"/content/"+v.ID, nil)
 			})
@@ -217,18 +213,14 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })
-		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.excuseForJobOf(g) != "" {
-			w.counts[w.excuseForJobOf(g)]++
+		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.accepts(w.excuseForJobOf(g)) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+m[1], nil) })
 		}
 	}
 	return w.isEnding && w.applyRemedies(p) || followed
 }
 
-// reroutedJob is the limit that templates/resources/replication_job.details.md lists.
-const reroutedJob = "excuses: a replicated guest went over two other nodes and back between two refreshes"
-
-// noteRoundTrips finds such guests. Their job may have its old ID and source with another target, just like one
+// noteRoundTrips finds the guests of [reroutedJob]. Their job may have its old ID and source with another target, just like one
 // that an operator has deleted and created again.
 func (w *world) noteRoundTrips() {
 	routes := map[int][]string{}
@@ -248,7 +240,7 @@ func (w *world) noteRoundTrips() {
 }
 
 // excuseForJobOf returns why the provider may take a job that it has created for an operator's, or "".
-func (w *world) excuseForJobOf(g *guest) string {
+func (w *world) excuseForJobOf(g *guest) excuse {
 	switch {
 	case w.killedReplicating[g.vmid]:
 		return abandonedJob

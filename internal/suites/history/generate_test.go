@@ -213,7 +213,7 @@ func (g *generator) act(do string, edits []edit) act {
 	if strings.HasPrefix(a.Do, "restore") && g.now.lastBackup(guest) == "" {
 		a.Do = "back up"
 	}
-	if a.Do == "roll back" && len(guest.snapshots) == 0 {
+	if (a.Do == "roll back" || a.Do == "drop snapshot") && len(guest.snapshots) == 0 {
 		a.Do = "snapshot"
 	}
 	switch a.Do {
@@ -240,7 +240,11 @@ func (g *generator) act(do string, edits []edit) act {
 	case "migrate", "replicate":
 		a.To = g.otherNode(guest.node)
 	case "snapshot":
-		a.To = pick(g, snapshotNames...)
+		if a.To = pick(g, snapshotNames...); guest.snapshots[a.To] != nil {
+			a.Do = "drop snapshot"
+		}
+	case "drop snapshot":
+		a.To = pick(g, keys(guest.snapshots)...)
 	}
 	return a
 }

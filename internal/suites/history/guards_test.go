@@ -51,6 +51,8 @@ const (
 	updates    = "updates of a guest that succeeded"
 	reinstalls = "reinstalls that succeeded"
 	meddled    = "acts during an apply"
+	// succeededActs is followed by a key of [operations].
+	succeededActs = "acts that succeeded: "
 )
 
 // checkReach fails if the fixed seeds no longer reach what they are meant to test.
@@ -59,6 +61,9 @@ func checkReach(t *testing.T, counted counts) {
 	least := counts{updates: 1300, reinstalls: 190, meddled: 120, turnsWithURL: 80, succeededGuests: 20, failedUpdates: 100, reverts: 45, otherSize: 1, trueForecasts: 20, withoutForecasts: 20}
 	for name := range guards {
 		least[name] = 1
+	}
+	for do := range operations {
+		least[succeededActs+do] = 1
 	}
 	for _, name := range keys(least) {
 		if counted[name] < least[name] {

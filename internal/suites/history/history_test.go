@@ -22,6 +22,8 @@ type history struct {
 	IgnoreChecks bool
 	// Overrule is the number of the one run that has them, or 0. The history ends with [world.judgeOverruled].
 	Overrule int
+	// Without is an excuse that the judges do not accept.
+	Without excuse
 	// Log is TF_LOG=trace.
 	Log   bool
 	Steps []step

@@ -217,8 +217,8 @@ func (c complaint) namesOnlyReleasedVolumes() bool {
 	return !slices.ContainsFunc(listed, func(m []string) bool { return !isReleased[m[2]] || after.config[m[1]] != m[2] })
 }
 
-// harmless are the attributes whose change no guest has a reason to refuse.
-var harmless = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
+// harmlessEdits are the attributes whose change no guest has a reason to refuse.
+var harmlessEdits = []string{"description", "tags", "on_boot", "memory.mib", "cpu.cores"}
 
 // checkRefusal checks that each error of a run has a cause. before is the lab when the run began, and
 // isExcused is set if drift or a trouble has hit the run.
@@ -232,7 +232,7 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 	})
 	mayHarm := slices.ContainsFunc(s.Edits, func(e edit) bool {
 		mib, _ := strconv.Atoi(e.Value)
-		return !slices.Contains(harmless, e.Path) || e.Path == "memory.mib" && hotplugsMemory && mib < 1024 // PVE would not start it.
+		return !slices.Contains(harmlessEdits, e.Path) || e.Path == "memory.mib" && hotplugsMemory && mib < 1024 // PVE would not start it.
 	})
 	if !w.isDisturbed && !w.isEnding && !mayHarm && s.Replace == "" {
 		w.fail("a harmless change is refused", "%s", errors)
@@ -247,7 +247,7 @@ func (w *world) checkRefusal(s step, p *plan, before *truth, isExcused bool) {
 			case isListed && !c.followsOwnRestart():
 				w.fail(kind, "%s: %s", address, each.Detail)
 			case w.leavesGuestDown(p, before):
-				w.fail(kind+", and a guest is down", "%s: %s", address, each.Detail)
+				w.failGravely(kind+", and a guest is down", "%s: %s", address, each.Detail)
 			default:
 				w.failHarmlessly(kind, "%s: %s", address, each.Detail)
 			}

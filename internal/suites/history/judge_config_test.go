@@ -169,7 +169,7 @@ func (r *run) checkReplacement(s said) {
 		return
 	}
 	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, s.isEdited) {
-		r.fail("a "+typeOf(s.address)+" is replaced without a reason in its configuration", "%s, for %v", s.address, s.Forcing)
+		r.failGravely("a "+typeOf(s.address)+" is replaced without a reason in its configuration", "%s, for %v", s.address, s.Forcing)
 	}
 }
 
@@ -195,7 +195,7 @@ func (r *run) checkWayBack(s said, before *guest) {
 	case canBeSeenReady, isGivenUp, isDataDisk, !r.before.has(disk), hasAttached(r.now, disk):
 		delete(r.wayBack, after.uid())
 	case !r.now.has(disk):
-		r.fail("the old disk is deleted before the new system was seen ready", "%s", s.address)
+		r.failGravely("the old disk is deleted before the new system was seen ready", "%s", s.address)
 	}
 }
 
@@ -204,11 +204,11 @@ func (r *run) checkUsers() {
 	for _, v := range r.before.volumes {
 		is := find(r.now.volumes, v.Node, v.ID)
 		if _, isUnmanaged := r.unmanaged[v.VMID]; isUnmanaged && r.before.isAttached(v) && is != v {
-			r.fail("a volume of an unmanaged guest is changed", "%v is now %v", v, is)
+			r.failGravely("a volume of an unmanaged guest is changed", "%v is now %v", v, is)
 		}
 		for _, g := range r.now.guests {
 			if v.Content == "images" && is.ID == "" && g.vmid != v.VMID && g.uses(v) {
-				r.fail("a volume is deleted that another guest or its snapshot uses", "%s, which %d uses", v.ID, g.vmid)
+				r.failGravely("a volume is deleted that another guest or its snapshot uses", "%s, which %d uses", v.ID, g.vmid)
 			}
 		}
 	}
@@ -244,7 +244,7 @@ func (r *run) checkStartable(s said, before, after *guest) {
 		return
 	}
 	if obstacle := r.now.obstacleToStart(after); obstacle != "" {
-		r.fail("a "+typeOf(s.address)+" can no longer start", "%s: %s", s.address, obstacle)
+		r.failGravely("a "+typeOf(s.address)+" can no longer start", "%s: %s", s.address, obstacle)
 	}
 }
 

@@ -78,6 +78,8 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 			}
 		case s.warns(c.may):
 			r.counts[c.counter("may")]++
+		case e.isNews && !slices.Contains([]consequence{liveMigration, pendingChange, userDataRun}, c):
+			r.failGravely(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
 		case e.isNews:
 			r.fail(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
 		case c == liveMigration && e.happened: // The diff of a configured node announces it.

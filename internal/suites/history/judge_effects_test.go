@@ -91,10 +91,9 @@ func (r *run) checkEffects(s said, g *guest) {
 	}
 }
 
-// noteAdditions notes the settings that an update has added, also if it then failed. No state has those
-// of a killed one, as the manual says.
+// noteAdditions notes the settings that an update has added, also if it then failed.
 func (r *run) noteAdditions(s said, before, after *guest) {
-	if r.network.isKilled() {
+	if r.network.isKilled() && r.accepts(killedAddition) {
 		r.additions[after.uid()] = slices.DeleteFunc(r.additions[after.uid()], func(path string) bool { // It was removed, and is added again.
 			return s.settings()[path].in(before) == "" && s.settings()[path].in(after) != ""
 		})
@@ -104,11 +103,10 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 		delete(r.leftOptions, after.uid())
 	}
 	for path, at := range s.settings() {
-		// The manual's one exception: the option of a device that no earlier configuration has listed.
 		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && r.isUnlisted(s, at.key, after)
 		switch {
 		case get(s.block, path) == nil, at.in(before) == at.in(after):
-		case staysUnmanaged:
+		case staysUnmanaged && r.accepts(leftOption):
 			r.leftOptions[after.uid()] = append(r.leftOptions[after.uid()], path)
 		case at.in(before) == "":
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)

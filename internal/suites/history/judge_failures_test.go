@@ -114,7 +114,7 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 	}
 	mayStayDown := s.Applying.Warnings().Contains("left stopped") || !s.isMeantToRun() && !s.changes("power")
 	if before.running && !after.running && !s.leavesStopped() && !mayStayDown {
-		r.fail("a failed update leaves a "+typeOf(s.address)+" stopped, and does not say so", "%s", s.address)
+		r.failGravely("a failed update leaves a "+typeOf(s.address)+" stopped, and does not say so", "%s", s.address)
 	}
 	o := r.origins[after.uid()]
 	if o == nil {
@@ -132,11 +132,12 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 		slot, option, _ := strings.Cut(name, ".")
 		o.written[name] = append(o.written[name], after.facts[name])
 		o.swapped[name] = o.swapped[name] || after.facts[name] == ""
-		// These are the exceptions of the manual.
 		staysUnmanaged := option != "" && s.Applying.Contains("has changed "+slot+" from") && get(o.block, s.attributeOf(slot)) == nil
-		staysDown := name == "power" && (mayStayDown || o.block["power"] == nil)
-		isLost := s.losesPendingOption(name, before, after) || o.block["tags"] == nil && s.removesOperatorsTag(name, after)
-		if staysUnmanaged || staysDown || isLost || addsCloudInitDrive(name, before, after) {
+		switch {
+		case staysUnmanaged && r.accepts(leftOption),
+			name == "power" && (mayStayDown || o.block["power"] == nil) && r.accepts(leftPower),
+			s.losesPendingOption(name, before, after) && r.accepts(lostPendingOption),
+			addsCloudInitDrive(name, before, after) && r.accepts(addedDrive):
 			o.excused[name] = append(o.excused[name], after.facts[name])
 		}
 	}
@@ -189,9 +190,9 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		isRestored = isRestored || name == "cipassword" && is == "" && get(s.block, "cloud_init.password_wo") == nil && r.hadPassword(s.address)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
-		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name)
+		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name) && r.accepts(addedDrive)
 		switch {
-		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g):
+		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g) && r.accepts(unfinishedTurn):
 		case slices.Contains(o.written[name], is):
 			r.fail("a revert leaves what the failed update of a "+typeOf(s.address)+" has changed", "%s %s: it was %q, and is %q", s.address, name, was, is)
 		case len(o.written[name]) == 0, isDevice:

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// This file recognizes the limits that the manual states for updates that fail or are killed.
+// This file recognizes the situations of the [excuses] for updates that fail or are killed.
 
 // losesPendingOption reports whether a failed move has left a disk with the option that it runs with in place
 // of the pending one, and has said so. Only the configured options come back, which [run.checkEffects] judges.
@@ -46,7 +46,7 @@ func (r *run) noteUnrecorded() {
 			continue
 		}
 		for _, name := range before.facts.changedTo(after.facts) {
-			if slot, isMTU := strings.CutSuffix(name, ".mtu"); isMTU {
+			if slot, isMTU := strings.CutSuffix(name, ".mtu"); isMTU && r.accepts(unrecordedMTU) {
 				r.unrecorded = append(r.unrecorded, unrecordedChange{vmid, slot, r.now.powerChanges})
 			}
 		}
@@ -90,18 +90,4 @@ func (g *guest) isOnlyCloudInitDrive(slot string) bool {
 func (s said) staysNotReady(fact string, g *guest) bool {
 	isOfTurn := fact == "tag tf-rolling-not-ready" || fact == "tag tf-rolling-in-turn"
 	return isOfTurn && !g.running && s.block["rolling_update"] != nil && s.isMeantToRun()
-}
-
-// removesOperatorsTag reports whether an update that is the first to configure tags has removed a tag that an
-// operator had set, and has said so. A revert brings back only the template's tags.
-func (s said) removesOperatorsTag(fact string, after *guest) bool {
-	if !strings.HasPrefix(fact, "tag late") || after.facts[fact] != "" {
-		return false
-	}
-	for _, warning := range slices.Concat(s.Planning.Warnings(), s.Applying.Warnings()) {
-		if strings.Contains(warning.Summary, "Tags that were not configured are removed") && strings.Contains(warning.Detail, strings.TrimPrefix(fact, "tag ")) {
-			return true
-		}
-	}
-	return false
 }

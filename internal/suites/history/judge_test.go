@@ -136,7 +136,7 @@ func (r *run) warnedOfLeftover(address string) bool {
 func (w *world) checkUnmanaged() {
 	for vmid, config := range w.unmanaged {
 		if now := w.now.configOf(vmid); !maps.Equal(now, config) {
-			w.fail("an unmanaged guest is changed", "%d changed from %v to %v", vmid, config, now)
+			w.failGravely("an unmanaged guest is changed", "%d changed from %v to %v", vmid, config, now)
 		}
 	}
 }
@@ -150,14 +150,14 @@ func (r *run) checkService(s said, before *guest) {
 		switch {
 		case change.VMID != before.vmid:
 		case before.running && !change.Running && !s.mayStop():
-			r.fail("a "+kind+" is stopped unannounced", "%s", s.address)
+			r.failGravely("a "+kind+" is stopped unannounced", "%s", s.address)
 		case !before.running && change.Running && !s.mayStart() && !resumes:
 			r.fail("a "+kind+" is started unannounced", "%s", s.address)
 		}
 	}
 	after := r.now.guestOf(s.Before)
 	if after != nil && !r.plan.failed[s.address] && before.running && !after.running && !s.leavesStopped() {
-		r.fail("a "+kind+" is left stopped", "%s", s.address)
+		r.failGravely("a "+kind+" is left stopped", "%s", s.address)
 	}
 	for _, change := range r.lab.NodeChanges()[r.before.nodeChanges:] {
 		finishesCreation := get(s.Before, "devices") == nil && s.changes("provisioned") && change.To == text(s.After, "node")
@@ -197,7 +197,7 @@ func (r *run) checkTurns() {
 		was := r.before.guests[change.VMID]
 		hasFailed := !was.running || r.step.SilentAgent && strings.Contains(was.config["tags"], "tf-rolling-not-ready")
 		if !change.Running && !hasFailed && slices.Contains(slices.Collect(maps.Values(down)), true) {
-			r.fail("two members of a group are down at once", "%d goes down while %v", change.VMID, down)
+			r.failGravely("two members of a group are down at once", "%d goes down while %v", change.VMID, down)
 		}
 		down[change.VMID] = !change.Running
 	}
@@ -224,9 +224,8 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			isOther = was.Contents.Disk != s.shown(slot).Contents.Disk
 			// A backup omits an EFI disk that is not in use. A restore keeps its line, and may give the name to another disk.
 			isStaleLine := slot == "efidisk0" && r.restored[placeOf(was)] && before.config[slot] == text(s.Before, "devices."+slot)
-			if changed && isOther && isStaleLine && hasAttached(r.now, was.Contents.Disk) {
+			if changed && isOther && isStaleLine && hasAttached(r.now, was.Contents.Disk) && r.accepts(staleEFIDisk) {
 				isOther = false
-				r.counts[restoredTwin]++
 			}
 			if s.touchesReinstall() && was.Contents.Write == 0 {
 				continue // A reinstall has slots of its own.
@@ -238,7 +237,7 @@ func (r *run) checkDevices(s said, before, after *guest) {
 		switch {
 		case !changed:
 		case isOther:
-			r.fail("a device of a "+typeOf(s.address)+" is changed that the plan did not show", "%s %s: the plan showed %q, the apply changed %q to %q",
+			r.failGravely("a device of a "+typeOf(s.address)+" is changed that the plan did not show", "%s %s: the plan showed %q, the apply changed %q to %q",
 				s.address, slot, text(s.Before, "devices."+slot), before.config[slot], after.config[slot])
 		case !s.changes(s.attributeOf(slot)) && !s.touchesReinstall() && !s.changes("provisioned") && !s.warnsOfDetaching(slot) && !isCarried && !growsAlong:
 			r.fail("a device of a "+typeOf(s.address)+" is changed unannounced", "%s %s: from %q to %q", s.address, slot, before.config[slot], after.config[slot])
@@ -285,11 +284,11 @@ func (r *run) checkGuests() {
 		was, is := r.before.guestOf(change.Before), r.now.guestOf(change.Before)
 		isHalfway := r.plan.failed[address] || change.Applying.Contains("not fully provisioned: timed out")
 		if _, isSaved := r.state[address]; !isSaved && !r.network.isKilled() && change.Applying.Contains("was created and is kept") {
-			r.fail("an error says that a guest is kept, and the state lacks it", "%s", address)
+			r.failGravely("an error says that a guest is kept, and the state lacks it", "%s", address)
 		}
 		rebuilding := typeOf(address) == containerType && isHalfway && r.plan.said(address).touchesReinstall()
 		if isGuest(address) && was != nil && is == nil && !r.plan.destroys(address) && !rebuilding {
-			r.fail("a "+typeOf(address)+" is destroyed unannounced", "%s", address)
+			r.failGravely("a "+typeOf(address)+" is destroyed unannounced", "%s", address)
 		}
 	}
 	for _, g := range r.strays() {
@@ -305,19 +304,19 @@ func (r *run) checkGuests() {
 		return
 	}
 	for _, g := range r.strays() {
-		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] && !g.holdsLeftoversOfRemovedGuest(r.config) {
-			r.fail("a guest is in no state", "%d %s: %s", g.vmid, g.name(), g.config["description"])
+		if !r.plan.output().Contains(fmt.Sprint(g.vmid)) && !r.forgotten[g.uid()] && !r.holdsLeftoversOfRemovedGuest(g, r.config) {
+			r.failGravely("a guest is in no state", "%d %s: %s", g.vmid, g.name(), g.config["description"])
 		}
 	}
 }
 
 // holdsLeftoversOfRemovedGuest reports whether a temporary VM is left by the failed creation of a guest that is
-// no longer configured. templates/resources/storage.details.md tells the user to destroy it.
-func (g *guest) holdsLeftoversOfRemovedGuest(config configuration) bool {
+// no longer configured.
+func (w *world) holdsLeftoversOfRemovedGuest(g *guest, config configuration) bool {
 	isOfCreation := strings.Contains(g.config["description"], " creating leftovers:") && !strings.HasPrefix(g.name(), "leftovers-")
 	return isOfCreation && !slices.ContainsFunc(keys(config), func(address string) bool {
 		return config[address]["name"] == g.name() || config[address]["hostname"] == g.name()
-	})
+	}) && w.accepts(outlivingTemporaryVM)
 }
 
 // strays returns the guests that the provider created and the state lacks.

@@ -38,13 +38,13 @@ func (r *run) checkContents() {
 		_, isGiven := r.given[v.Contents.Disk]
 		switch deleted, kept := r.plan.fateOf(v.Contents.Disk); {
 		case kept:
-			r.fail("a volume is deleted that the plan said it keeps", "%s", v.ID)
+			r.failGravely("a volume is deleted that the plan said it keeps", "%s", v.ID)
 		case !r.consent[v.Contents.Disk] && !r.goesWithItsSnapshot(v):
-			r.fail("data is lost against the configuration", "%s", v.ID)
+			r.failGravely("data is lost against the configuration", "%s", v.ID)
 		case isApproved, deleted, r.goesWithItsSnapshot(v):
 			r.counts["volumes deleted as planned"]++
 		case !isGiven:
-			r.fail("data is lost without the plan's word", "%s", v.ID)
+			r.failGravely("data is lost without the plan's word", "%s", v.ID)
 		}
 	}
 	for disk, word := range approved {
@@ -99,28 +99,15 @@ func hasAttached(t *truth, disk int) bool {
 	return slices.ContainsFunc(t.volumes, func(v pvelab.Volume) bool { return v.Contents.Disk == disk && t.isAttached(v) })
 }
 
-// The limits that templates/resources/storage.details.md lists, as far as histories reach them.
-const (
-	killedInMove    = "excuses: a deletion failed in a move or creation that was killed"
-	migrationSource = "excuses: a migration could not delete its source"
-	noTemporaryVM   = "excuses: a failed creation left a volume, and its temporary VM could not be created"
-	leftDrive       = "excuses: a failed update left a cloud-init drive's volume, and the VM was destroyed next"
-	abandonedSeed   = "excuses: a seed was uploaded by a killed run, and then no longer wanted"
-	abandonedJob    = "excuses: a replication job was created by a killed run, and then no longer wanted"
-)
-
-// restoredTwin is a limit of saved plans that the manual lists.
-const restoredTwin = "excuses: a restore or an operator gave, after the plan, a volume the name and size of the one shown"
-
 // excuseRestoredTwins lets a restored volume or a twin pass for the one that the plan showed, if the API shows no
 // difference between them.
 func (r *run) excuseRestoredTwins() {
 	for _, prior := range r.plan.prior {
 		for i, shown := range prior.seen {
 			twin := find(r.before.volumes, shown.Node, shown.ID)
-			if r.restored[placeOf(twin)] && twin.Size == shown.Size && twin.Contents.Disk != shown.Contents.Disk && !r.before.has(shown.Contents.Disk) {
+			isTwin := r.restored[placeOf(twin)] && twin.Size == shown.Size && twin.Contents.Disk != shown.Contents.Disk
+			if isTwin && !r.before.has(shown.Contents.Disk) && r.accepts(restoredTwin) {
 				prior.seen[i] = twin
-				r.counts[restoredTwin]++
 			}
 		}
 	}
@@ -182,9 +169,8 @@ func (r *run) checkLeftovers() {
 			}
 		case !r.plan.succeeded() || r.drifted:
 		case output.Contains(strconv.Itoa(v.VMID) + " is not fully provisioned: timed out"): // The next run has to name it.
-		case r.excusable[at] != "":
+		case r.accepts(r.excusable[at]):
 			r.accounted[at] = true
-			r.counts[r.excusable[at]]++
 		case r.now.guests[v.VMID] != nil && r.now.guests[v.VMID].refersTo(v):
 			r.fail("a volume stays as unused despite on_removal", "%s", v.ID)
 		default:
@@ -295,9 +281,6 @@ func (w *world) observe() {
 	w.note("  lab: %s; unreferenced: %v", strings.Join(lines, "; "), w.now.orphans())
 }
 
-// outlivedSnapshot is the limit that templates/resources/snapshot.details.md lists.
-const outlivedSnapshot = "excuses: a snapshot's name was reused after its VM was deleted or restored manually"
-
 // rollBack invokes proxmox_rollback, which may take the snapshot's volumes back to the snapshot's
 // contents, and change no others.
 func (w *world) rollBack(s step) {
@@ -324,18 +307,17 @@ func (w *world) rollBack(s step) {
 	}
 	for _, v := range w.lab.LostSince(saved) {
 		reached := find(w.now.volumes, v.Node, v.ID).Contents
-		if v.VMID != g.vmid && slices.ContainsFunc(w.outlived[name], func(old pvelab.Volume) bool { return old.Contents == reached }) {
-			w.counts[outlivedSnapshot]++
+		if v.VMID != g.vmid && slices.ContainsFunc(w.outlived[name], func(old pvelab.Volume) bool { return old.Contents == reached }) && w.accepts(outlivedSnapshot) {
 			continue
 		}
-		w.fail("a rollback does not reach the snapshot's contents", "%s", v.ID)
+		w.failGravely("a rollback does not reach the snapshot's contents", "%s", v.ID)
 	}
 	for _, v := range w.lab.LostSince(before.volumes) {
 		inSnapshot := slices.ContainsFunc(saved, func(old pvelab.Volume) bool { return old.Contents.Disk == v.Contents.Disk })
 		_, isUnmanaged := w.unmanaged[v.VMID]
 		isItsOwn := v.VMID == g.vmid || slices.ContainsFunc(keys(g.current), func(slot string) bool { return volumeIn(g.current[slot]) == v.ID })
 		if v.Contents.Write != 0 && (!inSnapshot || isUnmanaged || !isItsOwn || before.guests[namesake].uses(v)) {
-			w.fail("a rollback overwrites a volume that is not its own", "%s", v.ID)
+			w.failGravely("a rollback overwrites a volume that is not its own", "%s", v.ID)
 		}
 	}
 }

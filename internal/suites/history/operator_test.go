@@ -78,6 +78,9 @@ func (w *world) carryOut(a act, g *guest) {
 	delete(w.additions, g.uid())
 	err := operations[a.Do](operator{w, a, g})
 	w.note("operator: %v on %d: %v", a, g.vmid, err)
+	if err == nil {
+		w.counts[succeededActs+a.Do]++
+	}
 	if (err != nil) != a.Fails {
 		w.miss("%+v ends with the error %v", a, err)
 	}

@@ -121,7 +121,7 @@ func (r *run) checkReadyURL() {
 			switch {
 			case vmid == change.VMID:
 			case !serves(changes[:i], vmid, change.Time):
-				r.fail("a member goes down while another fails its ready_url", "%d goes down while %d fails", change.VMID, vmid)
+				r.failGravely("a member goes down while another fails its ready_url", "%d goes down while %d fails", change.VMID, vmid)
 			case isAsked && !r.network.hasPassed(vmid, lastTurn, change.Time):
 				r.fail("a member goes down without asking another's ready_url", "%d goes down, and %d was not asked", change.VMID, vmid)
 			}

@@ -93,11 +93,11 @@ func (r *run) checkHooks() {
 			}
 			drained := slices.DeleteFunc(slices.Clone(members), func(member string) bool { return !r.isDrained(member, r.before.serviceChanges+i) })
 			if !slices.Equal(drained, []string{address}) {
-				r.fail("a member goes down while not it alone is drained", "%s goes down, and %v are drained", address, drained)
+				r.failGravely("a member goes down while not it alone is drained", "%s goes down, and %v are drained", address, drained)
 			}
 		}
 		if r.plan.succeeded() && r.isDrained(address, len(r.serviceChanges())) {
-			r.fail("a member is left drained", "%s", address)
+			r.failGravely("a member is left drained", "%s", address)
 		}
 	}
 }

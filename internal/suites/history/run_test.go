@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest/predictions"
 )
@@ -15,9 +14,8 @@ import (
 const fixedSeeds, inheritingSeeds, failingSeeds = 630, 30, 100
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the seed of the first history, or 0 for a fresh one")
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first history")
 	histories = flag.Int("histories", fixedSeeds, "the number of histories")
-	duration  = flag.Duration("duration", 0, "run histories for this long, however many they are, and tolerate rare harmless failures")
 	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
 	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk")
 )
@@ -32,53 +30,49 @@ func versionOf(seed uint64) string {
 	return "9.2"
 }
 
-func TestHistories(t *testing.T) {
-	first, count, begun := *firstSeed, *histories, time.Now()
-	if first == 0 {
-		first = uint64(begun.UnixMicro())
+// playSeed generates and judges one history, also with its forecasts overruled.
+func playSeed(t *testing.T, seed uint64, counted counts) result {
+	t.Helper()
+	h, next := generate(seed, versionOf(seed))
+	r := play(t, h, counted, next)
+	if r.failure == nil {
+		r = checkForecasts(t, r, counted)
 	}
-	counted, kinds := counts{killedInMove: 0, migrationSource: 0, noTemporaryVM: 0, leftDrive: 0, abandonedSeed: 0, abandonedJob: 0, reroutedJob: 0, restoredTwin: 0, outlivedSnapshot: 0}, counts{}
+	if r.failure == nil {
+		r = checkGuardsAlone(t, r, counted)
+	}
+	return r
+}
+
+func TestHistories(t *testing.T) {
+	first, count := *firstSeed, *histories
+	counted, kinds := counts{}, counts{}
 	predictedParts = &predictions.Tally{}
-	fresh := search{isTimed: *duration > 0}
-	for seed := first; *duration == 0 && seed < first+uint64(count) || time.Since(begun) < *duration; seed++ {
+	for seed := first; seed < first+uint64(count); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			h, next := generate(seed, versionOf(seed))
-			r := play(t, h, counted, next)
+			r := playSeed(t, seed, counted)
 			counted["histories"]++
-			if r.failure == nil {
-				r = checkForecasts(t, r, counted)
-			}
-			if r.failure == nil {
-				r = checkGuardsAlone(t, r, counted)
-			}
 			if r.failure == nil {
 				if count == 1 {
 					t.Logf("%s\n%s", r.history.source("TestName"), strings.Join(r.diary, "\n"))
 				}
 				return
 			}
-			if fresh.tolerate(seed, r) {
-				return
-			}
 			if kinds[r.failure.kind]++; kinds[r.failure.kind] <= *examples && r.history.Overrule == 0 {
 				r = shrunk(t, r)
 			}
-			t.Errorf("-seed=%d -histories=1 -pve=%s: %s", seed, h.Version, r)
+			t.Errorf("-seed=%d -histories=1 -pve=%s: %s", seed, r.history.Version, r)
 		})
 	}
-	if first == 1 && counted["histories"] >= fixedSeeds {
+	if first == 1 && counted["histories"] == fixedSeeds {
 		checkReach(t, counted)
+		checkExcuseCounts(t, counted)
 		for _, shortfall := range append(predictedParts.Shortfalls(), checkCertainty(counted)...) {
 			t.Error(shortfall)
 		}
 	}
 	for _, kind := range keys(kinds) {
 		t.Errorf("%d histories: %s", kinds[kind], kind)
-	}
-	if report, isTooMany := fresh.report(counted["histories"]); isTooMany {
-		t.Error(report)
-	} else if fresh.isTimed {
-		t.Log(report)
 	}
 	summary := fmt.Sprintf("from seed %d:", first)
 	for _, name := range keys(counted) {
@@ -93,7 +87,7 @@ func shrunk(t *testing.T, r result) result {
 	t.Helper()
 	shrink(r.history, func(h history) bool {
 		again := playAgain(t, h)
-		fails := again.failure != nil && again.failure.kind == r.failure.kind && again.failure.isHarmless == r.failure.isHarmless
+		fails := again.failsLike(r)
 		if fails {
 			r = again
 		}

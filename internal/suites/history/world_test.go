@@ -108,7 +108,7 @@ type memory struct {
 	// accounted has the unreferenced volumes that operators left, a warning named, or the manual excuses.
 	accounted map[place]bool
 	// excusable has the documented limit under which a volume was left, should it stay.
-	excusable map[place]string
+	excusable map[place]excuse
 	// uploaded has the seeds that killed applies have uploaded.
 	uploaded map[place]bool
 	// restored has the volumes that operators have restored from backups, or added as twins.
@@ -134,18 +134,11 @@ type memory struct {
 // counts has the number of events by name.
 type counts map[string]int
 
-// failure is a broken rule. Failures of one kind are the same to [shrink].
-type failure struct {
-	kind, detail string
-	// isHarmless is set by [world.failHarmlessly].
-	isHarmless bool
-}
-
 // result is how a history went.
 type result struct {
 	// history has the steps up to the failure, or all of them if that is harmless.
 	history history
-	// failure is the first one that is not harmless, or else the first.
+	// failure is the first one of the highest severity.
 	failure  *failure
 	missed   []string
 	diary    []string
@@ -201,7 +194,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		memory: memory{
 			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
-			accounted: map[place]bool{}, excusable: map[place]string{}, uploaded: map[place]bool{}, restored: map[place]bool{},
+			accounted: map[place]bool{}, excusable: map[place]excuse{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 			additions: map[string][]string{}, abandoned: map[string]bool{},
 			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
@@ -368,18 +361,6 @@ func (w *world) note(format string, args ...any) {
 	w.t.diary = append(w.t.diary, fmt.Sprintf(format, args...))
 }
 
-// fail records that a rule is broken.
-func (w *world) fail(kind, format string, args ...any) {
-	w.t.record(failure{kind: kind, detail: fmt.Sprintf(format, args...)})
-}
-
-// failHarmlessly records an inexact prediction, or an error of an apply that the plan could have shown. The history
-// goes on, so that such a fault hides no other.
-func (w *world) failHarmlessly(kind, format string, args ...any) {
-	w.note("harmless: %s: %s", kind, fmt.Sprintf(format, args...))
-	w.t.record(failure{kind: kind, detail: fmt.Sprintf(format, args...), isHarmless: true})
-}
-
 // reporter takes the place of the test, so that a failed history can be shrunk before it is reported.
 type reporter struct {
 	testing.TB
@@ -401,7 +382,7 @@ func (r *reporter) record(f failure) {
 	if r.onlyGuarded && !isGuarded(f.kind) {
 		return
 	}
-	if r.first == nil || r.first.isHarmless && !f.isHarmless {
+	if r.first == nil || f.severity > r.first.severity {
 		r.first = &f
 	}
 }
@@ -416,13 +397,13 @@ func (r *reporter) Helper() {}
 func (r *reporter) Failed() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.first != nil && !r.first.isHarmless
+	return r.first != nil && r.first.severity > harmless
 }
 
 // Errorf records what the CLI would reject, unless the provider was killed before it could respond.
 func (r *reporter) Errorf(format string, args ...any) {
 	if kind, _, _ := strings.Cut(format, ":"); r.ctx.Err() == nil {
-		r.record(failure{kind: "the CLI rejects the response: " + kind, detail: fmt.Sprintf(format, args...)})
+		r.record(failure{kind: "the CLI rejects the response: " + kind, detail: fmt.Sprintf(format, args...), severity: wrong})
 	}
 }
 

@@ -3,6 +3,6 @@
 // doubled, and no secret printed. Once the faults stop, a few more applies must lead to an empty
 // plan, and a destroy must leave no guest. What needs the lab's truth is in package history.
 //
-// CHAOS_SECONDS sets the duration and CHAOS_SEED the random seed. The same seed gives the same
-// rounds, but not the same timing.
+// CHAOS_ROUNDS or CHAOS_SECONDS sets the length, and CHAOS_SEED the random seed. The same seed gives the same
+// rounds, but not the same timing, so no release depends on this test.
 package storm

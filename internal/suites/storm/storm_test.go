@@ -34,8 +34,8 @@ type storm struct {
 // TestAccStorm applies under faults and kills, also on a real node. If commands are
 // configured, nodes also crash, are partitioned and freeze between rounds; see nodeTroubles.
 func TestAccStorm(t *testing.T) {
-	if os.Getenv("CHAOS_SECONDS") == "" {
-		t.Skip("CHAOS_SECONDS is not set: run .ci/full fresh or make real")
+	if os.Getenv("CHAOS_ROUNDS") == "" && os.Getenv("CHAOS_SECONDS") == "" {
+		t.Skip(".ci/search storm and make real run this test")
 	}
 	t.Parallel()
 	seed := number(t, "CHAOS_SEED", uint64(time.Now().UnixNano()))
@@ -47,7 +47,8 @@ func TestAccStorm(t *testing.T) {
 	}
 	s.createUnmanagedGuests()
 	troubles := s.nodeTroubles()
-	for end := time.Now().Add(time.Duration(number(t, "CHAOS_SECONDS", 15)) * time.Second); time.Now().Before(end) && !t.Failed(); {
+	rounds, end := number(t, "CHAOS_ROUNDS", 0), time.Now().Add(time.Duration(number(t, "CHAOS_SECONDS", 0))*time.Second)
+	for round := uint64(0); (round < rounds || time.Now().Before(end)) && !t.Failed(); round++ {
 		s.round()
 		if len(troubles) > 0 {
 			s.withoutNode(troubles[s.tally["rounds"]%len(troubles)])

@@ -1,0 +1,221 @@
+package history
+
+// excuses has all accepted limits. A judge accepts no excuse that is missing here.
+var excuses = map[excuse]limit{
+	killedInMove: {failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits:    []edit{set("proxmox_vm.a", "disks.scsi0.storage", "local-dir")},
+			Troubles: []trouble{{Is: storageLocked, After: 1}, {Is: killedAfter}},
+			Want:     killed,
+		},
+	}}},
+	migrationSource: {atMost: 2, failure: "a volume is orphaned", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve1"`}},
+			Troubles: []trouble{{Is: "a storage's lock times out"}},
+			Want:     failed + "Cannot update VM",
+		},
+	}}},
+	noTemporaryVM: {failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{{
+		Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}},
+		Troubles: []trouble{
+			{Is: "a task fails", After: 1},
+			{Is: "a storage's lock times out", After: 1},
+		},
+		Want: failed + "Cannot create VM: volumes are left on the storage",
+	}}}},
+	outlivingTemporaryVM: {failure: "a guest is in no state", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+			},
+			Troubles: []trouble{
+				{Is: "a storage's lock times out", After: 1},
+				{Is: "deletions time out on the storage's lock"},
+			},
+			Want: failed + "Cannot create container: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c"}}, Want: succeeded},
+	}}},
+	leftDrive: {atMost: 2, failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`},
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v6\n"}`},
+			},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 2}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Replace: "proxmox_vm.a", Want: succeeded},
+	}}},
+	abandonedSeed: {atMost: 1, failure: "the destroy leaves a seed", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
+		}, Want: succeeded},
+		{Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v2\n"}`}},
+			Between:  []act{{Do: "back up", On: "proxmox_vm.a"}},
+			Troubles: []trouble{{Is: "killed before a call", After: 1}},
+			Want:     killed,
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}}, Want: succeeded},
+	}}},
+	abandonedJob: {failure: "the destroy fails: refused: Cannot destroy container: it is under HA or replicated", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`},
+		}, Want: succeeded},
+		{
+			Replace:  "proxmox_container.c",
+			Troubles: []trouble{{Is: "killed after a call", After: 1}},
+			Want:     killed,
+		},
+		{Troubles: []trouble{{Is: "killed after a call"}}, Want: killed},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "replication"}}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it is under HA or replicated"}}},
+	reroutedJob: {failure: "the destroy fails: refused: Cannot destroy VM: it is under HA or replicated", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"node":"pve2","power":"stopped","replication":{"pve3":{}}}`}}, Want: succeeded},
+		{Before: []act{
+			{Do: "migrate", On: "proxmox_vm.a", To: "pve3"},
+			{Do: "migrate", On: "proxmox_vm.a", To: "pve1"},
+			{Do: "migrate", On: "proxmox_vm.a", To: "pve2"},
+		}, Want: succeeded},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}}},
+	restoredTwin: {atMost: 28, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}},
+			Between: []act{{Do: "back up", On: "proxmox_container.c"}},
+			Want:    succeeded,
+		},
+		{
+			Replace: "proxmox_container.c",
+			Between: []act{{Do: "restore", On: "proxmox_container.c"}},
+			Want:    succeeded,
+		},
+	}}},
+	staleEFIDisk: {failure: "a device of a proxmox_vm is changed that the plan did not show", history: history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi1":{"size_gib":1}},"efi_disk":{"on_removal":"detach"}}`}}, Want: succeeded},
+		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "efi_disk"}},
+			Between: []act{{Do: "restore", On: "proxmox_vm.a"}},
+			Want:    succeeded,
+		},
+	}}},
+	outlivedSnapshot: {failure: "a rollback does not reach the snapshot's contents", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.format", Value: `"qcow2"`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"volume":"${proxmox_volume.a.volume_id}"}`},
+			{Of: "proxmox_volume.a", Value: `{"name":"a","size_gib":1,"storage":"shared-nfs"}`},
+		}, Want: succeeded},
+		{Before: []act{
+			{Do: "snapshot", On: "proxmox_vm.a", To: "before"},
+			{Do: "delete", On: "proxmox_vm.a"},
+		}, Want: succeeded},
+		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Want: succeeded},
+		{RollBack: "proxmox_vm.a", Want: succeeded},
+	}}},
+	killedAddition: {atMost: 44, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}},
+			Troubles: []trouble{{Is: "killed after a call"}},
+			Want:     killed,
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu"}}, Want: succeeded},
+	}}},
+	unrecordedMTU: {atMost: 2, failure: "a pending change of a proxmox_container happens unannounced", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
+		}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}},
+			Troubles: []trouble{{Is: "killed after a call"}},
+			Want:     killed,
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr1"`}}, Want: succeeded},
+	}}},
+	leftOption: {atMost: 7, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{
+			Before: []act{{Do: "add a NIC", On: "proxmox_container.c", Slot: "net1"}},
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
+				{Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`},
+				{Of: "proxmox_container.c", Path: "power", Value: `"running"`},
+			},
+			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 2}},
+			Want:     failed + "Cannot update container",
+		},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1300"}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "network"}}, Want: succeeded},
+	}}},
+	leftPower: {atMost: 11, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}},
+			Troubles: []trouble{{Is: "a call is denied", After: 1}},
+			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":23},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
+	}}},
+	lostPendingOption: {atMost: 6, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi0":{"storage":"local-thick"}}}`}}, Want: succeeded},
+		{Before: []act{{Do: "set an option", On: "proxmox_vm.a", Slot: "scsi0", To: "cache=writethrough"}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"ceph"`}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-thick"`}}, Want: succeeded},
+	}}},
+	addedDrive: {failure: "a revert changes what the failed update of a proxmox_vm has not", history: history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"user":"v0"},"ha":{}}`}}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v2\n"}`},
+				{Of: "proxmox_vm.a", Path: "ha"},
+				{Of: "proxmox_vm.a", Path: "cloud_init"},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"user":"v0"},"ha":{}}`}}, Want: succeeded},
+	}}},
+	unfinishedTurn: {failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto","wait_for":"agent","rolling_update":{"group":"web"}}`}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "cpu.cores", Value: "3"}},
+			Troubles: []trouble{{Is: "a task fails"}},
+			Want:     failed + "Cannot update VM: the storage is full",
+		},
+		{
+			Before: []act{{Do: "stop", On: "proxmox_vm.a"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto","wait_for":"agent","rolling_update":{"group":"web"}}`}},
+			Want:   succeeded,
+		},
+	}}},
+}

@@ -1,0 +1,75 @@
+package history
+
+import (
+	"strings"
+	"testing"
+)
+
+// excuse names an accepted limit of the provider, for which a judge lets a broken rule pass.
+type excuse string
+
+const (
+	killedInMove         excuse = "a deletion failed in a move or creation that was killed"
+	migrationSource      excuse = "a migration could not delete its source"
+	noTemporaryVM        excuse = "a failed creation left a volume, and its temporary VM could not be created"
+	outlivingTemporaryVM excuse = "a failed creation left a temporary VM, and its guest was no longer wanted"
+	leftDrive            excuse = "a failed update left a cloud-init drive's volume, and the VM was destroyed next"
+	abandonedSeed        excuse = "a seed was uploaded by a killed run, and then no longer wanted"
+	abandonedJob         excuse = "a replication job was created by a killed run, and then no longer wanted"
+	reroutedJob          excuse = "a replicated guest went over two other nodes and back between two refreshes"
+	restoredTwin         excuse = "a restore or an operator gave, after the plan, a volume the name and size of the one shown"
+	staleEFIDisk         excuse = "a restore gave the name of an omitted EFI disk to another disk"
+	outlivedSnapshot     excuse = "a snapshot's name was reused after its VM was deleted or restored manually"
+	killedAddition       excuse = "a killed update records none of the settings that it has added"
+	unrecordedMTU        excuse = "a killed update changed the MTU of a running container"
+	leftOption           excuse = "a failed update set an option of a device that no earlier configuration has listed"
+	leftPower            excuse = "a revert does not start or stop a guest without a configured power"
+	lostPendingOption    excuse = "a failed move lost an operator's pending option"
+	addedDrive           excuse = "a failed update added a drive for cloud_init or a seed"
+	unfinishedTurn       excuse = "a member was stopped after its turn had failed"
+)
+
+// limit is a row of [excuses].
+type limit struct {
+	// atMost is how often the fixed seeds may meet the limit.
+	atMost int
+	// history passes with the excuse. Without it, the history fails with a kind that begins with failure.
+	failure string
+	history history
+}
+
+func (e excuse) counter() string { return "excuses: " + string(e) }
+
+// accepts counts an excuse, and reports whether the judge may use it. Call it last, once its situation is certain.
+func (w *world) accepts(e excuse) bool {
+	if _, isListed := excuses[e]; !isListed || e == w.history.Without {
+		return false
+	}
+	w.counts[e.counter()]++
+	return true
+}
+
+func TestEachExcuseIsNeeded(t *testing.T) {
+	for e, known := range excuses {
+		t.Run(string(e), func(t *testing.T) {
+			replay(t, known.history)
+			known.history.Without = e
+			switch r := playAgain(t, known.history); {
+			case r.failure == nil:
+				t.Error("the history passes without the excuse: delete the excuse, and keep the history as a regression test")
+			case !strings.HasPrefix(r.failure.kind, known.failure):
+				t.Errorf("without the excuse, want the failure %q, but got %s", known.failure, r)
+			}
+		})
+	}
+}
+
+// checkExcuseCounts fails if an excuse covers more than it used to.
+func checkExcuseCounts(t *testing.T, counted counts) {
+	t.Helper()
+	for e, known := range excuses {
+		if got := counted[e.counter()]; got > known.atMost {
+			t.Errorf("the fixed seeds use the excuse %q %d times, want at most %d", e, got, known.atMost)
+		}
+	}
+}
