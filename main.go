@@ -24,7 +24,7 @@ func main() {
 	debug := flag.Bool("debug", false, "run in debug mode: print how to attach, and wait")
 	showVersion := flag.Bool("version", false, "print the provider's address and version, and exit")
 	planFile := flag.String("remove-stale-marks", "",
-		"copy a state from stdin to stdout without the sensitive marks on *_wo attributes that this `plan.json` lacks (see UPGRADING.md)")
+		"copy a state from stdin to stdout without the sensitive marks on *_wo attributes that this `plan.json` lacks (see REPAIRS.md)")
 	flag.Parse()
 
 	if *showVersion {
@@ -55,7 +55,7 @@ func main() {
 	}
 }
 
-// removeStaleMarks implements the one-time step of UPGRADING.md.
+// removeStaleMarks implements the one-time step of REPAIRS.md.
 func removeStaleMarks(planFile string) error {
 	plan, err := os.ReadFile(planFile) //nolint:gosec // The file that the user named.
 	if err != nil {

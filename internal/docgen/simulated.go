@@ -4,15 +4,14 @@ const thisResource = "this resource"
 
 // simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "ARM, `replication` on real ZFS, parts of `rolling_update`, " +
+	"resources/proxmox_vm": "ARM nodes, `replication` on real ZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, and `ha.auto_rebalance`",
-	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha.auto_rebalance`, OCI images, ARM, and volumes on Ceph RBD",
+	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
 	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
 	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, and iSCSI sessions",
 	"resources/proxmox_zfs_pool":             thisResource,
-	"resources/proxmox_cpu_model":            thisResource,
 	"resources/proxmox_ha_group":             "the upgrade to Proxmox VE 9",
 	"resources/proxmox_realm_sync":           "Active Directory",
 	"resources/proxmox_firewall":             "traffic through the firewall of a VNet",

@@ -3,7 +3,7 @@ package releases
 import "regexp"
 
 // exceptions lists the examples that do not plan empty, by release and name, with part of their
-// expected output. Each that users would see is explained in UPGRADING.md.
+// expected output.
 var exceptions = map[string]string{
 	// An output of a whole resource gains the resource's new attributes.
 	"0bfcfaf configurations/whole-guests.tf":  "without changing any real infrastructure",

@@ -18,7 +18,7 @@ import (
 func TestAccUpgradingGuide(t *testing.T) {
 	t.Parallel()
 
-	guide := readFile(t, filepath.Join("..", "..", "..", "UPGRADING.md"))
+	guide := readFile(t, filepath.Join("..", "..", "..", "REPAIRS.md"))
 	commands := regexp.MustCompile("(?s)```sh\n([^`]*-remove-stale-marks[^`]*)```").FindSubmatch(guide)
 	if commands == nil {
 		t.Fatal("the guide does not show -remove-stale-marks")
