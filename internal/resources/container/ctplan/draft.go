@@ -75,7 +75,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planHolder()
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
-	d.PlanMoves(ctx, movesVolume)
+	d.PlanMoves(ctx, needsStop)
 }
 
 // Report plans the default of unprivileged.

@@ -40,8 +40,8 @@ func keepsVolume(c *guestplan.Change, slot string) bool {
 	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
 }
 
-// movesVolume tells whether the update moves or deletes a volume, which PVE cannot do while the container runs.
-func movesVolume(c *guestplan.Change) predict.Fact {
+// needsStop tells whether the update moves or deletes a volume, which PVE cannot do while the container runs.
+func needsStop(c *guestplan.Change) predict.Fact {
 	moves := predict.No.Unless(c.HasUnknown("root_volume") || c.HasUnknown("mount_points"))
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
 		mount := codec.ParseMount(c.Device(slot))
