@@ -31,9 +31,10 @@ type volume struct {
 	contentID string
 	// contents tell this disk's data from every other's, also from that of its clones.
 	contents VolumeContents
-	// usedUntilSync is the used space that ZFS reports until syncsAt.
+	// usedUntilSync is the used space that ZFS reports until syncsAt, or until the guest on writtenOn closes the volume.
 	usedUntilSync int64
 	syncsAt       time.Time
+	writtenOn     string
 	// stream is the same for volumes that share a replication snapshot, and 0 without one.
 	stream int
 	// system is the operating system on a disk that a VM has booted from, otherwise nil.

@@ -17,7 +17,7 @@ func (v *volume) touch() {
 func (v *volume) write(node string) {
 	l := v.storage.lab
 	if v.isActiveOn(node) {
-		v.usedUntilSync, v.syncsAt = v.reportedUse(), time.Now().Add(l.clock.scale(zfsSyncInterval))
+		v.usedUntilSync, v.syncsAt, v.writtenOn = v.reportedUse(), time.Now().Add(l.clock.scale(zfsSyncInterval)), node
 	}
 	v.contents.Write = int(l.contentSerial.Add(1))
 	v.touch()
@@ -30,7 +30,7 @@ func (v *volume) reportedUse() int64 {
 	switch s := v.storage; {
 	case s.isLVM() && v.format == "raw", s.path != "" && v.format == "subvol":
 		return 0
-	case s.kind == typeZFS && time.Now().Before(v.syncsAt):
+	case s.kind == typeZFS && time.Now().Before(v.syncsAt) && v.isActiveOn(v.writtenOn):
 		return v.usedUntilSync
 	case s.kind == typeRBD && (v.base || len(v.snapshots) > 0 && v.snapshots[len(v.snapshots)-1].contents == v.contents):
 		return 0 // It counts only what was written since the last snapshot, which a base image has too.

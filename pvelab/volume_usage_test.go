@@ -97,3 +97,18 @@ func TestRBDCountsTheObjectsWrittenSinceTheLastSnapshot(t *testing.T) {
 		want("an EFI disk", l.find("images", 100).Size)
 	})
 }
+
+func TestZFSAccountsForWritesWhenTheirVMStops(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newContentsLab(t)
+		l.do(http.MethodPost, "/nodes/pve1/qemu", "vmid=100", "scsi0=local-zfs:1")
+		l.do(http.MethodPost, "/nodes/pve1/qemu/100/status/start")
+		l.write(100)
+		_, running := l.ctimeAndUse("local-zfs")
+		l.do(http.MethodPost, "/nodes/pve1/qemu/100/status/stop")
+		if _, stopped := l.ctimeAndUse("local-zfs"); stopped == running {
+			t.Errorf("the disk still uses %s bytes", stopped)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package vm_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// The lab's ZFS accounts for what a VM writes during its shutdown only after the swap has read the used space.
+// ZFS accounts for a VM's last writes when it stops, so the swap cannot read the used space earlier.
 func TestOldDiskOnZFSIsRecognizedAfterItsLastWrites(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -31,4 +32,14 @@ func TestOldDiskOnZFSIsRecognizedAfterItsLastWrites(t *testing.T) {
 		protocol.Must(t, <-written)
 		d.converge(t, awaitedVM("1", onZFS)).WantContains(t, "scsi0: replaced by its old disk")
 	})
+}
+
+func TestFingerprintThatTheSwapMissedIsTakenLater(t *testing.T) {
+	t.Parallel()
+	d, onZFS := newDevice(t, "9.2"), block{"storage": "local-zfs"}
+	d.apply(t, awaitedVM("1", onZFS))
+	d.lab.InjectFault(t, pvelab.Fault{Path: ".*/local-zfs/content/.+", Status: http.StatusBadRequest, Text: "injected"})
+	d.applyUnready(t, awaitedVM("2", onZFS))
+	d.converge(t, awaitedVM("2", onZFS))
+	d.wantUnused(t)
 }

@@ -198,7 +198,7 @@ var mutants = []mutant{
 	}, otherwise: test{"suites/history", "TestOldDiskIsProvenAgainByTheApply"}},
 	{name: "fingerprints-are-not-renewed", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "if !r.hasProvenOldDisks", "OLD || PLANTED"},
-	}, only: test{"resources/vm", "TestOldDiskOnZFSIsRecognizedAfterItsLastWrites"}},
+	}, only: test{"resources/vm", "TestFingerprintThatTheSwapMissedIsTakenLater"}},
 	{name: "revert-deletes-an-operators-disk", edits: []edit{
 		{"lifecycle/vmreinstall/swap_back.go", "volid != s.New[slot]", "OLD && !PLANTED"},
 	}, only: test{"suites/history", "TestRevertKeepsAnOperatorsDiskOfAnotherName"}},
