@@ -27,8 +27,8 @@ type DiskSwap struct {
 	IgnoresRoom bool
 	// HasProvisionalFingerprints is [vmreinstall.Outgoing.IsProvisional] of the swap.
 	HasProvisionalFingerprints bool
-	// releaseRoom is nil unless the swap has reserved room.
-	releaseRoom func()
+	// Room is nil unless the swap has reserved room.
+	Room *vmreinstall.Reservation
 }
 
 // SwapIn stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
@@ -49,10 +49,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, err
 	}
 	outgoing := s.readOutgoing(ctx, config, s.Decided.RestoresOldDisks)
-	if err := s.Turn.Take(ctx); err != nil {
-		return swap, err
-	}
-	if err := s.reserveRoom(ctx, config); err != nil {
+	if err := s.Turn.takeIf(ctx, func() error { return s.reserveRoom(ctx, config) }); err != nil {
 		return swap, err
 	}
 	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
@@ -102,16 +99,9 @@ func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) 
 	})
 	if len(growth) > 0 && !s.IgnoresRoom {
 		s.Permission.Take()
-		s.releaseRoom, err = growth.Reserve(ctx, s.Client, config.Node)
+		s.Room, err = growth.Reserve(ctx, s.Client, config.Node, s.Turn.deadline.Suspend)
 	}
 	return err
-}
-
-// ReleaseRoom lets the reinstalls go on that wait for the room of this one.
-func (s *DiskSwap) ReleaseRoom() {
-	if s.releaseRoom != nil {
-		s.releaseRoom()
-	}
 }
 
 // mustStayStopped reports whether the plan found the VM stopped, as enforce_power or ha.state requires.

@@ -46,9 +46,9 @@ type Turn struct {
 	tagsTurn bool
 }
 
-// withDeadline returns the apply's context. A member's can be suspended.
+// withDeadline returns the apply's context. That of a member or of a VM's reinstall can be suspended.
 func (t *Turn) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if guests.PolicyOf(t.Plan).Group == "" {
+	if guests.PolicyOf(t.Plan).Group == "" && (!t.Decided.RunsReinstall || t.Kind.Kind != guestconfig.KindVM) {
 		return context.WithTimeout(ctx, t.timeout)
 	}
 	deadline, cancel := rolling.WithTimeout(ctx, t.timeout)
@@ -58,7 +58,7 @@ func (t *Turn) withDeadline(ctx context.Context) (context.Context, context.Cance
 
 // inGroup calls work as a member of the guest's group, if it has one.
 func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) error {
-	if t.deadline == nil {
+	if guests.PolicyOf(t.Plan).Group == "" {
 		defer leaving(runfacts.Of[rolling.Run](t.facts), t.Kind, t.State)()
 		return work(ctx)
 	}
@@ -140,7 +140,7 @@ func (t *Turn) loadNotReady(ctx context.Context) (err error) {
 
 // join registers the apply with the guest's group, once the guest has a VMID.
 func (t *Turn) join(ctx context.Context) {
-	if t.deadline == nil || t.member != nil || t.Guest.VMID == 0 {
+	if t.deadline == nil || t.member != nil || t.Guest.VMID == 0 || guests.PolicyOf(t.Plan).Group == "" {
 		return
 	}
 	policy := guests.PolicyOf(t.Plan)
@@ -172,13 +172,19 @@ func (t *Turn) admit(ctx context.Context) error {
 
 // Take waits until a member may go down, tags it as not ready, and runs its before_command.
 // Whatever takes a guest down in an update calls it first.
-func (t *Turn) Take(ctx context.Context) error {
+func (t *Turn) Take(ctx context.Context) error { return t.takeIf(ctx, func() error { return nil }) }
+
+// takeIf is [Turn.Take] with a check for any guest. It follows the wait, and a member that fails it stays in service.
+func (t *Turn) takeIf(ctx context.Context, check func() error) error {
 	m := t.member
 	if m == nil || t.taken || !t.State.Exists() {
-		return nil
+		return check()
 	}
 	taken, err := m.TakeTurn(ctx)
 	t.taken, t.wasUp = err == nil, taken
+	if err == nil {
+		err = check()
+	}
 	if err == nil && t.Decided.StopsToMove && t.Power.reached == "" {
 		err = t.drift.checkPower(ctx) // It may have been stopped during the wait.
 	}

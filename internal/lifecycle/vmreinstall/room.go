@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -37,53 +38,94 @@ func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 	return growth
 }
 
-// promises has the room that the run's reinstalls count on.
-type promises struct {
-	mu    sync.Mutex
+// Reservation is the room that one reinstall counts on.
+type Reservation struct {
+	all *reservations
+	// sizes is by storage, with the node of a local one.
 	sizes map[string]codec.Size
-	// ended counts the reinstalls that have given theirs back.
-	ended int
+	// grown and ended are the numbers of these events among those of the run, or 0 before them.
+	grown, ended int
 }
 
-// Reserve waits until the growth fits beside that of the run's other reinstalls, which free their old disks at
-// their end. A storage that reports no size is not judged. The caller calls release when its reinstall has ended.
-func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string) (release func(), _ error) {
-	p, taken := runfacts.Of[promises](c.Facts), map[string]codec.Size{}
-	err := c.Retry(ctx, func() (again bool, _ error) {
-		p.mu.Lock()
-		ended := p.ended
-		p.mu.Unlock()
-		storages, _ := c.View.FreshStorages(ctx, node)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		clear(taken)
-		for name, size := range g {
-			s, place := storages.Named(name), name
-			if !s.Shared {
-				place += " on " + node
-			}
-			if taken[place] = size; s.Total > 0 && size+p.sizes[place] > codec.Size(s.Avail) {
-				return p.sizes[place] > 0 || p.ended != ended,
-					fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
-			}
-		}
-		if p.sizes == nil {
-			p.sizes = map[string]codec.Size{}
-		}
-		for place, size := range taken {
-			p.sizes[place] += size
-		}
-		return false, nil
-	})
-	if err != nil {
-		return nil, err
+// reservations are those of a run.
+type reservations struct {
+	mu     sync.Mutex
+	list   []*Reservation
+	events int
+}
+
+// RecordGrown records that the storages now report the room as used. r may be nil.
+func (r *Reservation) RecordGrown() {
+	if r != nil {
+		r.all.record(&r.grown)
 	}
-	return func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.ended++
-		for place, size := range taken {
-			p.sizes[place] -= size
+}
+
+// Release records the end of the reinstall, which may have freed its old disks. r may be nil.
+func (r *Reservation) Release() {
+	if r != nil {
+		r.all.record(&r.ended)
+	}
+}
+
+func (all *reservations) record(event *int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.events++
+	*event = all.events
+}
+
+func (all *reservations) countEvents() int {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.events
+}
+
+// add reserves the growth if it fits on storages that were read after a number of events. Otherwise it reports
+// whether another reinstall may free room.
+func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorages, events int) (_ *Reservation, mayFit bool, _ error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	own := &Reservation{all: all, sizes: map[string]codec.Size{}}
+	isSeen := func(event int) bool { return event != 0 && event <= events }
+	for name, size := range g {
+		s, place, needed, isInUse := storages.Named(name), name, size, false
+		if !s.Shared {
+			place += " on " + node
 		}
-	}, nil
+		for _, other := range all.list {
+			if other.sizes[place] == 0 || isSeen(other.ended) {
+				continue
+			}
+			if isInUse = true; !isSeen(other.grown) {
+				needed += other.sizes[place]
+			}
+		}
+		if own.sizes[place] = size; s.Total > 0 && needed > codec.Size(s.Avail) {
+			return nil, isInUse, fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
+		}
+	}
+	all.list = append(all.list, own)
+	return own, false, nil
+}
+
+// freeingTime is how long ZFS gets to free the blocks of a deleted disk, which it does in the background.
+const freeingTime = 30 * time.Second
+
+// Reserve waits until the growth fits beside that of the run's other reinstalls, which free their old disks at
+// their end. A storage that reports no size is not judged. suspend stops the caller's timeout during that wait.
+func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *Reservation, err error) {
+	all := runfacts.Of[reservations](c.Facts)
+	var freedBy time.Time
+	err = c.Retry(ctx, func() (again bool, lack error) {
+		events := all.countEvents()
+		storages, _ := c.View.FreshStorages(ctx, node)
+		if own, again, lack = all.add(g, node, storages, events); again {
+			defer suspend()()
+			_ = c.Retry(ctx, func() (bool, error) { return all.countEvents() == events, nil }) // The outer one reports an interrupt.
+			freedBy = c.Clock.Now().Add(freeingTime)
+		}
+		return lack != nil && c.Clock.Now().Before(freedBy), lack
+	})
+	return own, err
 }

@@ -65,8 +65,8 @@ func (r *reinstallWork) run(ctx context.Context) error {
 	if err := r.seed.sendAhead(ctx, config.Node); err != nil {
 		return err
 	}
-	defer r.DiskSwap.ReleaseRoom()
 	swap, err := r.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, r.listedDisks())
+	defer r.DiskSwap.Room.Release()
 	if err != nil {
 		r.seed.deleteAhead(ctx)
 		wasSwapped := begun.Again || begun.Swapped(config)
@@ -90,6 +90,7 @@ func (r *reinstallWork) serve(ctx context.Context, swap vmreinstall.Swap) error 
 	if err := r.configure(ctx); err != nil {
 		return err
 	}
+	r.DiskSwap.Room.RecordGrown()
 	if err := r.boot(ctx, swap); err != nil {
 		return err
 	}

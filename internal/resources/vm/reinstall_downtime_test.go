@@ -176,3 +176,60 @@ func TestDestroyReadsTheFingerprintsOfOldDisksOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestReinstallBesideOneThatIsNotReadyYet(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		percent              int
+		waits, isNeverServed bool
+	}{
+		"both fit":                  {percent: 23},
+		"it waits past its timeout": {percent: 30, waits: true},
+		"the other frees nothing":   {percent: 30, waits: true, isNeverServed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				d := newDevice(t, "9.2")
+				storage, free := d.thickStorage(t, "lvm")
+				var plans []*protocol.Plan
+				for i, timeout := range []string{"5m", "2m"} {
+					vm := &device{d.lab.Manage(t, "proxmox_vm"), d.lab}
+					more := block{"name": fmt.Sprint("vm", i), "vmid": 20000 + i, "storage": storage, "timeouts": block{"update": timeout}}
+					more["disks"] = block{"scsi0": block{"size_gib": free * c.percent / 100}}
+					vm.apply(t, awaitedVM("1", more))
+					plan, _ := vm.Plan(t, awaitedVM("2", more))
+					plans = append(plans, plan)
+				}
+				d.lab.Faults().MuteAgent(20000, true)
+				var applies sync.WaitGroup
+				var failed protocol.Diagnostics
+				applies.Go(func() { plans[0].Apply(t) })
+				time.Sleep(time.Minute)
+				changes := len(d.lab.PowerChanges())
+				applies.Go(func() { failed = plans[1].Apply(t).Errors() })
+				time.Sleep(3 * time.Minute)
+				if waits := len(d.lab.PowerChanges()) == changes; waits != c.waits {
+					t.Errorf("the second VM waits: %t, want %t", waits, c.waits)
+				}
+				d.lab.Faults().MuteAgent(20000, c.isNeverServed)
+				applies.Wait()
+				if c.isNeverServed {
+					failed.WantContains(t, "need room beside them")
+				} else if len(failed) > 0 {
+					t.Error(failed)
+				}
+			})
+		})
+	}
+}
+
+func TestMemberWithoutRoomStaysInService(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	storage, free := d.thickStorage(t, "lvm")
+	more := block{"storage": storage, "disks": block{"scsi0": block{"size_gib": free * 6 / 10}}, "rolling_update": block{"group": "web"}}
+	d.apply(t, awaitedVM("1", more))
+	d.Apply(t, awaitedVM("2", more)).Errors().WantContains(t, "need room beside them")
+	d.WantEmpty(t, awaitedVM("1", more))
+}
