@@ -310,9 +310,16 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	return err
 }
 
-// Resume waits for a creation that an earlier run started.
+// Resume waits for a creation that an earlier run started, and for the task that writes a new VM's settings.
 func (a *Apply) Resume(ctx context.Context) error {
-	return a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task))
+	mayBeWriting := a.task.IsZero() && a.IsAsCopied() && a.Kind.Kind == guestconfig.KindVM
+	if err := a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task)); err != nil || !mayBeWriting {
+		return err
+	}
+	return a.Permission.Wait(func() error {
+		_, err := lifecycle.AwaitVolumeTasks(ctx, a.Client, a.Guest)
+		return err
+	})
 }
 
 // Complete marks a new guest as finished in its marker. It must be the last call, so that a run

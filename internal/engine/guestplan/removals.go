@@ -153,6 +153,28 @@ func (c *Change) describeKeptVolumes() string {
 		`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(c.Kind.Describe(c.State)), strings.Join(detached, ", "), wayBack, remedy)
 }
 
+// hasOnlyPlannedState reports whether no refresh has read a guest since its creation was interrupted, mostly because its
+// task is still running. The state has what that creation has planned and sent, and no devices.
+func (c *Change) hasOnlyPlannedState() bool {
+	return c.Unfinished() && c.IsAsCopied() && len(c.Applied) > 0 && c.State.Devices() == nil && !c.Kind.OnlyTemplates
+}
+
+// announceUnreadVolumes warns of removed devices whose new volumes the plan cannot name, and therefore cannot delete.
+func (d *Draft) announceUnreadVolumes() {
+	var slots []string
+	for _, device := range d.Kind.Table.Omissions(d.Applied, d.Config, d.State).Devices {
+		has := func(name string) bool { return settings.IsKnown(settings.Field(device.Prior, name)) }
+		if device.Group.Volume != nil && !d.Stays(device.Key) && (device.Group.Slots == nil || has("size_gib") || has("import_from")) {
+			slots = append(slots, device.Key)
+		}
+	}
+	if len(slots) > 0 && !guests.DestroysUnknownDisks(d.Plan) {
+		d.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy",
+			fmt.Sprintf(`%s keeps %s as an unused disk, which you can delete in Proxmox VE. For on_removal = "destroy" to take effect, `+
+				"wait until the task that creates the disk has ended, and plan again with a refresh.", consequences.Capitalized(d.Kind.Describe(d.State)), strings.Join(slots, ", ")))
+	}
+}
+
 // IsAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a
 // volume is only detached.
 func (c *Change) IsAlsoElsewhere(slot string) bool {

@@ -64,7 +64,11 @@ func (all *origins) isPlainlyImported(device settings.Omission, omitted settings
 
 // remainingNICs returns the slots of the network devices, without those that only a deleted entry has added.
 func (p reverter) remainingNICs(ctx context.Context) []string {
-	return slices.DeleteFunc(slices.Collect(maps.Keys(p.State.Devices())), func(slot string) bool {
+	slots := slices.Collect(maps.Keys(p.State.Devices()))
+	if record := p.origins.record; p.hasOnlyPlannedState() && record != nil {
+		slots = slices.AppendSeq(slices.Collect(maps.Keys(p.Config.Network())), maps.Keys(p.origins.withoutDropped(record.Values)))
+	}
+	return slices.DeleteFunc(slots, func(slot string) bool {
 		i := slices.IndexFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == slot })
 		return !p.Kind.Network.Has(slot) || i >= 0 && !p.origins.of(ctx, p.omitted.Devices[i]).has(p.omitted.Devices[i])
 	})

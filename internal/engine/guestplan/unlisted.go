@@ -85,6 +85,10 @@ func (d *Draft) announceForgotten() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
+	if d.hasOnlyPlannedState() { // What the creation has not sent was never in the guest.
+		d.announceUnreadVolumes()
+		return
+	}
 	var names []string
 	for _, at := range d.Kind.Table.Forgotten(path.Empty(), d.Applied, d.Plan.Object(), d.prior.Object()) {
 		isSuperseded := at.Steps()[0].Equal(path.PathStepAttributeName("cloud_init")) && !settings.IsNull(d.Config.Values["seed"])

@@ -54,7 +54,7 @@ func (c interruptedCreation) begin(t *testing.T) (lab *protocol.Lab, r *protocol
 var generatedValues = regexp.MustCompile(`[[:xdigit:]-]{32,}|([[:xdigit:]]{2}:){5}[[:xdigit:]]{2}|ctime=\d+`)
 
 // wantAsNew applies the right configuration, and expects the guest that it creates by itself.
-func (c interruptedCreation) wantAsNew(t *testing.T, lab *protocol.Lab, r *protocol.Resource) {
+func (c interruptedCreation) wantAsNew(t *testing.T, lab *protocol.Lab, r *protocol.Resource, verb protocol.Verb) {
 	t.Helper()
 	result := func() map[string]string {
 		lab.NextRun(t)
@@ -68,8 +68,8 @@ func (c interruptedCreation) wantAsNew(t *testing.T, lab *protocol.Lab, r *proto
 		}
 		return values
 	}
-	if verb := r.Save(t, protocol.Step{Config: c.right}).Verb; verb != protocol.Update {
-		t.Errorf("the plan is %s, want an update", verb)
+	if saved := r.Save(t, protocol.Step{Config: c.right}); saved.Verb != verb || saved.Planning.Contains("may be unreachable") {
+		t.Errorf("the plan is %s, want %s without a warning of the network: %s", saved.Verb, verb, saved.Planning)
 	}
 	got := result()
 	lab = leftoversLab(t, c.resource)
@@ -87,7 +87,7 @@ func TestLinesDeletedAfterAnInterruptedCreationLeaveTheGuest(t *testing.T) {
 			protocol.OnFakeClock(t, func(t *testing.T) {
 				lab, r, release := c.begin(t)
 				release()
-				c.wantAsNew(t, lab, r)
+				c.wantAsNew(t, lab, r, protocol.Update)
 			})
 		})
 	}
@@ -103,7 +103,7 @@ func TestDeletedLinesOutlastASecondTimeout(t *testing.T) {
 				lab, r, release := c.begin(t)
 				r.Run(t, protocol.Step{Config: c.right}).Applying.Errors().Single(t, "Cannot update", "timed out")
 				release()
-				c.wantAsNew(t, lab, r)
+				c.wantAsNew(t, lab, r, protocol.Update)
 			})
 		})
 	}
@@ -121,7 +121,7 @@ func TestLinesThatAFailedUpdateGaveANewCloneLeaveIt(t *testing.T) {
 		if configOf(t, lab, 20000)["onboot"] != "1" {
 			t.Fatal("the failed update has not written its lines")
 		}
-		c.wantAsNew(t, lab, r)
+		c.wantAsNew(t, lab, r, protocol.Update)
 	})
 }
 
@@ -148,5 +148,73 @@ func TestRemovedDiskOfAnInterruptedCreationIsComparedWithThePlan(t *testing.T) {
 		saved.Planning.Warnings().WantContains(t, "A removed disk keeps its data", "keeps scsi1")
 		protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi1": "local-lvm:2"}))
 		saved.Apply(t).Errors().Single(t, "it has changed since the plan", "scsi1")
+	})
+}
+
+func TestLinesDeletedWhileTheCreationsTaskRunsLeaveTheGuest(t *testing.T) {
+	t.Parallel()
+	cases := interruptedCreations(t)
+	for name, at := range map[string]string{"configured clone": "disks", "VM": "disks", "container": "mount_points"} {
+		c := cases[name]
+		c.right = c.right.With(t, at, c.wrong[at])
+		cases[name] = c
+	}
+	inherited := cases["configured clone"]
+	inherited.right = inherited.right.With(t, "network", nil)
+	cases["inherited network device"] = inherited
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab, r, _ := c.begin(t)
+				saved := r.Save(t, protocol.Step{Config: c.right})
+				for _, needless := range []string{"may be unreachable", "stay as they are", "will be removed", "keeps its data"} {
+					if saved.Planning.Contains(needless) {
+						t.Errorf("the plan has a needless warning: %s", saved.Planning)
+					}
+				}
+				time.AfterFunc(20*time.Second, lab.Faults().Clear)
+				if failed := saved.Apply(t).Errors(); len(failed) > 0 {
+					t.Fatal(failed)
+				}
+				lab.NextRun(t)
+				c.wantAsNew(t, lab, r, protocol.NoOp)
+			})
+		})
+	}
+}
+
+func TestPlanWarnsOfARemovedDiskThatIsStillBeingCreated(t *testing.T) {
+	t.Parallel()
+	for name, slot := range map[string]string{"configured clone": "scsi1", "VM": "scsi1", "container": "mp0"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				c := interruptedCreations(t)[name]
+				lab, r, release := c.begin(t)
+				r.Save(t, protocol.Step{Config: c.right}).Planning.Single(t, "A removed disk keeps its data", slot, "plan again")
+				release()
+				c.wantAsNew(t, lab, r, protocol.Update)
+			})
+		})
+	}
+}
+
+// Until the task ends, the clone looks as if the update had nothing to write.
+func TestUpdateWaitsForTheTaskThatConfiguresANewClone(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		c := interruptedCreations(t)["configured clone"]
+		c.wrong = c.wrong.With(t, "description", nil).With(t, "disks.scsi0", nil).With(t, "power", nil)
+		c.right = c.right.With(t, "disks", nil).With(t, "power", nil)
+		lab, r, _ := c.begin(t)
+		saved := r.Save(t, protocol.Step{Config: c.right.With(t, "timeouts.update", "30m")})
+		time.AfterFunc(10*time.Minute, lab.Faults().Clear)
+		if failed := saved.Apply(t).Errors(); len(failed) > 0 {
+			t.Fatal(failed)
+		}
+		if config := configOf(t, lab, 20000); config["net1"] != "" || config["scsi1"] != "" || config["unused0"] == "" {
+			t.Errorf("the VM is %q, want no net1, and scsi1 as an unused disk", config)
+		}
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -14,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -53,7 +56,7 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 }
 
 // BeginInspection inspects the guest within the resource's read timeout. The caller must call the
-// cancel function when done. The Refresh is nil on error, and if the cluster cannot be read.
+// cancel function when done. The Refresh is nil on error, if the cluster cannot be read, and while a task configures a new VM.
 func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
@@ -70,6 +73,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
+	isConfiguring := r.Kind.isBeingConfigured(ctx, client, state) // The task may end right after the inspection.
 	guest, inspection, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
 	if err == nil && returnToEarlierUID(state, inspection) {
 		state.Save(ctx, &resp.State.Raw, diags)
@@ -88,7 +92,20 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 		Importing: settings.IsNull(state.Values["provisioned"]), Inherited: r.Data.Defaults.ReportInherited, kind: r.Kind, resource: r, resp: resp,
 	}
 	f.recordStates(ctx)
+	if isConfiguring && inspection.Ownership == proxmox.Unfinished {
+		return ctx, nil, cancel
+	}
 	return ctx, f, cancel
+}
+
+// isBeingConfigured reports whether the task of an interrupted creation is still writing a VM's settings, which no lock
+// shows. A refresh would drop them from the state, so that deleting their lines would not remove them.
+func (k *Kind) isBeingConfigured(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
+	if k.Kind != guestconfig.KindVM || !settings.IsFalse(state.Values["provisioned"]) || !settings.BookkeepingIn(state).IsAsCopied() {
+		return false
+	}
+	tasks, _ := client.Tasks.Running(ctx, state.Node(), "qmconfig") // The inspection reports a node that cannot be read.
+	return slices.ContainsFunc(tasks, func(task codec.UPID) bool { return task.ID == strconv.Itoa(state.VMID()) })
 }
 
 // canContinue reports whether the guest can be read or is gone, and otherwise reports why not.
