@@ -75,6 +75,12 @@ func isIndispensable(req *http.Request, err error) bool {
 	return persists(req) && apierrors.IsUnavailable(err) && (isNoConnection(err) || targetNode(req) == "" || guestOrTask.MatchString(apiPath(req)))
 }
 
+// IsFinalTimeout reports whether a read has timed out as often as it would have for a guest that is down.
+func IsFinalTimeout(err error) bool {
+	e, ok := apierrors.AsResponse(err)
+	return ok && apierrors.IsProxyTimeout(e) && nodeOf(e.Path) != "" && !guestOrTask.MatchString(e.Path) && blockingTarget(e.Path) == ""
+}
+
 // streak is a run of identical failures.
 type streak struct {
 	err         error

@@ -15,7 +15,7 @@ import (
 // TestOnlyWhatAGuestNeedsKeepsItDown lets everything else time out for as long as the guest is down.
 func TestOnlyWhatAGuestNeedsKeepsItDown(t *testing.T) {
 	t.Parallel()
-	for name, prefix := range map[string]string{"vm with HA/replacement": "GET /nodes/pve3/", "vm/reinstall": "GET /nodes/" + home + "/storage/shared-nfs/content", "container/replacement": "GET /nodes/" + home + "/network"} {
+	for name, prefix := range map[string]string{"vm with HA/replacement": "GET /nodes/pve3/", "vm/reinstall": "GET /nodes/" + home + "/storage/shared-nfs/content"} {
 		named(name).inWorld(t, func(w *world) {
 			timeouts := 0
 			_, said := w.run(func(c call) handler {
@@ -30,6 +30,24 @@ func TestOnlyWhatAGuestNeedsKeepsItDown(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each guest that waits for a shared read would otherwise send it again, and stay down meanwhile.
+func TestSharedReadOfACheckIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	named("container/replacement").inWorld(t, func(w *world) {
+		timeouts := 0
+		_, said := w.run(func(c call) handler {
+			if c.route != "GET /nodes/"+home+"/network" || w.running() > 0 {
+				return nil
+			}
+			timeouts++
+			return timeOut
+		})
+		if w.wantDone(said); timeouts != 2 {
+			w.t.Errorf("got %d timeouts, want the two attempts of one read", timeouts)
+		}
+	})
 }
 
 func TestApplyStopsWaitingWhenTheHungNodeGoesOffline(t *testing.T) {
