@@ -111,7 +111,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	vmid := c.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
 		if err := c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)); err != nil {
-			f.Forecast(forecast.Cluster.CannotRead(path.Empty(), fmt.Sprintf("allocate a VMID for the %s", c.Kind), err))
+			f.Forecast(forecast.Cluster.FailsAgain(path.Empty(), fmt.Sprintf("allocate a VMID for the %s", c.Kind), err))
 		}
 		return
 	}

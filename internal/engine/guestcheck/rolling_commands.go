@@ -112,7 +112,7 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID): // The change may adopt it.
 		case proxmox.HasOwnership(err, proxmox.Unreachable) && !mayGoDown(c):
 		default: // The gate checks the VM again before each command.
-			f.Forecast(forecast.Cluster.CannotRead(here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err))
+			f.Forecast(forecast.Cluster.FailsAgain(here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err))
 			return
 		}
 	}

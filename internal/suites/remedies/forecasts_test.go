@@ -133,25 +133,49 @@ func withListedBridge(node string) action {
 	return do(inPVE(http.MethodPost, "/nodes/"+node+"/network", params{"iface": "vmbr7", "type": "bridge", "autostart": "1"}), inPVE(http.MethodPut, "/nodes/"+node+"/network", nil))
 }
 
-func TestIgnoredForecastSkipsNoGuard(t *testing.T) {
-	t.Parallel()
-	isRejected := func(words string) action {
-		return func(u *user) {
-			if failed := u.plan().Planning.Errors(); !failed.Contains(words) || failed.Contains("ignore_checks") {
-				u.t.Errorf("got %s, want a guard that says %q", failed, words)
-			}
+// cannotBeIgnored checks that the plan fails with words, and does not advise ignore_checks.
+func cannotBeIgnored(words string) action {
+	return func(u *user) {
+		if failed := u.plan().Planning.Errors(); !failed.Contains(words) || failed.Contains("ignore_checks") {
+			u.t.Errorf("got %s, want an error that says %q and cannot be ignored", failed, words)
 		}
 	}
+}
+
+// Otherwise a replacement would destroy its guest for a creation that the provider itself rejects.
+func TestWhatTheApplyRejectsCannotBeIgnored(t *testing.T) {
+	t.Parallel()
+	unmanagedVM := func(vmid string) action {
+		return do(inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": vmid}), later)
+	}
+	rejects := func(words string) action {
+		return do(cannotBeIgnored(words), ignoresChecks(forecast.Checks...), cannotBeIgnored(words))
+	}
+	story(t, template, func(u *user) {
+		for _, digit := range "0123456789" { // Templates reuse every free VMID.
+			unmanagedVM("910" + string(digit))(u)
+		}
+	}, rejects("Cannot allocate a VMID"))
+	for _, s := range []subject{vm, container} {
+		story(t, s, apply, unmanagedVM("20099"), taint, rejects("Cannot allocate a VMID"))
+		story(t, s, apply, unmanagedVM("500"), set("rolling_update", object{"group": "web", "after_command": list{"true"}, "hook_vmid": 500}), rejects("after_command in VM 500"))
+	}
+	story(t, vm, apply, inPVE(http.MethodPut, "/nodes/pve1/qemu/9001/config", params{"ide0": installer + ",media=cdrom"}), later,
+		set("template", 9001, "node", "pve2"), rejects("Cannot clone template 9001 to pve2"), applied("node", "pve1"), isSettled)
+}
+
+func TestIgnoredForecastSkipsNoGuard(t *testing.T) {
+	t.Parallel()
 	ignoresAll := ignoresChecks(forecast.Checks...)
 	only := func(privileges string) action {
 		return func(u *user) { u.lab.Restrict(u.t, map[string]string{"/": privileges}) }
 	}
 	for _, s := range []subject{vm, template, container} {
-		story(t, s, ignoresAll, only("VM.Audit Sys.Audit Datastore.Audit"), set("vmid", 500), isRejected("outside the provider's VMID range"))
-		story(t, s, ignoresAll, only("VM.Allocate Sys.Audit Datastore.Audit"), isRejected("VM.Audit"))
+		story(t, s, ignoresAll, only("VM.Audit Sys.Audit Datastore.Audit"), set("vmid", 500), cannotBeIgnored("outside the provider's VMID range"))
+		story(t, s, ignoresAll, only("VM.Allocate Sys.Audit Datastore.Audit"), cannotBeIgnored("VM.Audit"))
 	}
 	story(t, vm, ignoresAll, applied("storage", "local-lvm", "cdrom.ide0.volume_id", installer),
-		inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": "500", "scsi0": "local-lvm:vm-20000-disk-0"}), later, set("node", "pve2"), isRejected("VM 500"))
+		inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": "500", "scsi0": "local-lvm:vm-20000-disk-0"}), later, set("node", "pve2"), cannotBeIgnored("VM 500"))
 }
 
 // replacedWhile applies a replacement, with an event right after its destroy. The apply must succeed, and warn with words.

@@ -1,6 +1,7 @@
 package remedies
 
 import (
+	"net/http"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -46,4 +47,12 @@ func TestARestartDeletesARemovedMountPoint(t *testing.T) {
 		withUnknown("mount_points", "may delete volumes"), omit("mount_points"), withUnknown("reboot", "may delete volumes", "may be restarted"),
 		announces(restarted, `deletes volumes with their data: container 20000 "web"`), planSays("cannot give up a mount point"),
 		appliesQuietly, has("status", "running"), destroy)
+
+	for _, remedy := range []action{
+		inPVE(http.MethodDelete, "snapshot/before", nil),
+		do(applied("mount_points.mp0", mount.With(t, "on_removal", "detach")), omit("mount_points")),
+	} {
+		story(t, container, applied("reboot", "auto", "mount_points.mp0", mount), inPVE(http.MethodPost, "snapshot", params{"snapname": "before"}), later,
+			omit("mount_points"), cannotBeIgnored("a snapshot refers to the volume"), remedy, apply, has("status", "running"), isSettled)
+	}
 }

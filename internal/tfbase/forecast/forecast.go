@@ -43,6 +43,7 @@ type Finding struct {
 	at              path.Path
 	summary, detail string
 	isFailedRead    bool
+	isRepeated      bool
 }
 
 // Finds returns the forecast that Proxmox VE rejects something. The path may be empty.
@@ -55,6 +56,14 @@ func (c Check) CannotRead(at path.Path, action string, err error) Finding {
 	var explained diag.Diagnostics
 	explain.AddError(&explained, action, err)
 	return Finding{check: c, at: at, summary: explained[0].Summary(), detail: explained[0].Detail(), isFailedRead: true}
+}
+
+// FailsAgain is [Check.CannotRead] for a step that the apply itself repeats. ignore_checks does not overrule it, which
+// would only put the failure after a destroy.
+func (c Check) FailsAgain(at path.Path, action string, err error) Finding {
+	f := c.CannotRead(at, action, err)
+	f.isRepeated = true
+	return f
 }
 
 // Policy decides on the forecasts of one guest's plan. Other resources have a nil Policy, with which each is a plain error.
@@ -83,7 +92,7 @@ func In(ctx context.Context) *Policy {
 // Report adds a forecast as an error or as a [Warning], and reports whether it fails the plan.
 func (p *Policy) Report(diags *diag.Diagnostics, f Finding) (fails bool) {
 	switch {
-	case p == nil:
+	case p == nil, f.isRepeated && !p.FollowsDestroy:
 	case slices.Contains(p.Ignored, f.check):
 		diags.Append(f.warning(fmt.Sprintf("The ignored check %q did not pass", f.check),
 			"ignore_checks overrules this check. If it is right, the apply may fail after it has stopped the guest, or destroyed the one that it replaces.", false))

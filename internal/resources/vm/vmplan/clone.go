@@ -64,7 +64,7 @@ func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.
 	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, targetStorage(c))
 	switch {
 	case err != nil:
-		f.Forecast(forecast.Storage.CannotRead(here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err))
+		f.Forecast(forecast.Storage.FailsAgain(here, fmt.Sprintf("clone template %d to %s", template.VMID, c.Node), err))
 	case way.Local == "":
 	case vmmodel.IsLinked(c.Plan):
 		f.AddAttributeError(here, fmt.Sprintf("Linked clones of template %d can only be created on %s", template.VMID, template.Node),
