@@ -24,9 +24,9 @@ func guideFixtures(t *testing.T) map[string]Fixture {
 
 	certificate, key := selfSigned(t)
 	return map[string]Fixture{
-		"guides/backups-and-snapshots.md":  {Requests: backupOfLostVM()},
-		"guides/containers-and-backups.md": {provider: map[string]string{"template_range": "{ first = 9100, last = 9199 }"}},
-		"guides/fencing.md":                {Requests: erp},
+		"guides/backups-and-snapshots.md": {Requests: backupOfLostVM()},
+		"guides/containers.md":            {provider: map[string]string{"template_range": "{ first = 9100, last = 9199 }"}},
+		"guides/fencing.md":               {Requests: erp},
 		// The provider runs in the office, or else the firewall would lock it out.
 		"guides/firewall.md":    {names: []string{"192.0.2.0/24", "127.0.0.0/24"}},
 		"guides/first-fleet.md": {Requests: bootstrapped, variables: unnamedImage},

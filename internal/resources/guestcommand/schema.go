@@ -43,7 +43,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"until you change `triggers`. If that was its first run, the resource is tainted: plans warn, and applies fail at this resource until you " +
 			"change `triggers` or accept the run with `terraform untaint`. Other resources and `terraform destroy` are not held up.\n\n" +
 			"A command may still run twice if a run is killed before it saves the state. In CI, " +
-			"[keep `.terraform`](../guides/saved-plans.md#local-files) between plan and apply, or one with `create_before_destroy` may run twice too.\n\n" +
+			"[keep `.terraform`](../guides/ci.md#local-files) between plan and apply, or one with `create_before_destroy` may run twice too.\n\n" +
 			"Destroying the resource runs nothing. It cannot be imported, because Proxmox VE keeps no record of commands.",
 		Attributes: map[string]schema.Attribute{
 			"vmid":    schema.Int64Attribute{Required: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: docVMID},

@@ -68,7 +68,7 @@ func placeAttributes() map[string]schema.Attribute {
 				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, the `storage` of the first disk that has this attribute. " +
 				"If omitted, a disk that is added to a clone or to an existing VM goes to the storage of the boot disk: for a linked clone, the template's. " +
 				"Changing this does not move existing disks: set a disk's own `storage` for that. " +
-				"They do go here in a [migration](../guides/changing-two-resources.md#another-node-and-another-storage) to a node that lacks their storage.",
+				"They do go here in a [migration](../guides/how-guests-change.md#migrating-to-another-storage) to a node that lacks their storage.",
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf(guests.PowerRunning, guests.PowerStopped, guests.PowerPaused)},

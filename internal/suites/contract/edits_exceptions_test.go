@@ -14,7 +14,7 @@ const (
 	lastingKept     = "Some values have nothing to return to, and the plan warns that they stay."
 	lastingCreation = "Some values count only at creation."
 	lastingByPVE    = "Proxmox VE adds some things by itself."
-	lastingImported = "Deleting a line that only repeats an imported value unsets that value"
+	lastingImported = "An imported guest has no earlier values."
 )
 
 // irreversible is what an edit cannot undo. Each reason begins an item of the manual's list.
@@ -39,7 +39,7 @@ func isLasting(name, fault string) bool {
 
 func TestTheManualListsWhatLasts(t *testing.T) {
 	t.Parallel()
-	manual := string(checkout.Read(t, "templates/resources/vm.details.md"))
+	manual := string(checkout.Read(t, "templates/guides/how-guests-change.md"))
 	for _, each := range irreversible {
 		if !strings.Contains(manual, "\n- "+each.reason) {
 			t.Errorf("the manual does not list: %s", each.reason)

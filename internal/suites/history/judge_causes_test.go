@@ -128,7 +128,7 @@ func (c complaint) anyGuest(is func(*guest) bool) bool {
 func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
 
 // reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall.
-// As templates/resources/vm.details.md says, they need create_before_destroy, which no provider can see.
+// They need create_before_destroy, which no provider can see.
 func (w *world) reinstalledClonesOf(template said) (addresses []string) {
 	if template.Verb != protocol.Replace && template.Verb != protocol.Delete {
 		return nil

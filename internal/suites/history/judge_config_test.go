@@ -101,7 +101,7 @@ type displacedDisk struct {
 }
 
 // displacedBy returns the old disk whose slot a volume has taken. A volume that an operator has created again under
-// the new disk's name counts as the new disk, as templates/resources/vm.details.md says. The plan must still name it.
+// the new disk's name counts as the new disk. The plan must still name it.
 func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
 	if displaced, found := r.displaced[v.Contents.Disk]; found {
 		return displaced

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	ciGuide         = "templates/guides/saved-plans.md"
+	ciGuide         = "templates/guides/ci.md"
 	settingsGuide   = "templates/guides/vm-settings.md"
 	checkPlanScript = checkout.Root + "/examples/ci/check-plan.sh"
 	driftScript     = checkout.Root + "/examples/ci/drift-report.sh"

@@ -70,7 +70,7 @@ var promised = map[string]string{
 func TestTheManualPromisesTheSummaries(t *testing.T) {
 	t.Parallel()
 
-	_, section, _ := strings.Cut(string(checkout.Read(t, settingsGuide)), "## What the plan announces")
+	_, section, _ := strings.Cut(string(checkout.Read(t, ciGuide)), "## What the plan announces")
 	listed := map[string]string{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)` \\| .* \\| (.*) \\|$").FindAllStringSubmatch(section, -1) {
 		for summary := range strings.SplitSeq(row[1], "`<br>`") {

@@ -87,7 +87,7 @@ func literal(e ast.Expr) string {
 
 var (
 	// namedGuide matches a guide's title in a message, and the heading before it if there is one.
-	namedGuide = regexp.MustCompile(`(?:"([^"\n]+)" in )?[Tt]he guide (?:"([^"\n]+)"|for (\w+))`)
+	namedGuide = regexp.MustCompile(`(?:"([^"\n]+)" in )?[Tt]he guide "([^"\n]+)"`)
 	namedPage  = regexp.MustCompile(`\b(?:guides/[a-z-]+|[A-Z]{5,})\.md\b`)
 )
 
@@ -106,10 +106,7 @@ func TestGuidesThatMessagesNameExist(t *testing.T) {
 		t.Fatal("no message names a guide: this test looks for the wrong pattern")
 	}
 	for _, mention := range mentions {
-		heading, title, readers := mention[1], regexp.QuoteMeta(mention[2]), mention[3]
-		if readers != "" {
-			title = ".*" + readers + ".*"
-		}
+		heading, title := mention[1], regexp.QuoteMeta(mention[2])
 		i := slices.IndexFunc(guides, regexp.MustCompile(`(?m)^page_title: "`+title+`"$`).MatchString)
 		if i < 0 || heading != "" && !strings.Contains(guides[i], "# "+heading+"\n") {
 			t.Errorf("a message names %s, which does not exist", mention[0])

@@ -216,7 +216,7 @@ func accessDenied(err error) (explanation, bool) {
 func restrictedTag(tag, where, privilege string) explanation {
 	advice := "Choose another tag, allow this one there"
 	if records.IsGroupTag(tag) {
-		advice = "The provider needs this tag for rolling_update or anti_affinity. Allow it there, with the other tags that the guide for operators lists"
+		advice = "The provider needs this tag for rolling_update or anti_affinity. Allow it there, with the other tags that the guide \"Ownership\" lists"
 	}
 	return explanation{
 		cause: fmt.Sprintf("the API token lacks %s on %s, which the tag %q requires", privilege, where, tag),

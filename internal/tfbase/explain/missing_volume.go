@@ -12,7 +12,7 @@ func MissingVolumeRemedy(blocked string) string {
 	return "restore what is missing, or detach a missing data disk in Proxmox VE and remove its unused disk, " +
 		"or replace the guest with -replace, which also deletes its other disks. " +
 		"If the replacement is refused until another change is applied, apply that change without " + blocked + " first. " +
-		`For a system disk and for LVM, see "If a volume is missing" in the guide "Busy storages and leftover volumes"`
+		`For a system disk and for LVM, see "If a volume is missing" in the guide "Troubleshooting"`
 }
 
 // missingVolume explains a failed change of a volume that its storage does not list. A storage of files

@@ -116,7 +116,7 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "architecture", Key: ArchitectureKey, Place: settings.Whole{}, Root: settings.Always, Form: settings.Choice("x86_64", "aarch64"),
-			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/vm-settings.md#arm).",
+			Doc: "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/arm.md).",
 		},
 		guestschema.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
