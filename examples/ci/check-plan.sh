@@ -48,7 +48,8 @@ report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LO
 				" has a disk unplugged by this apply", " may have a disk unplugged")
 			or starts("HA may migrate guests when this plan is applied", "Copying a disk interrupts the running VM that owns it",
 				"A backup job interrupts its guests at each run: ", "A backup job may interrupt its guests at each run: ",
-				"Guests lose access to their volumes on a changed storage", "Guests lose their network ")
+				"Guests lose access to their volumes on a changed storage", "Guests lose their network ",
+				"The apply removes a management address of node ")
 		then "downtime"
 		else empty end;
 

@@ -99,6 +99,8 @@ resource "proxmox_network_interface" "bridge" {
 	_, withoutImport, _ := strings.Cut(shown, "\n\n")
 	r.write(t, tokenGuideProvider(t)+bridge+withoutImport)
 	acctest.OutputContains(t, acctest.MustRun(t, r.workspace, "plan"), "removes a management address of node pve1", "Move the node's address")
+	needJQ(t)
+	runScript(t, r.workspace, checkPlanScript, nil).want(t, 2, "NOT ALLOWED: downtime: proxmox_network_interface.bridge: The apply removes")
 
 	samples.Replay(t, r.target, []samples.Request{
 		{Method: http.MethodPut, Path: "/nodes/pve1/network/vmbr0", Form: "type=bridge&bridge_ports=eth0&bridge_vlan_aware=1&delete=cidr,gateway"},
