@@ -25,6 +25,8 @@ type dependent struct {
 	text string
 	// resource is what the plan of its destroy records.
 	resource run.ResourceID
+	// parts are set for a firewall: see [run.LostFirewall].
+	parts []string
 }
 
 // warnOfDependents warns of the dependents that the plan has not destroyed so far.
@@ -34,7 +36,7 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 	if lost := l.lost(snapshots); len(lost) > 0 {
 		diags.AddWarning(who+" has snapshots, which are deleted with it", who+": "+strings.Join(lost, ", ")+condition)
 	}
-	var nouns, lines []string
+	var nouns, lines, parts []string
 	for _, each := range []struct {
 		noun string
 		find func(context.Context) ([]dependent, error)
@@ -46,15 +48,22 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 		if lost := l.lost(found); len(lost) > 0 {
 			nouns, lines = append(nouns, each.noun), append(lines, lost...)
 		}
+		for _, one := range found {
+			parts = append(parts, one.parts...)
+		}
 	}
 	if len(lines) > 0 {
 		lost := strings.Join(nouns, " and ")
 		summary, consequence := "A destroyed guest loses "+lost, "Proxmox VE deletes these with %s. Ignore those that this plan also changes or destroys."
 		if l.Replaced {
 			summary = mayLose + lost + ", unless this plan restores that"
-			consequence = "These belong to %s. There is nothing to do for those that the plan shows as updated or replaced. Set the others up again afterwards."
+			consequence = "These belong to %s. The resources that the plan shows as updated or replaced restore what they configure. Set the rest up again afterwards."
 		}
-		diags.AddWarning(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
+		var warning diag.Diagnostic = diag.NewWarningDiagnostic(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
+		if len(nouns) == 1 && len(parts) > 0 {
+			warning = run.LostFirewall{Diagnostic: warning, VMID: l.Guest.VMID, Parts: parts}
+		}
+		diags.Append(warning)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }
@@ -73,7 +82,7 @@ func (l Loss) lost(dependents []dependent) (texts []string) {
 }
 
 func newDependent(resourceType, id, text string) dependent {
-	return dependent{text, run.ResourceID{Type: resourceType, ID: id}}
+	return dependent{text: text, resource: run.ResourceID{Type: resourceType, ID: id}}
 }
 
 // snapshots makes no API call if the guest's configuration has no parent snapshot.
@@ -98,8 +107,11 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
 		return nil, nil
 	}
-	add := func(part, content string) {
-		found = append(found, newDependent(part, scope.String(), "firewall "+scope.String()+" ("+content+")"))
+	add := func(resourceType, content string, parts ...string) {
+		if !l.KeepsID {
+			parts = append(parts, run.FirewallOfNewVMID)
+		}
+		found = append(found, dependent{"firewall " + scope.String() + " (" + content + ")", run.ResourceID{Type: resourceType, ID: scope.String()}, parts})
 	}
 	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall rules", ID: scope.String()}) {
 		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
@@ -107,7 +119,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			return nil, err
 		}
 		if len(list.Rules) > 0 {
-			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)))
+			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)), run.FirewallRules)
 		}
 	}
 	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall", ID: scope.String()}) {
@@ -120,7 +132,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			values = append(values, key+"="+options.Values[key])
 		}
 		if len(values) > 0 {
-			add("firewall", "options: "+strings.Join(values, ", "))
+			add("firewall", "options: "+strings.Join(values, ", "), slices.Collect(maps.Keys(options.Values))...)
 		}
 	}
 	return found, nil
