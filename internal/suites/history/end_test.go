@@ -151,6 +151,11 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		if w.isEnding && isWanted && isGuest(address) && g != nil && !g.running {
 			do(g, "start", operations["start"])
 		}
+		// A rollback has attached a proxmox_volume again that the VM's configuration no longer has.
+		isUnlisted := w.isEnding && g != nil && w.config[address] != nil && get(w.state.values(address), "disks.scsi3") == nil
+		if isUnlisted && strings.Contains(errors, fmt.Sprintf("%d %q on %s (scsi3). Detach the volume", g.vmid, g.name(), g.node)) {
+			do(g, "detach scsi3 from", func(o operator) error { return o.configure(params{"delete": "scsi3"}) })
+		}
 	}
 	for _, address := range keys(w.state) {
 		change, g := p.changes[address], w.now.guestOf(w.state.values(address))

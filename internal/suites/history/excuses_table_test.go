@@ -91,7 +91,7 @@ var excuses = map[excuse]limit{
 			{Do: "migrate", On: "proxmox_vm.a", To: "pve2"},
 		}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}}},
-	restoredTwin: {atMost: 28, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	restoredTwin: {atMost: 26, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
@@ -216,6 +216,86 @@ var excuses = map[excuse]limit{
 			Before: []act{{Do: "stop", On: "proxmox_vm.a"}},
 			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto","wait_for":"agent","rolling_update":{"group":"web"}}`}},
 			Want:   succeeded,
+		},
+	}}},
+	recreatedNewDisk: {atMost: 6, failure: "data is lost against the configuration", history: history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "vmid", Value: "20100"},
+			{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`},
+			{Of: "proxmox_vm.a", Path: "ha", Value: "{}"},
+			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-btrfs"`},
+			},
+			Troubles: []trouble{{Is: "a call is denied", After: 1}},
+			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
+		},
+		{Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi1"}}, Want: refused + "scsi1 is larger than configured"},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "ha"},
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`},
+			},
+			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
+			Want:     failed + "Cannot update VM",
+		},
+		{
+			Before: []act{{Do: "replace a disk", On: "proxmox_vm.a", Slot: "scsi1"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"disks":{"scsi0":{"size_gib":4,"storage":"shared-nfs"},"scsi2":{"on_removal":"destroy","size_gib":2}},"ha":{},"name":"a","power":"stopped","reboot":"auto","reinstall":{"trigger":"v1"},"template":9000,"vmid":20100}`}},
+			Want:   succeeded,
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}}},
+	slotsOfResumedReinstall: {atMost: 2, failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+		}, Want: succeeded},
+		{
+			Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}},
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}},
+			Want:   succeeded,
+		},
+		{
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`},
+				{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+			},
+			Troubles: []trouble{{Is: "a call is denied", After: 2}},
+			Want:     failed + "Cannot update container: the API token lacks Sys.Modify on /",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","mount_points":{"mp0":{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}},"on_destroy":{"unknown_disks":"destroy"},"power":"stopped","reinstall":{"trigger":"first"},"root_volume":{"size_gib":1,"storage":"local-dir"},"tags":["one","v1"],"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+	}}},
+	slotsOfRevert: {failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"trigger":"first"}}`}}, Want: succeeded},
+		{
+			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
+			SilentAgent: true,
+			Want:        succeeded,
+		},
+		{
+			Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi0"}},
+			Edits:  []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}},
+			Want:   succeeded,
+		},
+	}}},
+	slotsOfPendingRemoval: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Edits: []edit{
+				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi2"},
+			},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     failed + "Cannot update VM: timed out",
 		},
 	}}},
 }

@@ -27,6 +27,11 @@ const (
 	lostPendingOption    excuse = "a failed move lost an operator's pending option"
 	addedDrive           excuse = "a failed update added a drive for cloud_init or a seed"
 	unfinishedTurn       excuse = "a member was stopped after its turn had failed"
+	recreatedNewDisk     excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
+
+	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
+	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
+	slotsOfPendingRemoval   excuse = "devices is unknown for a stopped guest with a pending removal"
 )
 
 // limit is a row of [excuses].

@@ -107,7 +107,7 @@ func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
 		return displaced
 	}
 	for _, disk := range slices.Sorted(maps.Keys(r.displaced)) {
-		if displaced := r.displaced[disk]; displaced.disk == old && displaced.successor == v.ID {
+		if displaced := r.displaced[disk]; displaced.disk == old && displaced.successor == v.ID && r.accepts(recreatedNewDisk) {
 			return displaced
 		}
 	}

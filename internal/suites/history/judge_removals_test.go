@@ -18,7 +18,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	hasUnknown := r.plan.hasUnknown(s.address)
 	for _, name := range []string{"devices", "addresses", "mac_addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
-		mayBeUnknown := hasUnknown || name == "devices" && hasOpenCourse(s)
+		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && r.accepts(excuseForUnknownDevices(s))
 		for _, slot := range keys(members(s.Before, name)) {
 			stays := r.isSettled() && after.config[slot] != ""
 			if isUnknown && !mayBeUnknown || !isUnknown && stays && members(s.After, name)[slot] == nil {
@@ -51,12 +51,20 @@ func (r *run) checkUnusedSlots(s said, after *guest) {
 	}
 }
 
-// hasOpenCourse reports whether an update is one of those for which the manual promises no list of slots.
-func hasOpenCourse(s said) bool {
+// excuseForUnknownDevices returns why the plan of an update cannot list the slots, or "".
+func excuseForUnknownDevices(s said) excuse {
 	isUnfinished := s.Before["provisioned"] != true
 	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && s.After["reinstall"] != nil
 	hasPendingRemoval := slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") })
-	return mayResumeReinstall || keepsSwappedOutDisk(s) || s.Before["status"] == "stopped" && hasPendingRemoval
+	switch {
+	case mayResumeReinstall:
+		return slotsOfResumedReinstall
+	case keepsSwappedOutDisk(s):
+		return slotsOfRevert
+	case s.Before["status"] == "stopped" && hasPendingRemoval:
+		return slotsOfPendingRemoval
+	}
+	return ""
 }
 
 // keepsSwappedOutDisk reports whether a revert keeps a disk that it detaches. PVE numbers the disks of one swap in random order.

@@ -149,37 +149,3 @@ func TestARevertTurnsTheBackupOfADiskOnAgain(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.backup", Value: "true"}, {Of: "proxmox_vm.a", Path: "on_boot"}}, Want: succeeded},
 	}})
 }
-
-func TestARevertReplacesANewDiskThatAnOperatorHasCreatedAgain(t *testing.T) {
-	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "vmid", Value: "20100"},
-			{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`},
-			{Of: "proxmox_vm.a", Path: "ha", Value: "{}"},
-			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
-		}, Want: succeeded},
-		{
-			Edits: []edit{
-				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
-				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-btrfs"`},
-			},
-			Troubles: []trouble{{Is: "a call is denied", After: 1}},
-			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
-		},
-		{Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi1"}}, Want: refused + "scsi1 is larger than configured"},
-		{
-			Edits: []edit{
-				{Of: "proxmox_vm.a", Path: "ha"},
-				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`},
-			},
-			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
-			Want:     failed + "Cannot update VM",
-		},
-		{
-			Before: []act{{Do: "replace a disk", On: "proxmox_vm.a", Slot: "scsi1"}},
-			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"disks":{"scsi0":{"size_gib":4,"storage":"shared-nfs"},"scsi2":{"on_removal":"destroy","size_gib":2}},"ha":{},"name":"a","power":"stopped","reboot":"auto","reinstall":{"trigger":"v1"},"template":9000,"vmid":20100}`}},
-			Want:   succeeded,
-		},
-	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
-}
