@@ -41,6 +41,7 @@ var promised = map[string]string{
 
 	"… has a disk unplugged by this apply":                     downtime,
 	"… may have a disk unplugged":                              downtime,
+	"The apply removes a management address of node …":         downtime,
 	"Guests lose their network …":                              downtime,
 	"Guests lose access to their volumes on a changed storage": downtime,
 	"A backup job interrupts its guests at each run: …":        downtime,

@@ -6,6 +6,8 @@ import (
 )
 
 // Checks returns the checks of a VM.
+//
+//nolint:funlen // It is a table.
 func (p vmPlanner) Checks() guestplan.Checks {
 	v := p.vmFacts
 	return guestplan.Checks{
