@@ -35,7 +35,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a QEMU virtual machine.\n\nThe VM is cloned from a template, restored from a backup, " +
 			"or created from disk images or blank disks. The provider then grows its disks, configures it and its cloud-init data, and starts it. " +
 			"Settings that you omit are inherited from the template or take PVE's default, and cause no diff. " +
-			"A setting that you remove from the configuration returns to that value.\n\n" +
+			"A setting that you remove from the configuration returns to its earlier value.\n\n" +
 			"A marker line in the VM's notes proves ownership: a VM without it is never changed or deleted. " +
 			"If Terraform is killed during creation, the next apply reports the incomplete VM, which you can import or destroy. " +
 			"If Terraform is killed after the VM is complete but before the state is saved, the next plan warns of it, and its apply creates another VM.",
@@ -68,7 +68,7 @@ func placeAttributes() map[string]schema.Attribute {
 				"Defaults to the provider's `defaults.storage`, else the template's storage or, without a template, the `storage` of the first disk that has this attribute. " +
 				"If omitted, a disk that is added to a clone or to an existing VM goes to the storage of the boot disk: for a linked clone, the template's. " +
 				"Changing this does not move existing disks: set a disk's own `storage` for that. " +
-				"They do go here in a [migration](../guides/how-guests-change.md#migrating-to-another-storage) to a node that lacks their storage.",
+				"They do go here in a [migration](../guides/how-guests-change.md#migrating-to-another-node) to a node that lacks their storage.",
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf(guests.PowerRunning, guests.PowerStopped, guests.PowerPaused)},
