@@ -25,8 +25,6 @@ type dependent struct {
 	text string
 	// resource is what the plan of its destroy records.
 	resource run.ResourceID
-	// parts are set for a firewall: see [run.LostFirewall].
-	parts []string
 }
 
 // warnOfDependents warns of the dependents that the plan has not destroyed so far.
@@ -36,7 +34,7 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 	if lost := l.lost(snapshots); len(lost) > 0 {
 		diags.AddWarning(who+" has snapshots, which are deleted with it", who+": "+strings.Join(lost, ", ")+condition)
 	}
-	var nouns, lines, parts []string
+	var nouns, lines []string
 	for _, each := range []struct {
 		noun string
 		find func(context.Context) ([]dependent, error)
@@ -48,9 +46,6 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 		if lost := l.lost(found); len(lost) > 0 {
 			nouns, lines = append(nouns, each.noun), append(lines, lost...)
 		}
-		for _, one := range found {
-			parts = append(parts, one.parts...)
-		}
 	}
 	if len(lines) > 0 {
 		lost := strings.Join(nouns, " and ")
@@ -59,11 +54,7 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 			summary = mayLose + lost + ", unless this plan restores that"
 			consequence = "These belong to %s. The resources that the plan shows as updated or replaced restore what they configure. Set the rest up again afterwards."
 		}
-		var warning diag.Diagnostic = diag.NewWarningDiagnostic(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
-		if len(nouns) == 1 && len(parts) > 0 {
-			warning = run.LostFirewall{Diagnostic: warning, VMID: l.Guest.VMID, Parts: parts}
-		}
-		diags.Append(warning)
+		diags.AddWarning(summary, fmt.Sprintf(consequence, who)+"\n"+Bullets(lines)+condition)
 	}
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list everything that is deleted with "+who, unread)
 }
@@ -82,7 +73,7 @@ func (l Loss) lost(dependents []dependent) (texts []string) {
 }
 
 func newDependent(resourceType, id, text string) dependent {
-	return dependent{text: text, resource: run.ResourceID{Type: resourceType, ID: id}}
+	return dependent{text, run.ResourceID{Type: resourceType, ID: id}}
 }
 
 // snapshots makes no API call if the guest's configuration has no parent snapshot.
@@ -107,11 +98,8 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
 		return nil, nil
 	}
-	add := func(resourceType, content string, parts ...string) {
-		if !l.KeepsID {
-			parts = append(parts, run.FirewallOfNewVMID)
-		}
-		found = append(found, dependent{"firewall " + scope.String() + " (" + content + ")", run.ResourceID{Type: resourceType, ID: scope.String()}, parts})
+	add := func(part, content string) {
+		found = append(found, newDependent(part, scope.String(), "firewall "+scope.String()+" ("+content+")"))
 	}
 	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall rules", ID: scope.String()}) {
 		list, err := l.Data.Client.Firewall.Rules(ctx, scope)
@@ -119,7 +107,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			return nil, err
 		}
 		if len(list.Rules) > 0 {
-			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)), run.FirewallRules)
+			add("firewall rules", "rules: "+strconv.Itoa(len(list.Rules)))
 		}
 	}
 	if !l.Data.Run().IsDestroyed(run.ResourceID{Type: "firewall", ID: scope.String()}) {
@@ -132,7 +120,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 			values = append(values, key+"="+options.Values[key])
 		}
 		if len(values) > 0 {
-			add("firewall", "options: "+strings.Join(values, ", "), slices.Collect(maps.Keys(options.Values))...)
+			add("firewall", "options: "+strings.Join(values, ", "))
 		}
 	}
 	return found, nil

@@ -31,14 +31,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	d := draft{plan: fields(req.Config.Raw), state: fields(req.State.Raw), diags: &resp.Diagnostics}
 	d.plan["id"] = d.state["id"]
-	guestReplaced := r.IsReplaced(d.guestID(ctx))
-	if guestReplaced {
-		r.withdrawLoss(ctx, req, &d)
-	}
-	if d.state != nil && r.Ready() {
-		r.Data.Deferred().AwaitFirewalls()
+	if d.state != nil {
 		r.AddDeferredWarnings(d.diags)
 	}
+	guestReplaced := r.IsReplaced(d.guestID(ctx))
 	if !d.changes() && !guestReplaced {
 		resp.Plan.Raw = req.State.Raw
 		d.warnOfOpenRules(d.plan["rules"])

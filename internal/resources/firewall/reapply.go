@@ -2,17 +2,12 @@ package firewall
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
-
-	"terraform-provider-proxmox/internal/tfbase/handover"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // guestID returns the VMID in the state, or 0 if there is none.
@@ -34,24 +29,6 @@ func (d *draft) guestID(ctx context.Context) int {
 func (d *draft) planReapply(config tftypes.Value) {
 	if !d.changes() || !config.IsFullyKnown() {
 		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
-	}
-}
-
-// withdrawLoss withdraws the deferred warning that the replaced guest loses its firewall, if this plan restores all of it.
-func (r *Resource) withdrawLoss(ctx context.Context, req resource.ModifyPlanRequest, d *draft) {
-	var wanted model
-	d.diags.Append(req.Config.Get(ctx, &wanted)...)
-	restored := slices.Collect(maps.Keys(wanted.ruleset().options))
-	if !wanted.Rules.IsNull() && wanted.Tag.IsNull() {
-		restored = append(restored, run.FirewallRules)
-	}
-	if scope, known := wanted.scope(ctx, d.diags); !known {
-		restored = append(restored, run.FirewallOfNewVMID)
-	} else if scope.VMID != d.guestID(ctx) {
-		return
-	}
-	if warning := r.Data.Deferred().Withdraw(d.guestID(ctx), restored); warning != nil {
-		handover.Withdraw(ctx, warning.Summary(), warning.Detail())
 	}
 }
 

@@ -137,10 +137,6 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		}
 	}
 	wasPlanned := func() bool { return !s.refreshed.Load() && slices.ContainsFunc(planned, s.log.has) }
-	var withdrawn []*tfprotov6.Diagnostic
-	ctx = handover.WithWithdraw(ctx, func(summary, detail string) {
-		withdrawn = append(withdrawn, &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityWarning, Summary: summary, Detail: detail})
-	})
 	resp, err := s.Server.PlanResourceChange(handover.WithRepeated(ctx, func() bool { return s.appliesSaved || wasPlanned() }), req)
 	if err != nil {
 		return resp, err
@@ -153,7 +149,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	case replan.IsSecond(req):
 		s.log.add(planned...)
 	default:
-		s.log.add(slices.Concat(planned, shown, s.withoutShown(&withdrawn, false, "plan", s.block), s.held)...)
+		s.log.add(slices.Concat(planned, shown, s.held)...)
 		s.held = nil
 	}
 	return resp, nil

@@ -83,7 +83,7 @@ resource "proxmox_firewall" "db" {
   scope = { vm = proxmox_vm.db.vmid }
   rules = [{ direction = "in", action = "ACCEPT", macro = "SSH" }]
 }`, target.First))
-	for _, flags := range []string{"-replace=proxmox_vm.db -target=proxmox_vm.db", "-var=template=9001 -target=proxmox_vm.db"} {
+	for _, flags := range []string{"-replace=proxmox_vm.db", "-replace=proxmox_vm.db -target=proxmox_vm.db", "-var=template=9001 -target=proxmox_vm.db"} {
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		output := acctest.MustRun(t, workspace, strings.Fields("apply -auto-approve -json "+flags)...)
 		if strings.Count(output, "Warning: A replaced guest may lose its firewall") != 1 {

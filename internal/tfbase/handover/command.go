@@ -29,20 +29,6 @@ func CommandOf(ctx context.Context) Command {
 	return c
 }
 
-type withdrawKey struct{}
-
-// WithWithdraw returns the context of a plan, with the function that [Withdraw] calls.
-func WithWithdraw(ctx context.Context, withdraw func(summary, detail string)) context.Context {
-	return context.WithValue(ctx, withdrawKey{}, withdraw)
-}
-
-// Withdraw keeps the later processes of the command from showing a warning that a plan has found needless.
-func Withdraw(ctx context.Context, summary, detail string) {
-	if withdraw, isSet := ctx.Value(withdrawKey{}).(func(summary, detail string)); isSet {
-		withdraw(summary, detail)
-	}
-}
-
 type repeatedKey struct{}
 
 // WithRepeated returns the context of a plan, with the function that [IsRepeated] calls.

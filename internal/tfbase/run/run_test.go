@@ -3,7 +3,6 @@ package run
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -20,31 +19,6 @@ func TestDeferredWarningDisownsTheAddress(t *testing.T) {
 	if _, hasPath := shown.(diag.DiagnosticWithPath); hasPath || !strings.HasPrefix(shown.Detail(), "VM 20000: before\n\nTerraform prints this warning with the address of another resource") {
 		t.Errorf("got %+v, want a warning without a path that disowns the address", shown)
 	}
-}
-
-func TestAnotherFirewallWaitsForTheGuestsOwn(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var deferred Deferred
-		for vmid, name := range []string{"restored", "partly restored", "unmanaged"} {
-			deferred.Add(diag.Diagnostics{LostFirewall{diag.NewWarningDiagnostic(name, ""), vmid, []string{FirewallRules, "enable"}}})
-		}
-		shown := make(chan diag.Diagnostics)
-		planOther := func() {
-			deferred.AwaitFirewalls()
-			shown <- deferred.Take()
-		}
-		go planOther()
-		go planOther()
-		if got := <-shown; len(got) > 0 {
-			t.Errorf("the plan that does not wait shows %v", got)
-		}
-		deferred.Withdraw(0, []string{FirewallRules, "enable"})
-		deferred.Withdraw(1, []string{FirewallRules})
-		if got := <-shown; len(got) != 2 || got[0].Summary() != "partly restored" || got[1].Summary() != "unmanaged" {
-			t.Errorf("got %v, want the two real losses", got)
-		}
-	})
 }
 
 func TestGuestHasOneRecord(t *testing.T) {
