@@ -61,7 +61,7 @@ func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 		return
 	}
 	s.addOld(old)
-	if s.hasForeignDisk(config, slot) {
+	if s.isForeign(slot, old) {
 		s.Stranded = append(s.Stranded, old)
 	}
 	if s.From != "" && !s.hasAdded(slot, config.Get(slot)) {

@@ -27,9 +27,8 @@ func (s Swap) CanReturn(config *guestconfig.Config) bool {
 	return detached && s.From != ""
 }
 
-// hasForeignDisk reports whether a slot has another disk than the reinstall has put there.
-func (s Swap) hasForeignDisk(config *guestconfig.Config, slot string) bool {
-	volid := codec.VolumeIn(config.Get(slot))
+// isForeign reports whether a slot's volume is another one than the reinstall has put there.
+func (s Swap) isForeign(slot, volid string) bool {
 	return s.New[slot] != "" && volid != "" && volid != s.New[slot]
 }
 
@@ -46,8 +45,10 @@ func (s Swap) stranded(config *guestconfig.Config) []string {
 func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 	volids := slices.AppendSeq(s.stranded(config), maps.Values(s.Originals))
 	for slot := range s.New {
-		if s.hasForeignDisk(config, slot) {
-			volids = append(volids, codec.VolumeIn(config.Get(slot)))
+		for _, disk := range []string{config.Get(slot), config.Wanted(slot)} { // The shutdown applies a pending disk.
+			if volid := codec.VolumeIn(disk); s.isForeign(slot, volid) {
+				volids = append(volids, volid)
+			}
 		}
 	}
 	slices.Sort(volids)

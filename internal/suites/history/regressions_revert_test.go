@@ -149,3 +149,12 @@ func TestARevertTurnsTheBackupOfADiskOnAgain(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2.backup", Value: "true"}, {Of: "proxmox_vm.a", Path: "on_boot"}}, Want: succeeded},
 	}})
 }
+
+func TestRevertKeepsAnOperatorsPendingDisk(t *testing.T) {
+	const vm = "proxmox_vm.a"
+	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: afterUnreadyReinstall(step{
+		Before: []act{{Do: "add a disk", On: vm, Slot: "scsi0", Fails: true}}, // PVE does not unplug the boot disk.
+		Edits:  []edit{set(vm, "reinstall.trigger", "first")},
+		Want:   succeeded,
+	}), Obstacles: []outcome{blockedVM}}).mustTell(t, "The revert keeps disks that the reinstall did not create")
+}
