@@ -125,11 +125,14 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 	}
 }
 
+// shorterRetention is a warning that no course with a retention avoids, because it undoes each change.
+const shorterRetention = "A shorter retention prunes"
+
 // Settle applies a configuration, and checks that there are no diagnostics and that the next plan
-// is empty. A course undoes each change, so one of two retentions is always announced as shorter.
+// is empty.
 func Settle(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config protocol.Object) {
 	t.Helper()
-	if diagnostics := object.Apply(t, config).Without("A shorter retention prunes"); len(diagnostics) != 0 {
+	if diagnostics := object.Apply(t, config).Without(shorterRetention); len(diagnostics) != 0 {
 		t.Fatalf("%v: %s", config, diagnostics)
 	}
 	if config == nil {

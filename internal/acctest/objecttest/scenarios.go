@@ -238,7 +238,7 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 			}
 			lab.NextRun(t)
 			switch {
-			case without < 0 && len(diagnostics) != 0:
+			case without < 0 && len(diagnostics.Without(shorterRetention)) != 0:
 				t.Errorf("with exactly its privileges: %s", diagnostics)
 			case without >= 0 && !strings.Contains(diagnostics.String(), capability.Needs[without].In(c.version)):
 				t.Errorf("without %s: %s", capability.Needs[without].Privilege, diagnostics)

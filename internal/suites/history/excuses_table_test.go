@@ -278,11 +278,11 @@ var excuses = map[excuse]limit{
 			Want:        succeeded,
 		},
 		{
-			Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi0"}},
+			Before: []act{{Do: "stop", On: "proxmox_vm.a"}, {Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi0"}},
 			Edits:  []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}},
 			Want:   succeeded,
 		},
-	}}},
+	}, Obstacles: []outcome{blockedVM}}},
 	slotsOfPendingRemoval: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
@@ -297,5 +297,13 @@ var excuses = map[excuse]limit{
 			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
 			Want:     failed + "Cannot update VM: timed out",
 		},
+	}}},
+	diskOfTaintedGuest: {failure: "data is lost against the configuration", history: history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi1":{"size_gib":1}}}`}},
+			Troubles: []trouble{{Is: taskFails, After: 1}},
+			Want:     failed + "Cannot create VM: the storage is full",
+		},
+		{Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}}, Want: failed + "Cannot destroy VM: it has changed since the plan"},
 	}}},
 }

@@ -28,6 +28,7 @@ const (
 	addedDrive           excuse = "a failed update added a drive for cloud_init or a seed"
 	unfinishedTurn       excuse = "a member was stopped after its turn had failed"
 	recreatedNewDisk     excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
+	diskOfTaintedGuest   excuse = "an operator added a disk to a tainted guest, whose destroy failed, and the next plan named the disk"
 
 	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
 	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"

@@ -72,6 +72,18 @@ func (r *run) forgetConsent() {
 	}
 }
 
+// consentsTo is [said.givesUp] for a volume. The destroy of a tainted guest gets no private state, so its failure
+// loses the record of the creation's slots.
+func (r *run) consentsTo(s said, slot string, v pvelab.Volume) bool {
+	if s.givesUp(slot, slices.Contains(r.operatorsDisks, v.Contents.Disk)) {
+		return true
+	}
+	hasFailed := slices.ContainsFunc(r.history.Steps, func(each step) bool {
+		return each.Want.kind() == failed && strings.Contains(string(each.Want), "Cannot destroy")
+	})
+	return s.wasTainted && hasFailed && s.givesUp(slot, false) && names(s.Planning.Warnings().String(), v) && r.accepts(diskOfTaintedGuest)
+}
+
 // noteConsent notes the disks that the configuration gives up in this run.
 func (r *run) noteConsent() {
 	for address := range r.plan.changes {
@@ -83,7 +95,7 @@ func (r *run) noteConsent() {
 			for _, section := range []map[string]string{g.config, g.current} {
 				for slot, setting := range section {
 					v := find(r.before.volumes, g.node, volumeIn(setting))
-					if v.VMID == g.vmid && (s.givesUp(slot, slices.Contains(r.operatorsDisks, v.Contents.Disk)) || strings.Contains(setting, "serial=reinstall-")) {
+					if v.VMID == g.vmid && (r.consentsTo(s, slot, v) || strings.Contains(setting, "serial=reinstall-")) {
 						r.consent[v.Contents.Disk] = true
 					}
 				}

@@ -135,7 +135,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
-		unplugging.name:    {len(left) > 0, keepsRunning && slices.ContainsFunc(left, r.now.has)}, // A deletion has its own warning.
+		unplugging.name:    {len(left) > 0, keepsRunning && slices.ContainsFunc(left, r.keepsAllCopiesOf)}, // A deletion has its own warning.
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
 			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
@@ -157,6 +157,14 @@ func (r *run) disksThatLeft(before, after *guest) (disks []int) {
 		}
 	}
 	return disks
+}
+
+// keepsAllCopiesOf reports whether the apply has deleted no volume of a disk. A restore may have made a second one.
+func (r *run) keepsAllCopiesOf(disk int) bool {
+	copiesIn := func(t *truth) int {
+		return len(slices.DeleteFunc(slices.Clone(t.volumes), func(v pvelab.Volume) bool { return v.Contents.Disk != disk }))
+	}
+	return copiesIn(r.now) >= copiesIn(r.before)
 }
 
 // firstStop returns when the apply has first stopped a guest, or the zero time.

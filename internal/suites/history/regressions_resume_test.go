@@ -96,6 +96,7 @@ func TestOldDiskThatIsBeingDeletedIsNoWayBack(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
+			set("proxmox_vm.a", "timeouts.update", "150s"), // It has to end while a deletion runs.
 		}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v0"`}},
