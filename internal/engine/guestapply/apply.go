@@ -152,7 +152,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a.Inheritance.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
 	if a.Unprovisioned {
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
-		a.Volumes.sourceSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags)
+		a.Volumes.sourceSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).OrKnown(a.Bookkeeping)
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.createdGuest.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}

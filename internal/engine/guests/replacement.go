@@ -50,13 +50,13 @@ type StorageNeed struct{ Name, Content string }
 
 // Managed returns what a destroy and its plan need from a guest's state.
 func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) run.ManagedGuest {
-	known := BookkeepingIn(ctx, state, private, diags).Known
+	b := BookkeepingIn(ctx, state, private, diags)
 	return run.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
 		RestoresMarker: RestoresMarker(state),
-		Known:          known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
+		Known:          b.Known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
 		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags),
-		CreationSlots: PrivateCreationSlots.Get(ctx, private, diags).With(k.ConfiguredVolumes(state)),
+		CreationSlots: PrivateCreationSlots.Get(ctx, private, diags).OrKnown(b).With(k.ConfiguredVolumes(state)),
 	}
 }
 

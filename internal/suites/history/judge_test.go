@@ -227,6 +227,9 @@ func (r *run) checkDevices(s said, before, after *guest) {
 			if changed && isOther && isStaleLine && hasAttached(r.now, was.Contents.Disk) && r.accepts(staleEFIDisk) {
 				isOther = false
 			}
+			if was.ID == "" && is.ID == volumeIn(before.config[slot]) && slices.Contains(r.operatorsDisks, is.Contents.Disk) {
+				continue // An operator's new disk has got the name of the slot's missing volume.
+			}
 			if s.touchesReinstall() && was.Contents.Write == 0 {
 				continue // A reinstall has slots of its own.
 			}

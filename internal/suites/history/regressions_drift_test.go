@@ -336,7 +336,7 @@ func TestTaintedVMKeepsADiskAddedAfterThePlan(t *testing.T) {
 			Between: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2"}},
 			Want:    failed + "Cannot destroy VM: it has changed since the plan",
 		},
-	}})
+	}, Obstacles: []outcome{blockedVM}})
 }
 
 func TestSnapshotOutlivesManuallyDeletedVM(t *testing.T) {

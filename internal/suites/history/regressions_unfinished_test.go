@@ -200,3 +200,63 @@ func TestPlanListsTheSlotsOfAnUnfinishedVMThatLosesADisk(t *testing.T) {
 		{Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, Want: succeeded},
 	}})
 }
+
+func TestDiskThatAnOperatorAddsDuringAnUnfinishedReinstallIsKept(t *testing.T) {
+	for name, test := range map[string]struct {
+		address, block, slot string
+		noun                 outcome
+		tasks                int
+	}{
+		"old container": {"proxmox_container.c", container("c"), "mp1", "container", 2},
+		"new container": {"proxmox_container.c", container("c"), "mp1", "container", 4},
+		"staged VM":     {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi2", "VM", 2},
+		"swapped VM":    {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi2", "VM", 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			isKept := refused + "Cannot destroy " + test.noun + ": it has disks that are not configured"
+			obstacle := isKept
+			if name == "old container" { // It has yet to be destroyed by its reinstall.
+				obstacle = refused + "Cannot reinstall the container: it has unmanaged volumes"
+			}
+			replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+				{Edits: []edit{{Of: test.address, Value: test.block}, set(test.address, "reinstall.trigger", "first")}, Want: succeeded},
+				{
+					Edits: []edit{
+						{Of: test.address, Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`},
+						set(test.address, "reinstall.trigger", "v1"),
+					},
+					Troubles: []trouble{{Is: taskFails, After: test.tasks}},
+					Want:     failed + "Cannot update " + test.noun + ": the storage is full",
+				},
+				{Before: []act{{Do: "add a disk", On: test.address, Slot: test.slot}}, Edits: []edit{{Of: test.address}}, Want: isKept},
+			}, Obstacles: []outcome{obstacle}})
+		})
+	}
+}
+
+func TestOperatorsDiskWithTheNameOfAnOmittedEFIDiskStays(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "tpm", Value: `{"on_removal":"destroy"}`},
+		}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "efi_disk", Value: `{"on_removal":"destroy"}`}},
+			Between: []act{{Do: "stop", On: "proxmox_vm.a"}},
+			Want:    succeeded,
+		},
+		{
+			Edits:    []edit{{Of: "proxmox_vm.a", Path: "tpm"}},
+			Between:  []act{{Do: "back up", On: "proxmox_vm.a"}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
+			Want:     failed + "Cannot update VM: timed out",
+		},
+		{
+			Edits:     []edit{{Of: "proxmox_vm.a", Path: "efi_disk"}},
+			NoRefresh: true,
+			Between:   []act{{Do: "restore", On: "proxmox_vm.a"}},
+			During:    act{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi2", After: 3},
+			Want:      failed + "Cannot update VM",
+		},
+	}, Obstacles: []outcome{blockedVM}})
+}
