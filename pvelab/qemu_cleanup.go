@@ -14,7 +14,7 @@ func (f *Faults) DelayCleanup(delay time.Duration) {
 
 // startCleanup does what qmeventd does when a VM's process exits. The caller holds the lab's lock.
 //
-//nolint:contextcheck // The cleanup outlives the request that has stopped the VM.
+//nolint:contextcheck,nolintlint // The cleanup outlives the request that has stopped the VM.
 func (l *Lab) startCleanup(node string, vmid int) {
 	if l.cleanupDelay == 0 {
 		return
