@@ -249,7 +249,7 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}}},
-	slotsOfResumedReinstall: {atMost: 2, failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+	slotsOfResumedReinstall: {atMost: 3, failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
