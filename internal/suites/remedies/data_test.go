@@ -158,7 +158,7 @@ func TestMissingAndLeftVolumes(t *testing.T) {
 				do(beside(volume, adoptedVolume), applied("template", 9000, "disks.scsi2.volume", heldID), applied("template", 9001), has("devices.scsi2", heldID)),
 			),
 		},
-		{"Set the others up again afterwards", do(apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
+		{"Set the rest up again afterwards", do(apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
 	})
 }
 
