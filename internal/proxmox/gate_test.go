@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -324,5 +325,20 @@ func TestQueuedTaskRenewsExpiredPermission(t *testing.T) {
 			return err
 		})
 		pvetest.NoError(t, err)
+	}
+}
+
+func TestVolumeIsNotRecreatedForAGuestThatChangedDuringASlowListing(t *testing.T) {
+	t.Parallel()
+	c := script(t,
+		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "scsi0", "ceph:vm-10000-disk-0,size=4G")),
+		pvetest.On(pvetest.ReadGuest).Data([]map[string]string{{"key": "digest", "value": "another"}}),
+	)
+	own, err := c.Gate.Own(t.Context(), ourGuest())
+	pvetest.NoError(t, err)
+	pvetest.NoError(t, c.Clock.Sleep(t.Context(), 2*permissionLifetime))
+	var expired *apierrors.PermissionExpiredError
+	if err := c.Storage.Recreate(t.Context(), &OwnedVolume{own, "scsi0"}); !errors.As(err, &expired) {
+		t.Errorf("got %v, want an expired permission", err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
-	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // What a list of volumes costs depends on the storage. If it has a path, PVE runs qemu-img for each
@@ -159,5 +158,5 @@ func (s *StorageService) Recreate(ctx context.Context, volume *OwnedVolume) erro
 		return err
 	}
 	params := url.Values{"vmid": {strconv.Itoa(granted.vmid)}, "filename": {path.Base(name)}, "size": {"4M"}, "format": {"raw"}}
-	return s.c.call(wire.Guarded(ctx), http.MethodPost, at("nodes", granted.node, "storage", storage, "content"), params, nil)
+	return s.c.call(granted.guard(ctx, params), http.MethodPost, at("nodes", granted.node, "storage", storage, "content"), params, nil)
 }
