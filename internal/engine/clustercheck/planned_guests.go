@@ -17,16 +17,25 @@ import (
 
 // The CLI plans a guest before the resources that refer to it, so these can check a guest that does
 // not exist yet. If its VMID is unknown, they cannot tell which new guest they refer to, or whether
-// they refer to one at all. They then only warn, and only if every new guest has the problem.
+// they refer to one at all. They then only warn, and only if every new guest has the problem. A replacement
+// fails even then, because the CLI drops the warnings of its second plan, and destroys the old guest first.
 
 // CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage
-// without linked clones. vmid is 0 if it is unknown.
-func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, vmid int, diags *diag.Diagnostics) {
+// without linked clones, or on a local storage of another node than the clone's. vmid is 0 and node is "" if they are unknown.
+func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, vmid int, node string, diags *diag.Diagnostics) {
 	templates := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return !g.Template || g.Kind != kind })
 	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })
 	if volume != "" {
 		reportPlanned(ctx, diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
 			"This run creates the template with "+volume+". Remove linked_clone for a full copy, or put the template on LVM-thin, ZFS or Ceph.")
+		return
+	}
+	if node == "" || slices.ContainsFunc(templates, func(g run.Layout) bool { return g.Node == node }) {
+		return
+	}
+	if local := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, _ string) bool { return !bool(s.Shared) }); local != "" {
+		reportPlanned(ctx, diags, path.Root("node"), vmid, "A linked clone has to be on the new template's node",
+			"This run creates the template with "+local+", which is not shared with "+node+". Set node to the template's node, or remove linked_clone for a full copy.")
 	}
 }
 
@@ -83,8 +92,8 @@ func lackingVolume(ctx context.Context, client *proxmox.Client, guests []run.Lay
 }
 
 func reportPlanned(ctx context.Context, diags *diag.Diagnostics, at path.Path, vmid int, summary, detail string) {
-	if vmid != 0 {
-		forecast.In(ctx).Report(diags, forecast.Storage.Finds(at, summary, detail))
+	if policy := forecast.In(ctx); vmid != 0 || policy != nil && policy.RisksGuest {
+		policy.Report(diags, forecast.Storage.Finds(at, summary, detail))
 		return
 	}
 	diags.AddAttributeWarning(at, summary, detail)

@@ -81,3 +81,36 @@ func TestUnusedOriginalOfARestoredDiskStays(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 }
+
+func TestGuestIsNotReplacedByAnImpossibleLinkedCloneOfANewTemplate(t *testing.T) {
+	for name, test := range map[string]struct {
+		guest, block, template, templateBlock, source, unlinkable string
+	}{
+		"VM":        {"proxmox_vm.a", `{"name":"a","template":9000}`, "proxmox_template.t", importedTemplate, "template", "local-thick"},
+		"container": {"proxmox_container.c", container("c"), "proxmox_container.t", `{"as_template":true,` + container("t")[1:], "clone_from", "local-dir"},
+	} {
+		steps := func(want outcome) []step {
+			return []step{
+				{Edits: []edit{{Of: test.guest, Value: test.block}, set(test.guest, "node", "pve3")}, Want: succeeded},
+				{Edits: []edit{
+					{Of: test.template, Value: test.templateBlock},
+					{Of: test.guest, Path: "template"},
+					set(test.guest, test.source, "${"+test.template+".vmid}"),
+					set(test.guest, "linked_clone", true),
+				}, Want: want},
+			}
+		}
+		t.Run(name+" on a shared storage", func(t *testing.T) {
+			replay(t, history{Version: "9.2", Storage: "ceph", Steps: steps(succeeded)})
+		})
+		t.Run(name+" on a storage without linked clones", func(t *testing.T) {
+			replay(t, history{Version: "9.2", Storage: test.unlinkable, Steps: steps(refused + "The new template's storage does not support linked clones")})
+		})
+		for remedy, follow := range map[string]edit{"node": set(test.guest, "node", "pve1"), "full clone": {Of: test.guest, Path: "linked_clone"}} {
+			t.Run(name+" with "+remedy, func(t *testing.T) {
+				all := steps(refused + "A linked clone has to be on the new template's node")
+				replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: append(all, step{Edits: []edit{follow}, Want: succeeded})})
+			})
+		}
+	}
+}
