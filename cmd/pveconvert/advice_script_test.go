@@ -102,7 +102,7 @@ func (s script) fixture(t *testing.T) string {
 }
 
 var (
-	instanceLine = regexp.MustCompile(`(?m)^(?:(module\.\w+)\.)?(\w+)\.(\w+)(?:\[(\S+)\])? *(\w*) *(\{.*)$`)
+	instanceLine = regexp.MustCompile(`(?m)^(?:(module\.[^.\s]+)\.)?(\w+)\.(\w+)(?:\[(\S+)\])? *(\w*) *(\{.*)$`)
 	resourceName = regexp.MustCompile(`(\w+)\.(\w+)(\[\S+)?$`)
 )
 

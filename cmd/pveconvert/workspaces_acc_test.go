@@ -40,7 +40,7 @@ PUT /nodes/NODE/firewall/options enable=0
 @@cluster_firewall_security_group.web {"id": "NAME-web", "name": "NAME-web"}
 @@group.team[0] {"id": "NAME-0", "group_id": "NAME-0", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
 @@node_firewall.own["NODE"] {"id": "NODE", "node_name": "NODE"}
-module.m.@@group.inner {"id": "NAME-inner", "group_id": "NAME-inner", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+module.m["NAME-m"].@@group.inner {"id": "NAME-inner", "group_id": "NAME-inner", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
 -- old
 resource "@@cluster_firewall_security_group" "web" {
   name = "${terraform.workspace}-web"
@@ -64,7 +64,10 @@ resource "@@node_firewall" "own" {
   node_name = each.key
   enabled   = false
 }
-module "m" { source = "./m" }
+module "m" {
+  source   = "./m"
+  for_each = toset(["${terraform.workspace}-m"])
+}
 -- in m/main.tf
 -- old
 terraform {
@@ -99,12 +102,18 @@ func TestAccEachWorkspaceTakesOverItsOwnObjects(t *testing.T) {
 	follow(t, workspace, "terraform workspace select prod\nterraform state pull > before.json\npveconvert -state before.json -write .")
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), switched)
 
-	// The root module cannot compute the id of the module's entry.
+	// The root module cannot compute the id of the module's entry, which has another address in each workspace.
 	follow(t, workspace, "terraform workspace select test")
 	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "Add each workspace's own id") {
 		t.Fatalf("the plan ends with %v:\n%s", err, output)
 	}
-	writeText(t, at(convert.HandoverFile), strings.Replace(readText(t, at(convert.HandoverFile)), `"prod" =`, `test = "@test-inner:PVEAuditor:/vms", prod =`, 1))
+	writeText(t, at(convert.HandoverFile), strings.Replace(readText(t, at(convert.HandoverFile)), `"prod" =`, `test = [], prod =`, 1)+`
+import {
+  for_each = toset({ test = ["@test-inner:PVEAuditor:/vms"], prod = [] }[terraform.workspace])
+  to       = module.m["test-m"].proxmox_acl.inner
+  id       = each.value
+}
+`)
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), switched)
 	acctest.EmptyPlan(t, workspace)
 	for _, call := range target.Proxy.Calls()[calls:] {

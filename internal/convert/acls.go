@@ -56,11 +56,13 @@ func (t translation) extractACLs(res *resource) {
 // importACL writes the imports of one acl block, and reports whether it could.
 func (t translation) importACL(res *resource, address string, principal, role, path expr.Expr) bool {
 	instances := t.module.instancesOf(res.address())
-	if t.module.state != nil && len(instances) == 0 {
+	canCompute := t.module.isRoot() && role != "" && path != ""
+	isPlain := canCompute && res.hasPlainName() && res.suitsImport("role_id", "path")
+	if t.module.state != nil && len(instances) == 0 && (!isPlain || !res.repeats()) {
+		t.noteUnimported(res, address)
 		return true
 	}
-	canCompute := t.module.isRoot() && role != "" && path != ""
-	if (!canCompute || !res.hasPlainName() || !res.suitsImport("role_id", "path")) && t.importStoredACL(instances, address, role, path) {
+	if !isPlain && t.importStoredACL(instances, address, role, path) {
 		return true
 	}
 	if canCompute {
@@ -136,8 +138,10 @@ func (t translation) collectACLs(res *resource) {
 		commented(tree.at(last, "acl").commentsAbove(), repetition)+res.providerLine(),
 		"principal = "+string(principal)+"\npath = each.value.path\nrole = each.value.role\npropagate = each.value.propagate"))
 
-	switch instances := t.module.instancesOf(res.address()); {
-	case t.module.state != nil && (len(instances) == 0 || !res.ignoresACLs() && (!t.module.isRoot() || !res.hasPlainName())):
+	switch instances, isPlain := t.module.instancesOf(res.address()), t.module.isRoot() && res.hasPlainName(); {
+	case t.module.state != nil && len(instances) == 0 && (!isPlain || !res.repeats()):
+		t.noteUnimported(res, address)
+	case t.module.state != nil && !res.ignoresACLs() && !isPlain:
 		t.importKeyedACLs(instances, address, res.isMany())
 	case t.module.isRoot():
 		id := expr.Concat(principal, `":"`, "each.value.role", `":"`, "each.value.path")

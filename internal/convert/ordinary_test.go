@@ -36,7 +36,7 @@ func TestDynamicACLsAreImportedUnderTheirKeys(t *testing.T) {
 			forEach := bodyOf(t, strings.ReplaceAll(got.files["m/main.tf"], "range(1)", "[0]")).Blocks[1].Body.Attributes["for_each"].Expr
 			entries, _ := valueOf(t, forEach, `{ "/vms" = "R" }`).(map[string]any)
 			for key, propagates := range map[string]bool{"R:/vms": false, "S:/": true} {
-				want := `to = module.m.proxmox_acl.g["` + c.prefix + key + `"] id = { "default" = "@g:` + key + `"`
+				want := storedImport(`module.m.proxmox_acl.g["`+c.prefix+key+`"]`, "@g:"+key)
 				expect(t, imports, want)
 				expect(t, secondRoot, want)
 				if entry, _ := entries[c.prefix+key].(map[string]any); len(entries) != 2 || entry["propagate"] != propagates {
@@ -213,7 +213,7 @@ func TestFirewallWithAVMIDIsAGuests(t *testing.T) {
 		"either":    {text: options("vm_id = var.a; container_id = var.b"), want: append([]string{"scope = var.a != null ? { vm = var.a } : { container = var.b }"}, guests...)},
 		"a node's in the state": {
 			block("@firewall_rules", "a", "node_name = var.node; vm_id = var.a"), stateOf("bpg/proxmox", `@firewall_rules.a {"node_name": "pve1"}`),
-			[]string{"{ node = var.node }", "foreign = try(", `id = { "default" = "node/pve1" }`},
+			[]string{"{ node = var.node }", "foreign = try(", `{ "default" = ["node/pve1"] }`},
 		},
 	})
 }

@@ -187,7 +187,7 @@ func TestSecondRootOfASharedModule(t *testing.T) {
 	second := root(600, first.files["m/main.tf"]+first.files["m/pveconvert.tf"])
 	expect(t, second.report, "!to do")
 	expect(t, second.files["providers.tf"], "vmid_range = { first = 600, last = 699 }")
-	for _, want := range []string{`to = module.m.proxmox_acl.u id = { "default" = "u600:PVEAuditor:/vms/600" }`, `to = module.m.proxmox_firewall.g id = { "default" = "node/g600" }`} {
+	for _, want := range []string{storedImport("module.m.proxmox_acl.u", "u600:PVEAuditor:/vms/600"), storedImport("module.m.proxmox_firewall.g", "node/g600")} {
 		expect(t, alone.files["pveconvert.tf"], want)
 		expect(t, second.files["pveconvert.tf"], want)
 	}

@@ -32,8 +32,16 @@ func selectedWorkspace(dir string) string {
 func (s scope) importStored(to string, id expr.Expr) {
 	workspace := expr.String(s.module.state.workspace)
 	s.report.note(hcl.Range{Filename: HandoverFile, Start: hcl.InitialPos},
-		"some import ids are those of this state, in the workspace "+string(workspace)+": any other state needs its own")
-	s.writeImport("", to, "{ "+workspace+" = "+id+" }[terraform.workspace] # Add each workspace's own id.")
+		"some import ids are those of this state, in the workspace "+string(workspace)+": any other state needs its own, also for the instances that this one lacks")
+	ids := "toset({ " + workspace + " = [" + id + "] }[terraform.workspace])"
+	s.writeImport("for_each = "+string(ids)+" # Add each workspace's own id, or [] for none.\n", to, "each.value")
+}
+
+// noteUnimported reports a resource without an instance in this state, whose import id cannot be computed.
+func (s scope) noteUnimported(res *resource, address string) {
+	if res.repeats() || !res.module.isRoot() {
+		s.report.note(res.block.DefRange(), address+" has no instance in this state: a workspace that has one needs an import block for it")
+	}
 }
 
 // importComputed imports each instance of a root module's resource that is repeated like res.

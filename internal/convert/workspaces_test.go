@@ -6,22 +6,26 @@ func TestImportsBelongToTheirWorkspace(t *testing.T) {
 	t.Parallel()
 	const (
 		pool, vm = `proxmox_pool.a {"pool_id": "p"}`, `proxmox_vm.a {"id": "104"}`
-		ofProd   = `id = { "prod" = "p" }[terraform.workspace]`
+		ofProd   = `for_each = toset({ "prod" = ["p"] }[terraform.workspace])`
 		header   = "variable \"x\" {}\nvariable \"secret\" { sensitive = true }\n"
 	)
 	for name, test := range map[string]struct{ typ, body, stored, want string }{
-		"constant":      {"proxmox_pool", `pool_id = "p"`, pool, `id = "p"`},
-		"variable":      {"proxmox_pool", `pool_id = var.x`, pool, `id = var.x`},
-		"for_each":      {"proxmox_pool", `for_each = var.x; pool_id = each.key`, pool, `for_each = var.x to = proxmox_pool.a_pve[each.key] id = each.key`},
-		"sensitive":     {"proxmox_pool", `pool_id = var.secret`, pool, ofProd},
-		"maybe unknown": {"proxmox_pool", `pool_id = random_pet.a.id`, pool, ofProd},
-		"assigned VMID": {"proxmox_vm", `name = "a"`, vm, `{ "prod" = "adopt:104" }`},
-		"optional VMID": {"proxmox_vm", `name = "a"; id = var.x`, vm, `{ "prod" = "adopt:104" }`},
+		"constant":           {"proxmox_pool", `pool_id = "p"`, pool, `id = "p"`},
+		"variable":           {"proxmox_pool", `pool_id = var.x`, pool, `id = var.x`},
+		"for_each":           {"proxmox_pool", `for_each = var.x; pool_id = each.key`, pool, `for_each = var.x to = proxmox_pool.a_pve[each.key] id = each.key`},
+		"sensitive":          {"proxmox_pool", `pool_id = var.secret`, pool, ofProd},
+		"maybe unknown":      {"proxmox_pool", `pool_id = random_pet.a.id`, pool, ofProd},
+		"assigned VMID":      {"proxmox_vm", `name = "a"`, vm, `{ "prod" = ["adopt:104"] }`},
+		"only elsewhere":     {"proxmox_pool", `count = var.x; pool_id = "p"`, vm, `to = proxmox_pool.a_pve[each.value] id = "p"`},
+		"VM only elsewhere":  {"proxmox_vm", `count = var.x; name = "a"`, pool, "proxmox_vm.a_pve has no instance in this state"},
+		"ACL only elsewhere": {"@group", `count = var.x; group_id = "g"; acl {; path = "/"; role_id = "r"; }`, pool, `to = proxmox_acl.a[each.value]`},
+		"optional VMID":      {"proxmox_vm", `name = "a"; id = var.x`, vm, `{ "prod" = ["adopt:104"] }`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			files := tree{"main.tf": requiring("bpg/proxmox") + header + block(test.typ, "a", test.body), ".terraform/environment": "prod"}
-			expect(t, run(t, files, options(stateOf("registry.opentofu.org/bpg/proxmox", test.stored))).files["pveconvert.tf"], test.want)
+			got := run(t, files, options(stateOf("registry.opentofu.org/bpg/proxmox", test.stored)))
+			expect(t, got.files["pveconvert.tf"]+got.report, test.want)
 		})
 	}
 }
@@ -48,4 +52,9 @@ func TestSecurityGroupWaitsUnlessTheClusterNeedsIt(t *testing.T) {
 		}
 		expect(t, got.files["main.tf"]+got.report, want...)
 	}
+}
+
+// storedImport returns the body of the block that imports an id in the default workspace.
+func storedImport(to, id string) string {
+	return `for_each = toset({ "default" = ["` + id + `"] }[terraform.workspace]) # Add each workspace's own id, or [] for none. to = ` + to + " id = each.value"
 }
