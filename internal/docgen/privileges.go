@@ -75,7 +75,7 @@ var pages = map[string]page{
 	"resources/proxmox_image":         {capabilities: []string{"image", "image.url", "image.oci"}},
 	"resources/proxmox_seed_iso":      {capabilities: []string{"seed_iso"}},
 	"resources/proxmox_snapshot":      {capabilities: []string{"snapshot"}},
-	"resources/proxmox_volume":        {capabilities: []string{"volume", "id-ledger", "vm.migrate"}},
+	"resources/proxmox_volume":        {capabilities: []string{"volume", "volume.guard", "id-ledger", "vm.migrate"}},
 	"resources/proxmox_template":      {capabilities: []string{"vm.create-without-template", "vm.import", "vm.copy-disk", "vm.cloud-init", "vm.cdrom", "vm.hardware", "vm.migrate", "pool.join", "seed_iso"}},
 	"resources/proxmox_container":     {capabilities: []string{"container.create", "id-ledger", "container.clone", "container.restore", "container.privileged", "container.migrate", "pool.join", "guest.ha", "guest.replication", "volume.attach"}},
 	"resources/proxmox_vm": {capabilities: []string{

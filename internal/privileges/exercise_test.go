@@ -57,6 +57,7 @@ var exercises = map[string]func(context.Context, *subject) error{
 	"container.migrate":        exerciseContainerMigrate,
 	"container.clone":          exerciseContainerClone,
 	"volume":                   exerciseVolume,
+	"volume.guard":             exerciseSettings(map[string]string{"machine": "q35", "usb0": "mapping=" + records.GuardMapping}),
 	"volume.attach":            exerciseSettings(map[string]string{"scsi1": benchDisk}),
 	"vm.lun":                   exerciseSettings(map[string]string{"scsi1": benchLUN}),
 	"vm.restore":               exerciseRestore,

@@ -1,10 +1,16 @@
 package privileges
 
+import "terraform-provider-proxmox/internal/proxmox/records"
+
 // volumes are the capabilities of volumes that outlive their VMs.
 var volumes = []Capability{
 	{
 		Name: "volume", Doc: "Create, grow and delete volumes that outlive their VMs: `proxmox_volume`",
 		Needs: []Need{NeedAllocate, needAudit, needOptions, needAddDisk, needNewDisk},
+	},
+	{
+		Name: "volume.guard", Doc: "Keep bulk actions from starting or migrating the holder VM of a `proxmox_volume`",
+		Needs: []Need{needHardware, {Path: "/mapping/usb/" + records.GuardMapping, Privilege: "Mapping.Use", Why: "keep the holder of a local volume on its node"}, needAudit},
 	},
 	{
 		Name: "volume.attach", Doc: "Attach a volume that another guest owns, such as a `proxmox_volume`",
