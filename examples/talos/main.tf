@@ -51,6 +51,8 @@ resource "proxmox_vm" "node" {
   network = { net0 = {} }
   seed    = { storage = var.storage.seeds, user_data = var.nodes[each.key] }
 
+  scsi_controller = "virtio-scsi-pci" # Talos advises against the default, virtio-scsi-single.
+
   # Upgrade Talos with talosctl upgrade: a new image must not replace the VM.
   lifecycle {
     ignore_changes = [disks["scsi0"].import_from]

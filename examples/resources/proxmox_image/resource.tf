@@ -33,6 +33,8 @@ resource "proxmox_vm" "talos" {
   disks   = { scsi0 = { storage = "local-lvm", size_gib = 20 } }
   cdrom   = { ide0 = { volume_id = proxmox_image.talos.volume_id } }
   network = { net0 = { bridge = "vmbr0" } }
+
+  scsi_controller = "virtio-scsi-pci" # Talos advises against the default, virtio-scsi-single.
 }
 
 # Example: Download a container template
