@@ -100,7 +100,7 @@ func (m *Member) inspect(ctx context.Context, other, self listing, known record,
 	isUp := !other.stopped && !other.unreadable
 	switch {
 	case other.tags.StandsFor != 0 && !known.hasTurn:
-		obstacle.Reason, obstacle.Failed = "its reinstall is not finished", true
+		obstacle.Reason = "its reinstall is not finished"
 	case whom != trusted && m.follows(other, self) && !IsCopy(ctx, m.client, other.guest):
 		obstacle.Reason, obstacle.Failed = "its reinstall from the same source was rolled back, so it has to succeed there first", true
 	case known.hasTurn, whom == doubtful && known.isReady && isUp && !other.tags.InTurn:
@@ -132,7 +132,7 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 	defer g.mu.Unlock()
 	delete(g.ready, vmid)
 	switch {
-	case errors.Is(err, errUnmanaged):
+	case errors.Is(err, errUnmanaged) && (!known.hasJoined || !known.isActive): // A container is missing during its reinstall.
 		g.unmanaged[vmid] = true
 	case isInTurn:
 		obstacle.Reason, obstacle.Failed, obstacle.inTurn = reasonInTurn, !self.tags.InTurn, true

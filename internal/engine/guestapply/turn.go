@@ -337,12 +337,12 @@ func (t *Turn) retagging(config *guestconfig.Config, change func(*records.GroupT
 // TagSubstitute tags the holder of a member that is being reinstalled, or its new container, so that
 // the group knows of the member while it is missing.
 func (t *Turn) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
-	if !t.notReady {
+	if !t.IsMember() {
 		return nil
 	}
 	_, err := lifecycle.Configure(ctx, t.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return t.retagging(config, func(tags *records.GroupTags) {
-			tags.NotReady, tags.InTurn = true, tags.InTurn || t.tagsTurn
+			tags.NotReady, tags.InTurn = t.notReady, tags.InTurn || t.tagsTurn
 			if guest.VMID != t.Guest.VMID {
 				tags.StandsFor, tags.AntiAffinity = t.Guest.VMID, ""
 			}
@@ -350,6 +350,9 @@ func (t *Turn) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
 	})
 	return err
 }
+
+// IsMember reports whether the guest is in a rolling update group. A stopped member takes no turn, but counts as unavailable.
+func (t *Turn) IsMember() bool { return t.member != nil }
 
 // IsNotReady reports whether the guest is a member that is tagged as not ready.
 func (t *Turn) IsNotReady() bool { return t.notReady }

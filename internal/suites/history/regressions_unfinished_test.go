@@ -260,3 +260,24 @@ func TestOperatorsDiskWithTheNameOfAnOmittedEFIDiskStays(t *testing.T) {
 		},
 	}, Obstacles: []outcome{blockedVM}})
 }
+
+func TestStoppedMemberCountsWhileItsReinstallHasDestroyedIt(t *testing.T) {
+	const stopped, running = "proxmox_container.c", "proxmox_container.d"
+	first := []edit{{Of: stopped, Value: container("c")}, {Of: running, Value: container("d")}}
+	for _, address := range []string{stopped, running} {
+		first = append(first, set(address, "rolling_update.group", "web"), set(address, "rolling_update.ready_url", "http://members.test/{name}"),
+			set(address, "reinstall.trigger", "first"))
+	}
+	for tasks := range 4 {
+		replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+			{Edits: first, Want: succeeded},
+			{
+				Before:   []act{{Do: "stop", On: stopped}},
+				Edits:    []edit{set(stopped, "reinstall.trigger", "second"), set(running, "reinstall.trigger", "second")},
+				Troubles: []trouble{{Is: "a task outlasts the timeout", After: tasks}},
+				Want:     failed + "Cannot update container: its rolling update group is halted; Cannot update container: timed out",
+			},
+			{Edits: []edit{set(stopped, "power", "running")}, Want: succeeded},
+		}})
+	}
+}
