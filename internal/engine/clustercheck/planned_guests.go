@@ -12,29 +12,31 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // The CLI plans a guest before the resources that refer to it, so these can check a guest that does
-// not exist yet. If its VMID is unknown, they cannot tell which new guest they refer to, or whether
-// they refer to one at all. They then only warn, and only if every new guest has the problem. A replacement
-// fails even then, because the CLI drops the warnings of its second plan, and destroys the old guest first.
+// not exist yet. If its VMID is unknown, they cannot tell which new guest they refer to, so they report
+// a problem only if every new guest has it. If they may refer to no new guest at all, they only warn.
 
-// CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage
-// without linked clones, or on a local storage of another node than the clone's. vmid is 0 and node is "" if they are unknown.
-func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, vmid int, node string, diags *diag.Diagnostics) {
+// CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage without linked clones,
+// or on a local storage of another node than the clone's. vmid is the value of the attribute source.
+// vmid is 0 and node is "" if they are unknown.
+func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, source string, vmid int, node string, diags *diag.Diagnostics) {
+	isCertain := vmid != 0 || handover.PlanOf(ctx).IsNewTemplate(source)
 	templates := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return !g.Template || g.Kind != kind })
 	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })
 	if volume != "" {
-		reportPlanned(ctx, diags, path.Root("linked_clone"), vmid, "The new template's storage does not support linked clones",
+		reportPlanned(ctx, diags, path.Root("linked_clone"), isCertain, "The new template's storage does not support linked clones",
 			"This run creates the template with "+volume+". Remove linked_clone for a full copy, or put the template on LVM-thin, ZFS or Ceph.")
 		return
 	}
-	if node == "" || slices.ContainsFunc(templates, func(g run.Layout) bool { return g.Node == node }) {
+	if !isCertain || node == "" || slices.ContainsFunc(templates, func(g run.Layout) bool { return g.Node == node }) {
 		return
 	}
 	if local := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, _ string) bool { return !bool(s.Shared) }); local != "" {
-		reportPlanned(ctx, diags, path.Root("node"), vmid, "A linked clone has to be on the new template's node",
+		reportPlanned(ctx, diags, path.Root("node"), isCertain, "A linked clone has to be on the new template's node",
 			"This run creates the template with "+local+", which is not shared with "+node+". Set node to the template's node, or remove linked_clone for a full copy.")
 	}
 }
@@ -44,7 +46,7 @@ func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind gues
 func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int, diags *diag.Diagnostics) {
 	guests := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return g.Template })
 	if volume := lackingVolume(ctx, client, guests, proxmox.NodeStorage.LacksSnapshots); volume != "" {
-		reportPlanned(ctx, diags, path.Root("vmid"), vmid, "The new guest's storage does not support snapshots",
+		reportPlanned(ctx, diags, path.Root("vmid"), vmid != 0, "The new guest's storage does not support snapshots",
 			"This run creates the guest with "+volume+". Put all of its volumes on a storage with snapshots, such as LVM-thin, ZFS or Ceph, "+
 				"make a VM's disks files in the format qcow2, or back up the guest instead.")
 	}
@@ -91,9 +93,9 @@ func lackingVolume(ctx context.Context, client *proxmox.Client, guests []run.Lay
 	return slices.Min(found)
 }
 
-func reportPlanned(ctx context.Context, diags *diag.Diagnostics, at path.Path, vmid int, summary, detail string) {
-	if policy := forecast.In(ctx); vmid != 0 || policy != nil && policy.RisksGuest {
-		policy.Report(diags, forecast.Storage.Finds(at, summary, detail))
+func reportPlanned(ctx context.Context, diags *diag.Diagnostics, at path.Path, isCertain bool, summary, detail string) {
+	if isCertain {
+		forecast.In(ctx).Report(diags, forecast.Storage.Finds(at, summary, detail))
 		return
 	}
 	diags.AddAttributeWarning(at, summary, detail)

@@ -17,6 +17,8 @@ type movable struct {
 	config, clone protocol.Object
 	// cloneType is the clone's resource, and storageAt the attribute with the storage of the template's volume.
 	cloneType, storageAt string
+	// templateType is the template's resource, and source the clone's attribute with its VMID.
+	templateType, source string
 	// route and storageParameter are those of PVE's migration.
 	route, storageParameter string
 }
@@ -28,10 +30,12 @@ func eachMovable(t *testing.T, storage string, test func(*testing.T, movable)) {
 			config:    protocol.Object{"name": "base", "vmid": 9160, "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1, "storage": storage}}},
 			clone:     protocol.Object{"name": "app", "template": 9160, "power": "stopped"},
 			cloneType: "proxmox_vm", storageAt: `disks["scsi0"].storage`, route: "/nodes/pve1/qemu/9160/migrate", storageParameter: "targetstorage",
+			source: "template",
 		},
 		"proxmox_container": {
 			config: containerTemplate(storage, 1), clone: protocol.Object{"hostname": "app", "clone_from": 9160, "power": "stopped"},
 			cloneType: "proxmox_container", storageAt: "root_volume.storage", route: "/nodes/pve1/lxc/9160/migrate", storageParameter: "target-storage",
+			source: "clone_from",
 		},
 	} {
 		t.Run(resource+" on "+storage, func(t *testing.T) {
@@ -39,7 +43,7 @@ func eachMovable(t *testing.T, storage string, test func(*testing.T, movable)) {
 			m.lab = protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", protocol.Object{
 				"vmid_range": protocol.Object{"first": 20000, "last": 20099}, "template_range": protocol.Object{"first": 9100, "last": 9199},
 			})
-			m.Resource, m.config = m.lab.Manage(t, resource), m.config.With(t, "node", "pve1")
+			m.templateType, m.Resource, m.config = resource, m.lab.Manage(t, resource), m.config.With(t, "node", "pve1")
 			settleWith(t, m.Resource, m.config, protocol.Create)
 			test(t, m)
 		})
@@ -207,4 +211,27 @@ func TestTemplateFollowsItsMigratedCloudInitDrive(t *testing.T) {
 	settleWith(t, template, on("pve2", "other"), protocol.Update)
 	settleWith(t, template, on("pve2", "local-lvm"), protocol.Update)
 	wantVerb(t, template, protocol.Step{Config: on("pve2", "local-lvm").With(t, "cloud_init.drive_storage", "local-zfs")}, protocol.Replace)
+}
+
+func TestUnrelatedNewTemplateDoesNotBlockALinkedClone(t *testing.T) {
+	t.Parallel()
+	eachMovable(t, "shared-nfs", func(t *testing.T, m movable) {
+		onCeph := m.config.With(t, "vmid", 9161).With(t, m.storageAt, m.lab.DiskStorage("rbd"))
+		settleWith(t, m.lab.Manage(t, m.templateType), onCeph, protocol.Create)
+		clone := m.lab.Manage(t, m.cloneType)
+		linked := m.clone.With(t, m.source, 9161).With(t, "linked_clone", true).With(t, "node", "pve2")
+		settleWith(t, clone, linked, protocol.Create)
+
+		unlinkable := map[string]string{"proxmox_template": "lvm", "proxmox_container": "dir"}[m.templateType]
+		for _, storage := range []string{m.lab.DiskStorage(unlinkable), "local-lvm"} {
+			unrelated := m.config.With(t, "vmid", nil).With(t, m.storageAt, storage)
+			if saved := m.lab.Manage(t, m.templateType).Save(t, protocol.Step{Config: unrelated}); saved.Verb != protocol.Create {
+				t.Fatalf("the plan of the template on %s is %s: %s", storage, saved.Verb, saved.Planning)
+			}
+			saved := clone.Save(t, protocol.Step{Config: linked, Unknown: []string{m.source}, Replace: true})
+			if saved.Verb != protocol.Replace || saved.Planning.Contains("new template's node") {
+				t.Errorf("beside a new template on %s, the plan is %s: %s", storage, saved.Verb, saved.Planning)
+			}
+		}
+	})
 }

@@ -147,16 +147,12 @@ func TestPlanWithoutARefreshMissesAnUnconfiguredProtection(t *testing.T) {
 
 func TestAnUnfinishedCloneOnAnotherNodeNeedsARefresh(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: container("c")},
-			{Of: "proxmox_container.c", Path: "template"},
-			{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
-			{Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
-			{Of: "proxmox_container.c", Path: "linked_clone", Value: "true"},
-		}, Want: failed + "Cannot create a linked clone of container"},
+		{Edits: []edit{{Of: "proxmox_container.t", Value: `{"as_template":true,` + container("t")[1:]}}, Want: succeeded},
 		{
 			Edits: []edit{
-				{Of: "proxmox_container.c", Path: "linked_clone"},
+				{Of: "proxmox_container.c", Value: container("c")},
+				{Of: "proxmox_container.c", Path: "template"},
+				{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
 				{Of: "proxmox_container.c", Path: "node", Value: `"pve2"`},
 			},
 			Troubles: []trouble{{Is: "a task outlasts the timeout"}},

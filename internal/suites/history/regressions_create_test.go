@@ -190,18 +190,9 @@ func TestRestoredUnfinishedGuestIsNamed(t *testing.T) {
 
 func TestUnfinishedCloneMovesToItsNodeWithoutARefresh(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_template.t", Value: importedTemplate}}, Want: succeeded},
 		{
-			Edits: []edit{
-				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-				{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
-				{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},
-				{Of: "proxmox_vm.a", Path: "linked_clone", Value: "true"},
-				{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`},
-			},
-			Want: failed + "Linked clones of template can only be created on pve1",
-		},
-		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Path: "linked_clone"}},
+			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","node":"pve2","template":"${proxmox_template.t.vmid}"}`}},
 			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
 			Want:     succeeded,
 		},
@@ -329,10 +320,8 @@ func TestSnapshotOfANewCloneOnADirectoryHasAWayOut(t *testing.T) {
 		{Of: "proxmox_container.c", Path: "template"},
 		{Of: "proxmox_container.c", Path: "clone_from", Value: `"${proxmox_container.t.vmid}"`},
 		{Of: "proxmox_container.t", Value: `{"as_template":true,"hostname":"t","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
-		{Of: "proxmox_container.c", Path: "linked_clone", Value: "true"},
 		{Of: "proxmox_snapshot.c", Value: `{"name":"before","uid":"${proxmox_container.c.uid}","vmid":"${proxmox_container.c.vmid}"}`},
-	}, Want: failed + "Cannot create a linked clone of container"}}, Obstacles: []outcome{
-		refused + "Cannot create a linked clone of container",
+	}, Troubles: []trouble{{Is: taskFails, After: 2}}, Want: failed + "Cannot create container: the storage is full"}}, Obstacles: []outcome{
 		refused + "The new guest's storage does not support snapshots",
 	}})
 }

@@ -104,7 +104,7 @@ func checkSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		checkBackup(ctx, c, f)
 	case ctmodel.IsClone(c.Config):
 		if ctmodel.IsLinked(c.Config) {
-			clustercheck.CheckPlannedTemplate(ctx, c.Client, ctmodel.Kind.Kind, c.Config.Integer("clone_from"), c.Node, &f.Diagnostics)
+			clustercheck.CheckPlannedTemplate(ctx, c.Client, ctmodel.Kind.Kind, "clone_from", c.Config.Integer("clone_from"), c.Node, &f.Diagnostics)
 		}
 		checkClone(ctx, c, f)
 	case guestcheck.NodeOfNew(ctx, c, f):

@@ -43,7 +43,7 @@ func (d *vmDraft) resolveTemplate(ctx context.Context) {
 // checkTemplate checks the template and the VM to be cloned from it.
 func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if vmmodel.IsLinked(c.Config) {
-		clustercheck.CheckPlannedTemplate(ctx, c.Client, vmmodel.Kind.Kind, c.Config.Integer("template"), c.Node, &f.Diagnostics)
+		clustercheck.CheckPlannedTemplate(ctx, c.Client, vmmodel.Kind.Kind, "template", c.Config.Integer("template"), c.Node, &f.Diagnostics)
 	}
 	if !settings.IsKnown(c.Config.Values["template"]) {
 		return
