@@ -78,10 +78,7 @@ func (r *run) consentsTo(s said, slot string, v pvelab.Volume) bool {
 	if s.givesUp(slot, slices.Contains(r.operatorsDisks, v.Contents.Disk)) {
 		return true
 	}
-	hasFailed := slices.ContainsFunc(r.history.Steps, func(each step) bool {
-		return each.Want.kind() == failed && strings.Contains(string(each.Want), "Cannot destroy")
-	})
-	return s.wasTainted && hasFailed && s.givesUp(slot, false) && names(s.Planning.Warnings().String(), v) && r.accepts(diskOfTaintedGuest)
+	return s.wasTainted && r.failedDestroys[text(s.Before, "uid")] && s.givesUp(slot, false) && names(s.Planning.Warnings().String(), v) && r.accepts(diskOfTaintedGuest)
 }
 
 // noteConsent notes the disks that the configuration gives up in this run.

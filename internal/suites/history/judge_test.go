@@ -65,6 +65,9 @@ func (r *run) judgeGuest(s said) {
 	case before == nil:
 	case r.plan.destroys(s.address):
 		r.checkHeldSnapshots(s, before)
+		if s.Diagnostics().Errors().Contains("Cannot destroy") {
+			r.failedDestroys[before.uid()] = true
+		}
 	default:
 		r.judgeUpdate(s, before)
 	}

@@ -121,6 +121,8 @@ type memory struct {
 	outlived map[string][]pvelab.Volume
 	// killedReplicating has the VMIDs of the guests whose change of replication was killed.
 	killedReplicating map[int]bool
+	// failedDestroys has the uids of the guests whose destroy has failed.
+	failedDestroys map[string]bool
 	// seenMoves counts the migrations before the last refresh that was saved, and circled has the VMIDs of
 	// [world.noteRoundTrips].
 	seenMoves int
@@ -197,7 +199,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 			accounted: map[place]bool{}, excusable: map[place]excuse{}, uploaded: map[place]bool{}, restored: map[place]bool{},
 			inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 			additions: map[string][]string{}, abandoned: map[string]bool{},
-			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{},
+			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
 			freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
 			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{}, replaced: map[[2]string]*guest{},
 		},
