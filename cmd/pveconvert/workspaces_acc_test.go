@@ -123,6 +123,63 @@ import {
 	}
 }
 
+const countedBySecret = bpgRoot + `== main
+-- cluster
+POST /access/groups groupid=static
+POST /access/groups groupid=dynamic
+PUT /access/acl path=/vms&roles=PVEAuditor&groups=static,dynamic&propagate=0
+PUT /nodes/pve1/firewall/options enable=0
+-- state
+@@group.static[0] {"id": "static", "group_id": "static", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+@@group.dynamic[0] {"id": "dynamic", "group_id": "dynamic", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+@@node_firewall.on[0] {"id": "pve1", "node_name": "pve1"}
+-- old
+variable "secret" {
+  default   = "x"
+  sensitive = true
+}
+resource "@@group" "static" {
+  count    = var.secret != "" ? 1 : 0
+  group_id = "static"
+  acl {
+    path    = "/vms"
+    role_id = "PVEAuditor"
+  }
+}
+resource "@@group" "dynamic" {
+  count    = var.secret != "" ? 1 : 0
+  group_id = "dynamic"
+  dynamic "acl" {
+    for_each = ["/vms"]
+    content {
+      path    = acl.value
+      role_id = "PVEAuditor"
+    }
+  }
+}
+resource "@@node_firewall" "on" {
+  count     = var.secret != "" ? 1 : 0
+  node_name = "pve1"
+  enabled   = false
+}
+resource "@@node_firewall" "off" {
+  count     = var.secret == "" ? 1 : 0
+  node_name = "pve2"
+  enabled   = false
+}
+`
+
+func TestAccResourcesWithASensitiveCountAreImported(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the old state has fixed names")
+	fixture := parseScript(countedBySecret).fixture(t)
+	buildCluster(t, target.Hand, filepath.Join(fixture, "cluster.txt"))
+	workspace := oldWorkspace(t, target, fixture)
+	follow(t, workspace, "terraform state pull > before.json\npveconvert -state before.json -write .")
+	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), "3 imported, 0 added, 0 changed, 0 destroyed")
+	acctest.EmptyPlan(t, workspace)
+}
+
 const groupWithSet = bpgRoot + `== main
 -- old
 resource "@@firewall_ipset" "office" {

@@ -58,8 +58,7 @@ func (t translation) importACL(res *resource, address string, principal, role, p
 	instances := t.module.instancesOf(res.address())
 	canCompute := t.module.isRoot() && role != "" && path != ""
 	isPlain := canCompute && res.hasPlainName() && res.suitsImport("role_id", "path")
-	if t.module.state != nil && len(instances) == 0 && (!isPlain || !res.repeats()) {
-		t.noteUnimported(res, address)
+	if t.skipsImport(res, address, instances, isPlain) {
 		return true
 	}
 	if !isPlain && t.importStoredACL(instances, address, role, path) {
@@ -125,7 +124,7 @@ func (t translation) collectACLs(res *resource) {
 	if all.over != "" {
 		entries = "merge([\n" + all.head() + entries.Branch() + "\n]...)"
 	}
-	entries = expr.If(all.condition, entries, "{}")
+	entries = res.forEachOf(expr.If(all.condition, entries, "{}"))
 	if mayBeUnknown.MatchString(string(entries)) {
 		t.report.add(at, Differs, "acl: a plan now fails while a path or role is unknown, as the VMID of a new guest is: set vmid, or create the guest first")
 	}
@@ -139,8 +138,7 @@ func (t translation) collectACLs(res *resource) {
 		"principal = "+string(principal)+"\npath = each.value.path\nrole = each.value.role\npropagate = each.value.propagate"))
 
 	switch instances, isPlain := t.module.instancesOf(res.address()), t.module.isRoot() && res.hasPlainName(); {
-	case t.module.state != nil && len(instances) == 0 && (!isPlain || !res.repeats()):
-		t.noteUnimported(res, address)
+	case t.skipsImport(res, address, instances, isPlain):
 	case t.module.state != nil && !res.ignoresACLs() && !isPlain:
 		t.importKeyedACLs(instances, address, res.isMany())
 	case t.module.isRoot():

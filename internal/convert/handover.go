@@ -97,12 +97,10 @@ func (s scope) writeImports(res, importer *resource, instances []instance) {
 	}
 	configured := s.configuredID(importer)
 	_, isConstant := configured.Text()
-	switch isAbsent := s.module.state != nil && len(instances) == 0; {
-	case (len(instances) > 0 || isAbsent && s.repetition(res) != "") && s.module.isRoot() && !configured.IsNull():
+	canCompute := s.module.state != nil && s.module.isRoot() && !configured.IsNull()
+	if !s.skipsImport(res, res.newAddress(), instances, canCompute) && canCompute {
 		s.importComputed(res, res.newAddress(), configured)
 		instances = nil
-	case isAbsent:
-		s.noteUnimported(res, res.newAddress())
 	}
 	for _, each := range instances {
 		switch id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); {

@@ -37,18 +37,34 @@ func (s scope) importStored(to string, id expr.Expr) {
 	s.writeImport("for_each = "+string(ids)+" # Add each workspace's own id, or [] for none.\n", to, "each.value")
 }
 
-// noteUnimported reports a resource without an instance in this state, whose import id cannot be computed.
-func (s scope) noteUnimported(res *resource, address string) {
+// skipsImport reports whether a resource gets no import block because this state has no instance of it. Another workspace
+// may have instances of a repeated resource, so that gets an import block if its id can be computed, and otherwise a note.
+func (s scope) skipsImport(res *resource, address string, instances []instance, canCompute bool) bool {
+	if s.module.state == nil || len(instances) > 0 || canCompute && s.repetition(res) != "" {
+		return false
+	}
 	if res.repeats() || !res.module.isRoot() {
 		s.report.note(res.block.DefRange(), address+" has no instance in this state: a workspace that has one needs an import block for it")
 	}
+	return true
+}
+
+// forEachOf returns a for_each that is computed from the resource's count. The CLI accepts a sensitive count, but no sensitive for_each.
+func (r *resource) forEachOf(collection expr.Expr) expr.Expr {
+	for _, each := range append([]*resource{r}, r.parts...) {
+		if kind, count := repetitionOf(each.block.Body); kind == "count" && r.module.mayBeSensitive(count.Expr, nil) {
+			return expr.Call("nonsensitive", collection)
+		}
+	}
+	return collection
 }
 
 // importComputed imports each instance of a root module's resource that is repeated like res.
 func (s scope) importComputed(res *resource, to string, id expr.Expr) {
 	repetition := s.repetition(res)
 	if count, isCounted := strings.CutPrefix(repetition, "count = "); isCounted {
-		repetition = "for_each = { for i in range(" + strings.TrimSpace(count) + ") : i => i }\n"
+		indexes := expr.Expr("{ for i in range(" + strings.TrimSpace(count) + ") : i => i }")
+		repetition = "for_each = " + string(res.forEachOf(indexes)) + "\n"
 		to, id = to+"[each.value]", expr.Expr(strings.ReplaceAll(string(id), "count.index", "each.value"))
 	} else if repetition != "" {
 		to += "[each.key]"
