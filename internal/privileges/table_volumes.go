@@ -10,7 +10,7 @@ var volumes = []Capability{
 	},
 	{
 		Name: "volume.guard", Doc: "Keep bulk actions from starting or migrating the holder VM of a `proxmox_volume`",
-		Needs: []Need{needHardware, {Path: "/mapping/usb/" + records.GuardMapping, Privilege: "Mapping.Use", Why: "keep the holder of a local volume on its node"}, needAudit},
+		Needs: []Need{needHardware, {Path: records.GuardMappingPath, Privilege: "Mapping.Use", Why: "keep the holder of a local volume on its node"}, needAudit},
 	},
 	{
 		Name: "volume.attach", Doc: "Attach a volume that another guest owns, such as a `proxmox_volume`",

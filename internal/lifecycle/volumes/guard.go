@@ -15,8 +15,6 @@ import (
 // start, and, if its volume is local, a USB device whose mapping exists on no node.
 const (
 	guardDevice = "mapping=" + records.GuardMapping
-	// GuardMappingPath is the ACL path on which the guard against migration needs Mapping.Use.
-	GuardMappingPath = "/mapping/usb/" + records.GuardMapping
 )
 
 // guardSlots are the USB slots that every machine type has.
@@ -32,7 +30,7 @@ func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, 
 	if !machine && path != "" {
 		machine = granted.Holds(path, hardware)
 	}
-	return machine, machine && granted.Holds(GuardMappingPath, "Mapping.Use"), err
+	return machine, machine && granted.Holds(records.GuardMappingPath, "Mapping.Use"), err
 }
 
 // NewGuards returns the settings that guard a new holder. complete is false if the token may not

@@ -65,6 +65,8 @@ const (
 	// GuardMapping is the USB mapping of a local volume's holder. It exists on no node, so a bulk action
 	// cannot migrate the holder.
 	GuardMapping = "terraform-volume-holder"
+	// GuardMappingPath is the ACL path on which a token needs Mapping.Use to assign that mapping.
+	GuardMappingPath = "/mapping/usb/" + GuardMapping
 )
 
 // Records outside of guests.

@@ -148,7 +148,7 @@ func (r *Resource) warnUnguarded(ctx context.Context, plan *model, diags *diag.D
 	if _, complete, err := volumes.NewGuards(ctx, r.Data.Client.Planned(), spec); err == nil && !complete {
 		diags.AddWarning("A bulk action can start or migrate the holder VM of a volume",
 			fmt.Sprintf("That can corrupt %s, or take it from the VM that uses it. To prevent it, the API token needs VM.Config.HWType on the holder VM "+
-				"and, for a local storage, Mapping.Use on %s.", plan, volumes.GuardMappingPath))
+				"and, for a local storage, Mapping.Use on %s.", plan, records.GuardMappingPath))
 	}
 }
 
