@@ -89,7 +89,8 @@ func Attributes(w Texts) map[string]schema.Attribute {
 		RevertedName: Reverted(),
 		"addresses": schema.MapNestedAttribute{
 			Computed: true, MarkdownDescription: "The addresses of all network devices, by slot (`net0` …), including devices that this resource does not configure. " +
-				"A bridge or bond inside the guest counts if it has the device's MAC address, its configured IP address, or a name such as `br0`, `vmbr0` or `bond0`.",
+				"A bridge or bond inside the guest counts if it has the device's MAC address or its configured IP address. " +
+				"A name such as `br0` or `bond0` suffices if the device is configured for DHCP or SLAAC, or if no device has an address.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"mac":                  computed.String("The device's MAC address."),
 				guestnet.InterfaceName: computed.String("The device's name inside the guest, such as `eth0` or `ens18`. For a VM it is null until the guest agent has reported it."),
