@@ -23,7 +23,7 @@ import (
 // Options configures the cluster that [New] creates. The zero value is a three-node PVE 9.2 cluster
 // with default content.
 type Options struct {
-	// Version is the PVE version to simulate: "9.2" (the default) or "8.4".
+	// Version is the PVE version to simulate: "9.3", "9.2" (the default) or "8.4".
 	Version string
 	// Nodes are the node names. The first node serves [Lab.URL]. Defaults to pve1, pve2 and pve3,
 	// or to pve1 with Standalone.
@@ -138,7 +138,7 @@ func (o *Options) setDefaults() error {
 		o.Version = "9.2"
 	}
 	if _, known := releases[o.Version]; !known {
-		return fmt.Errorf("unknown version %q: the lab simulates 9.2 and 8.4", o.Version)
+		return fmt.Errorf("unknown version %q: the lab simulates 9.3, 9.2 and 8.4", o.Version)
 	}
 	if o.Standalone && len(o.Nodes) == 0 {
 		o.Nodes = []string{"pve1"}

@@ -15,10 +15,11 @@ const (
 	pve90 version = 900
 	pve91 version = 901
 	pve92 version = 902
+	pve93 version = 903
 )
 
 // feature is a difference between PVE versions. Its value is the version that introduced it, or
-// pve92 if only the two simulated versions were compared.
+// pve92 if only 8.4 and 9.2 were compared.
 type feature version
 
 // API capabilities.
@@ -147,6 +148,7 @@ type release struct {
 }
 
 var releases = map[string]release{
+	"9.3": {version: pve93, api: schemaOf93, number: "9.3.1", name: "9.3", repoid: "0b834c59ad0882b4", kernel: "7.0.6-2-pve"},
 	"9.2": {version: pve92, api: schemaIn(9, pve92), number: "9.2.11", name: "9.2", repoid: "14a22df35955d97d", kernel: "7.0.6-2-pve"},
 	"8.4": {version: pve84, api: schemaIn(8, pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
 }
@@ -157,12 +159,15 @@ func schemaIn(major int, v version) func() (*apischema.Schema, error) {
 }
 
 // hasUpdatedHA reports whether HA is that of pve-ha-manager 5.2.5, which PVE requires since 9.2.6.
-func (o *Options) hasUpdatedHA() bool { return releases[o.Version].version >= pve92 && !o.EarlyHA }
+func (o *Options) hasUpdatedHA() bool {
+	v := releases[o.Version].version
+	return v > pve92 || v == pve92 && !o.EarlyHA
+}
 
 // release returns the version that the options select.
 func (o *Options) release() release {
 	selected := releases[o.Version]
-	if o.hasUpdatedHA() {
+	if selected.version == pve92 && o.hasUpdatedHA() {
 		selected.api = schemaWithUpdatedHA
 	}
 	return selected
@@ -170,6 +175,15 @@ func (o *Options) release() release {
 
 var schemaWithUpdatedHA = sync.OnceValues(func() (*apischema.Schema, error) {
 	s, err := apischema.Read(9, pve92.dialect())
+	if err == nil {
+		s.AddUpdatedHA()
+	}
+	return s, err
+})
+
+// schemaOf93 is the schema of 9.2 with the differences of 9.3.
+var schemaOf93 = sync.OnceValues(func() (*apischema.Schema, error) {
+	s, err := apischema.Read(9, pve93.dialect())
 	if err == nil {
 		s.AddUpdatedHA()
 	}
