@@ -29,7 +29,7 @@ func (l *Lab) routeCertificates() {
 
 func certificateInfos(c *call) (any, error) {
 	node := c.lab.server.endpoints[c.node].config.Certificates[0].Certificate[0]
-	out := []map[string]any{certificateInfo("pve-root-ca.pem", orDefault(c.lab.regeneratedCA, string(c.lab.server.ca.PEM)))}
+	out := []map[string]any{certificateInfo("pve-root-ca.pem", string(c.lab.listedCA().PEM))}
 	if strings.HasPrefix(c.path, "/nodes/localhost/") {
 		return out, nil // PVE looks for the node's files in a directory of that name, and skips what it cannot read.
 	}

@@ -1,11 +1,11 @@
 package pvelab
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/clusterca"
 )
 
 // clusterState is the state of the cluster and node endpoints.
@@ -13,8 +13,10 @@ type clusterState struct {
 	nodes map[string]*node
 	// clusterName is "" on a standalone node.
 	clusterName string
-	// regeneratedCA is the certificate that has replaced the CA of the nodes' certificates, or "".
-	regeneratedCA string
+	// newCA has replaced the CA of the nodes' certificates, or is nil.
+	newCA *clusterca.Authority
+	// usedVMIDs are the VMIDs that PVE has recorded as used.
+	usedVMIDs map[int]bool
 	// options is the content of datacenter.cfg.
 	options map[string]string
 	// status is the last broadcast, which is not updated while statdHangs is set. statdAt is the
@@ -27,6 +29,7 @@ type clusterState struct {
 func (l *Lab) initCluster() {
 	l.nodes = map[string]*node{}
 	l.clusterState.options = map[string]string{}
+	l.usedVMIDs = map[int]bool{}
 	l.status = map[string]broadcast{}
 	if !l.opts.Standalone {
 		l.clusterName = "lab"
@@ -85,29 +88,6 @@ func clusterStatus(c *call) (any, error) {
 		})
 	}
 	return out, nil
-}
-
-// minNextID and maxNextID are the default range of /cluster/nextid. The next-id option overrides
-// them.
-const minNextID, maxNextID = 100, 1000 * 1000
-
-func nextID(c *call) (any, error) {
-	l := c.lab
-	if c.params.has("vmid") {
-		vmid := c.params.integer("vmid")
-		if l.guests[vmid] != nil {
-			return nil, badParams(map[string]string{"vmid": fmt.Sprintf("VM %d already exists", vmid)})
-		}
-		return strconv.Itoa(vmid), nil
-	}
-	limits := parsePairs(l.clusterState.options["next-id"])
-	lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID)
-	for vmid := lower; vmid < upper; vmid++ {
-		if l.guests[vmid] == nil {
-			return strconv.Itoa(vmid), nil
-		}
-	}
-	return nil, fail("unable to get any free VMID in range [%d, %d]", lower, upper)
 }
 
 func limitOrDefault(limits map[string]string, key string, otherwise int) int {

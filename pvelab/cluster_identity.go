@@ -1,6 +1,10 @@
 package pvelab
 
-import "terraform-provider-proxmox/pvelab/internal/clusterca"
+import (
+	"cmp"
+
+	"terraform-provider-proxmox/pvelab/internal/clusterca"
+)
 
 // RenameCluster changes the cluster's name, and keeps its CA and content. On a standalone node that
 // founds a cluster, as `pvecm create` does. A lab of one node becomes standalone again with "".
@@ -14,7 +18,23 @@ func (f *Faults) RenameCluster(name string) {
 func (f *Faults) RegenerateCA() error {
 	ca, err := clusterca.New()
 	if err == nil {
-		f.lab.locked(func() { f.lab.regeneratedCA = string(ca.PEM) })
+		f.lab.locked(func() { f.lab.newCA = ca })
 	}
 	return err
 }
+
+// RenewCA gives the cluster's CA a new certificate for the same key. The API lists it at once, and
+// [Lab.CAPEM] stays valid.
+func (f *Faults) RenewCA() error {
+	l := f.lab
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ca, err := l.listedCA().Renewed()
+	if err == nil {
+		l.newCA = ca
+	}
+	return err
+}
+
+// listedCA returns the CA that the API lists.
+func (l *Lab) listedCA() *clusterca.Authority { return cmp.Or(l.newCA, l.server.ca) }

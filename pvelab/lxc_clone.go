@@ -70,6 +70,9 @@ func (cl *ctCloning) begin() (*guest, error) {
 	if err := l.checkUnused(cl.newid); err != nil {
 		return nil, err
 	}
+	if err := l.recordVMID(cl.newid); err != nil {
+		return nil, err
+	}
 	source.conf["lock"] = "disk"
 	cl.running = source.run != nil
 	return source, nil

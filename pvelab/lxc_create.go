@@ -47,6 +47,9 @@ func createCT(c *call) (any, error) {
 	if err := cr.check(cr.isRestore && force && c.lab.isCT(cr.vmid), keys); err != nil {
 		return nil, err
 	}
+	if err := c.lab.recordVMID(cr.vmid); err != nil {
+		return nil, fail("unable to %s CT %d - %s", cr.verb(), cr.vmid, err)
+	}
 	g := newGuest(kindLXC, cr.vmid, c.node)
 	g.conf["lock"] = "create"
 	cr.overwritten, c.lab.guests[cr.vmid] = c.lab.guests[cr.vmid], g

@@ -231,6 +231,9 @@ func (cl *cloning) clone(t *task) error {
 	if t.lab.has(copiesLogged) {
 		t.logf("creating a clone of VM %d with ID %d", cl.vmid, cl.newid)
 	}
+	if err := t.step(func() error { return t.lab.recordVMID(cl.newid) }); err != nil {
+		return err
+	}
 	t.lab.locked(cl.writeStub)
 	if err := cl.copyDrives(t); err != nil {
 		if errors.Is(err, errTaskLost) {

@@ -144,12 +144,16 @@ func (cr *creation) reserve() error {
 		l.guests[cr.vmid].conf["lock"] = "create"
 		return nil
 	}
-	if old := l.guests[cr.vmid]; old != nil {
-		verb := "create"
-		if cr.archive != nil {
-			verb = "restore"
-		}
-		return fail("unable to %s VM %d - %s %d already exists on node '%s'", verb, cr.vmid, old.typeName(), cr.vmid, old.node)
+	verb := "create"
+	if cr.archive != nil {
+		verb = "restore"
+	}
+	err := l.checkUnused(cr.vmid)
+	if err == nil {
+		err = l.recordVMID(cr.vmid)
+	}
+	if err != nil {
+		return fail("unable to %s VM %d - %s", verb, cr.vmid, err)
 	}
 	g := newGuest("qemu", cr.vmid, cr.c.node)
 	g.conf["lock"] = "create"

@@ -84,6 +84,9 @@ func (d *destruction) begin() (*guest, error) {
 	if err := d.c.checkDestroy(g, d.purge); err != nil {
 		return nil, err
 	}
+	if err := d.c.lab.recordVMID(d.vmid); err != nil {
+		return nil, err
+	}
 	if !d.skiplock && g.conf["lock"] != "suspended" {
 		if err := g.checkLock(); err != nil {
 			return nil, err

@@ -2,7 +2,9 @@ package pvelab
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
@@ -222,7 +224,22 @@ func (c *call) checkStorageAccess(vmid int, conf guestConfig, defaultStorage str
 		}
 	}
 	if storage := conf["vmstatestorage"]; storage != "" {
-		return c.require("/storage/"+storage, "Datastore.AllocateSpace")
+		if err := c.require("/storage/"+storage, "Datastore.AllocateSpace"); err != nil {
+			return err
+		}
+	}
+	return c.checkSnippets(vmid, conf["cicustom"])
+}
+
+// checkSnippets checks that the caller may use the snippets in cicustom.
+func (c *call) checkSnippets(vmid int, cicustom string) error {
+	if cicustom == "" || !c.lab.has(snippetPrivilege) {
+		return nil
+	}
+	for _, volid := range slices.Sorted(maps.Values(guestconf.ParseProps(cicustom, "user"))) {
+		if err := c.useVolume(vmid, volid, "snippets"); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -300,7 +317,8 @@ func (c *call) checkImport(vmid int, key, source string) error {
 // useVolume checks that the caller may use an existing volume. If content is set, the volume must
 // have that content type.
 func (c *call) useVolume(vmid int, volid, content string) error {
-	if _, _, ok := guestconf.VolumeParts(volid); !ok {
+	storage, _, ok := guestconf.VolumeParts(volid)
+	if !ok {
 		if c.isRootPassword() {
 			return nil
 		}
@@ -312,6 +330,9 @@ func (c *call) useVolume(vmid int, volid, content string) error {
 	}
 	if content != "" && v.content != content {
 		return fail("unable to use volume %s - content type needs to be '%s'", volid, content)
+	}
+	if content == "snippets" && !c.can("/storage/"+storage, "Datastore.Allocate") {
+		return c.require("/storage/"+storage, "Datastore.AllocateSpace")
 	}
 	return c.checkVolumeAccess(vmid, volid)
 }

@@ -26,20 +26,41 @@ func (f *Faults) Upgrade(except ...string) error {
 	if l.has(haRules) && len(l.ha.notUpgraded) == 0 {
 		return errors.New("the lab runs PVE 9 already: start it with version 8.4")
 	}
-	upgraded := l.opts
-	upgraded.Version = "9.2"
-	plays := upgraded.release()
-	schema, err := plays.api()
-	if err != nil {
+	if err := l.install("9.2"); err != nil {
 		return err
 	}
-	l.opts.Version, l.release, l.schema, l.ha.notUpgraded = upgraded.Version, plays, schema, slices.Clone(except)
-	builtin := builtinRoles(plays.version)
+	l.ha.notUpgraded = slices.Clone(except)
+	builtin := builtinRoles(l.release.version)
 	maps.Copy(l.access.roles, builtin)
 	for _, r := range l.access.roles {
 		maps.DeleteFunc(r.privs, func(name string, _ bool) bool { return !builtin["Administrator"].privs[name] })
 	}
 	l.convertHAGroups()
+	return nil
+}
+
+// UpgradeTo93 upgrades a running lab from 9.2 to 9.3, without stopping a guest. No request may be in progress during
+// the call.
+func (f *Faults) UpgradeTo93() error {
+	l := f.lab
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.release.version != pve92 || len(l.ha.notUpgraded) > 0 {
+		return errors.New("not all nodes of the lab run PVE 9.2: start it with that version")
+	}
+	return l.install("9.3")
+}
+
+// install switches the lab to another version.
+func (l *Lab) install(name string) error {
+	upgraded := l.opts
+	upgraded.Version = name
+	plays := upgraded.release()
+	schema, err := plays.api()
+	if err != nil {
+		return err
+	}
+	l.opts.Version, l.release, l.schema = name, plays, schema
 	return nil
 }
 

@@ -42,6 +42,10 @@ const (
 	tokenCommentsEmptied = feature(pve91)
 	// startPrivilege: creating and starting a VM in one call requires VM.PowerMgmt.
 	startPrivilege = feature(pve92)
+	// snippetPrivilege: setting cicustom requires a privilege on the storage of each snippet.
+	snippetPrivilege = feature(pve93)
+	// recordedVMIDs: PVE records the VMIDs that guests have had, for the option next-id.
+	recordedVMIDs = feature(pve93)
 	// bulkActions are the endpoints under /cluster/bulk-action.
 	bulkActions = feature(pve91)
 	// sdnFabrics are networks between nodes.
@@ -129,6 +133,8 @@ const (
 	certificateWarning = feature(pve92)
 	// agentChannel is called qga. Older versions call it qmp.
 	agentChannel = feature(pve92)
+	// guestIDText is the message of /cluster/nextid for a VMID that a guest has.
+	guestIDText = feature(pve93)
 	// requiredByText is the message for a missing parameter that another one requires.
 	requiredByText = feature(pve92)
 	// runningCloneText is the error message for cloning a running container.
@@ -186,6 +192,7 @@ var schemaOf93 = sync.OnceValues(func() (*apischema.Schema, error) {
 	s, err := apischema.Read(9, pve93.dialect())
 	if err == nil {
 		s.AddUpdatedHA()
+		s.Add93()
 	}
 	return s, err
 })

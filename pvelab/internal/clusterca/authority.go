@@ -35,7 +35,16 @@ func New() (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the authority's key: %w", err)
 	}
-	tmpl := certificateTemplate(pkix.Name{CommonName: "Proxmox Virtual Environment"}, 1)
+	return selfSigned(key, 1)
+}
+
+// Renewed returns a CA with the same key and a new certificate.
+func (a *Authority) Renewed() (*Authority, error) {
+	return selfSigned(a.key, a.Cert.SerialNumber.Int64()+1)
+}
+
+func selfSigned(key *ecdsa.PrivateKey, serial int64) (*Authority, error) {
+	tmpl := certificateTemplate(pkix.Name{CommonName: "Proxmox Virtual Environment"}, serial)
 	tmpl.IsCA = true
 	tmpl.BasicConstraintsValid = true
 	tmpl.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
