@@ -71,7 +71,7 @@ func (p *syncPreview) noteSkipped(line string) {
 type syncPreview struct {
 	realm  string
 	params url.Values
-	// vanished are those that are deleted or lose their entries, and listed those that the directory has.
+	// vanished are those that the directory lacks, and listed those that it has.
 	// Unless isCertain is set, both have all of the realm.
 	vanished, listed map[string]bool
 	isCertain        bool
@@ -153,19 +153,34 @@ func (p *syncPreview) read(ctx context.Context, client *proxmox.Client) error {
 	p.params.Set("dry-run", "1")
 	return resending(func() error {
 		log, err := client.Objects.LogOf(ctx, syncPath, map[string]string{"realm": p.realm}, p.params)
-		p.vanished, p.listed = map[string]bool{}, map[string]bool{}
-		for _, line := range log {
-			p.noteSkipped(line)
-			if found := syncLine.FindStringSubmatch(line); found != nil {
-				set := p.listed
-				if found[1] == "remove" || found[1] == "purge" {
-					set = p.vanished
-				}
-				set[map[string]string{"group": "@"}[found[2]]+found[3]] = true
-			}
+		if err == nil {
+			p.readDryRun(log)
 		}
 		return err
 	})
+}
+
+// readDryRun narrows the preview to what a dry run has logged. PVE logs each user and group that it keeps,
+// so all others of the realm count as vanished, and an unknown line hides no removal.
+func (p *syncPreview) readDryRun(log proxmox.TaskLog) {
+	p.listed = map[string]bool{}
+	for _, line := range log {
+		p.noteSkipped(line)
+		found := syncLine.FindStringSubmatch(line)
+		if found == nil {
+			continue
+		}
+		verb, principal := found[1], found[3]
+		if found[2] == "group" {
+			principal = "@" + principal
+		}
+		if verb == "remove" || verb == "purge" {
+			p.vanished[principal] = true // The lists omit what the token may not see.
+		} else {
+			p.listed[principal] = true
+			delete(p.vanished, principal)
+		}
+	}
 }
 
 // readRealm reads the users, groups and ACL entries within the sync's scope.
