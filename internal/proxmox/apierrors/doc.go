@@ -4,9 +4,12 @@
 // # Recognizing an error
 //
 // cause.go has the patterns. A new one also goes into TestTextsAreRecorded, and needs a recording or an
-// entry in that test's list "unrecorded". The logs of tasks are matched elsewhere: in task*.go,
-// allocate_scan.go, storage_transfer.go and activity.go of package proxmox, and in
-// lifecycle/migrate.go.
+// entry in that test's list "unrecorded". Logs and a few other texts are matched elsewhere: in task*.go,
+// allocate_scan.go, storage_transfer.go, activity.go, ha.go and replication_log.go of package proxmox, and
+// in lifecycle/migrate.go, engine/guestapply/linked_clones.go and resources/access/realm_sync_plan.go.
+//
+// PVE rewords its texts, so decide by status and parameter where they suffice. A text that decides more than
+// the advice in a message goes into suites/upstream/texts.go, which is compared with PVE's source each week.
 //
 // # Retries
 //

@@ -85,6 +85,7 @@ var arrows = map[string][]string{
 	"acctest":     {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
 	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":        {"acctest", "pvelab"},
+	"upstream":    {"convert", "pvelab"},
 	"docgen":      {"provider", "server", "resources", "engine", "tfbase", "privileges", "proxmox"},
 }
 

@@ -65,7 +65,7 @@ func recordKeys(t *testing.T) (keys []string) {
 func pluginFiles(t *testing.T) []string {
 	t.Helper()
 
-	others := []string{"acctest", "pvetest", "live", "bench", "storm", "docgen", "pvelab", "cmd"}
+	others := []string{"acctest", "pvetest", "live", "bench", "storm", "upstream", "docgen", "pvelab", "cmd"}
 	return slices.DeleteFunc(goFiles(t), func(file string) bool {
 		return strings.HasSuffix(file, "_test.go") || slices.Contains(others, layerOf(path.Dir(file)))
 	})
