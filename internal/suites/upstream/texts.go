@@ -70,6 +70,7 @@ var watched = map[string][]text{
 		{"proxmox/task_log.go, loggedFailures", `"WARN: $message\n"`},
 	},
 	"pve-container": {
+		{"textLockTimeout", `"Failed to obtain guest migration lock - replication running?\n"`},
 		{"textRunning", `"CT $vmid already running\n"`},
 		{"textRunning", `"unable to destroy CT $vmid - container is running\n"`},
 		{"textRunning", `"Cannot move in-use volume while the source CT is running - detach or shutdown first\n"`},
@@ -187,6 +188,7 @@ var watched = map[string][]text{
 		{"textSize", `"file size is: $size\n"`},
 	},
 	"qemu-server": {
+		{"textLockTimeout", `"Failed to obtain guest migration lock - replication running?\n"`},
 		{"textNotFound, textNoConfig", `"unable to find configuration file for $type $vmid on node '$node'\n"`},
 		{"textNotFound", `"disk '$disk' does not exist\n"`},
 		{"textNoCPUModel", `"Custom cputype '$name' not found\n"`},
