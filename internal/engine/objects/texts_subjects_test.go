@@ -67,7 +67,7 @@ func objectSubjects(t *testing.T) []textSubject {
 		o{"esxi": o{"server": "esx", "username": "root", "password_wo": "secret"}})
 	fabric := objecttest.After(objecttest.Creating("/cluster/sdn/controllers", byhand.Params{"controller": "fabric", "type": "evpn", "asn": 65000, "peers": "192.0.2.1"}))
 	types("sdn_zone", o{"name": "other"}, fabric, o{"simple": o{}}, o{"qinq": o{"bridge": "vmbr0", "tag": 5}}, o{"vxlan": o{"peers": []any{"192.0.2.1"}}},
-		o{"evpn": o{"controller": "fabric", "vrf_vxlan": 100}})
+		o{"evpn": o{"controller": "fabric", "vrf_vxlan": 100, "rt_import": []any{"65000:100"}}})
 	types("sdn_controller", o{"name": "other"}, nil, o{"bgp": o{"node": "pve1", "asn": 65001, "peers": []any{"192.0.2.1"}}},
 		o{"isis": o{"node": "pve1", "domain": "lab", "network_entity": "47.0023.0000.0000.0000.0000.0000.0000.1900.0004.00", "interfaces": []any{"eth0"}}})
 	types("sdn_fabric", o{"name": "other", "ipv4_prefix": "10.254.0.0/24"}, nil, o{"ospf": o{"area": "0"}})

@@ -2,6 +2,8 @@ package sdn
 
 import (
 	"net"
+	"strconv"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -16,7 +18,8 @@ import (
 )
 
 const (
-	pendingDoc = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
+	pendingDoc   = "\n\nChanges stay pending until `proxmox_sdn_apply` applies them."
+	onlyIfSetDoc = " Until you configure it, the zone keeps its value."
 
 	zonePath        = inuse.ZonesPath + "/{zone}"
 	controllersPath = "/cluster/sdn/controllers"
@@ -65,6 +68,13 @@ var (
 					{Name: "vrf_vxlan", Key: "vrf-vxlan", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 16777215}, Doc: "The VXLAN id for routing between the zone's VNets (VRF-VXLAN tag)."},
 					{Name: "exit_nodes", Key: "exitnodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The exit nodes, which route traffic to external networks."},
 					rows.Checked(rows.Text("primary_exit_node", "exitnodes-primary", "The exit node that is preferred while it is available."), rows.NodeName),
+					evpnFlag("exit_nodes_local_routing", "exitnodes-local-routing", "Whether the exit nodes themselves can connect to the zone's guests."),
+					evpnFlag("advertise_subnets", "advertise-subnets", "Whether the zone announces its whole subnets, so that guests that have sent no traffic can be reached."),
+					evpnFlag("disable_arp_nd_suppression", "disable-arp-nd-suppression", "Whether ARP and neighbor discovery requests are flooded to all nodes, which floating IP addresses need."),
+					{
+						Name: "rt_import", Key: "rt-import", Place: settings.Whole{}, OnlyIfSet: true, Form: routeTargets,
+						Doc: "The route targets of other EVPN networks whose routes the zone imports, such as `65000:100`." + onlyIfSetDoc,
+					},
 				}},
 			},
 		},
@@ -125,10 +135,24 @@ var (
 	pluginName     = settings.Matching(`[a-zA-Z][a-zA-Z0-9]+`, "at least two letters and digits, beginning with a letter")
 	controllerNode = rows.Checked(rows.Fixed("node", "node", "The node that the controller runs on."), rows.NodeName)
 	peerAddresses  = requiredSet(settings.Accepting(func(text string) bool { return net.ParseIP(text) != nil }, "an IP address"))
+	routeTargets   = rows.SetOf(settings.NameList, settings.Accepting(isRouteTarget, "a route target of two 32-bit numbers, such as 65000:100"))
 
 	asn   = settings.Setting{Name: "asn", Key: "asn", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4294967295}, Doc: "The autonomous system number (ASN)."}
 	peers = settings.Setting{Name: "peers", Key: "peers", Place: settings.Whole{}, Source: settings.Required, Form: peerAddresses, Doc: "The IP addresses of the peers."}
 )
+
+// evpnFlag returns an option that is managed only if it is configured, because operators have set it on zones that
+// releases without the attribute manage.
+func evpnFlag(name, key, doc string) settings.Setting {
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, OnlyIfSet: true, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: doc + onlyIfSetDoc}
+}
+
+func isRouteTarget(text string) bool {
+	system, number, _ := strings.Cut(text, ":")
+	_, systemErr := strconv.ParseUint(system, 10, 32)
+	_, numberErr := strconv.ParseUint(number, 10, 32)
+	return systemErr == nil && numberErr == nil
+}
 
 // requiredSet returns a set that must not be empty.
 func requiredSet(format settings.Format) settings.TextSet {

@@ -146,7 +146,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"sdn_fabric_node.interfaces.name": of("eth1", "eth2"), "sdn_fabric_node.interfaces.ipv4_address": of("10.253.0.0/31", "10.253.0.2/31"),
 		"sdn_fabric_node.interfaces.ipv6_address": of("fd00:253::/127", "fd00:253::2/127"),
 
-		"sdn_zone.evpn": {prepare: controllers}, "evpn.controller": of("fabric"), "exit_nodes": of("pve1", "pve2"),
+		"sdn_zone.evpn": {prepare: controllers}, "evpn.controller": of("fabric"), "exit_nodes": of("pve1", "pve2"), "rt_import": of("65000:100", "65001:200"),
 		"primary_exit_node":        of("pve1", "pve2").and(o{"exit_nodes": []any{"pve1", "pve2"}}),
 		"sdn_zone.dns reverse_dns": of("one", "two").after(dnsPlugins), "dns_zone": of("example.com", "example.org").and(o{"dns": "one"}).after(dnsPlugins),
 		"sdn_zone.ipam": of("none", "pve"),

@@ -70,6 +70,7 @@ var texts = textsOf(`
 	entrypoint: /sbin/init
 	memory current: 16 2048
 	nodes node exitnodes target: pve1 pve1,pve2
+	rt-import: 65000:100 65001:2,65000:1
 	schedule: daily */15 sat,sun
 	content: iso images,rootdir none backup,snippets
 	email mailto from-address contact: ann@example.com ann
