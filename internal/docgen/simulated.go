@@ -4,9 +4,9 @@ const thisResource = "this resource"
 
 // simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "ARM nodes, `replication` on real ZFS, parts of `rolling_update`, " +
+	"resources/proxmox_vm": "ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, and `ha.auto_rebalance`",
-	"resources/proxmox_container":            "`replication` on real ZFS, parts of `rolling_update`, `ha`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
+	"resources/proxmox_container":            "`replication` on OpenZFS, parts of `rolling_update`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
 	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
@@ -18,7 +18,7 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_ha_rule":              "failback, negative node rules, and the plan's check of a new rule",
 	"resources/proxmox_cluster_options":      "HA's automatic balancing",
 	"resources/proxmox_fence_action":         "`refence` with `require_durable`",
-	"resources/proxmox_replication_job":      "replication on real ZFS, and removing a job whose target is down",
+	"resources/proxmox_replication_job":      "replication on OpenZFS, and removing a job whose target is down",
 	"resources/proxmox_backup_job":           "a job started by its schedule, and Proxmox Backup Server",
 	"resources/proxmox_acme_account":         "external account binding, and a public certificate authority",
 	"resources/proxmox_acme_plugin":          "a real DNS challenge",
@@ -36,8 +36,8 @@ var simulatedOnly = map[string]string{
 	"actions/proxmox_backup":                 "`stop` mode for a running guest, and Proxmox Backup Server",
 	"data-sources/proxmox_backups":           "Proxmox Backup Server with its `verification`",
 	"data-sources/proxmox_guest_file":        "binary files near the size limit",
-	"data-sources/proxmox_replication":       "replication on real ZFS, and the checks of a job's target",
-	"data-sources/proxmox_failover":          "the checks of MTUs, of architectures and of HA's states `recovery` and `freeze`, and replication on real ZFS",
+	"data-sources/proxmox_replication":       "replication on OpenZFS",
+	"data-sources/proxmox_failover":          "the checks of MTUs, of architectures and of HA's states `recovery` and `freeze`, and replication on OpenZFS",
 }
 
 // simulatedNote returns the paragraph that follows a page's opening, or "".

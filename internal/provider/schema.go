@@ -19,7 +19,7 @@ import (
 // from the environment.
 func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4 and 9 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
+		MarkdownDescription: "Manages [Proxmox VE](https://www.proxmox.com/proxmox-ve) 8.4, 9.2 and 9.3 through its API: virtual machines, containers, images, storage, networks, firewalls, backups, high availability, users and certificates.\n\n" +
 			"The provider changes or destroys only guests that it created, or that you adopted with an `adopt:` import or a `moved` block. " +
 			"Some resources also affect other guests if you configure them to, such as fencing (stopping or isolating a guest), replication jobs, backup jobs and HA rules: see Ownership.\n\n" +
 			"Every setting except `fence_scope` has an environment variable. The provider block takes precedence.",
