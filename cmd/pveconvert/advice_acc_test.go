@@ -38,7 +38,7 @@ func TestAccAdviceTouchesNoGuest(t *testing.T) {
 	for name, steps := range readScripts(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target, fixture := acctest.OnlyLab(t, "the old state has fixed VMIDs"), steps.fixture(t)
+			target, fixture := acctest.OnlyLab(t, "the old state has fixed VMIDs", pvelab.Options{Version: "9.3"}), steps.fixture(t)
 			root, err := byhand.Login(t.Context(), target.Lab.URL(), "root@pam", target.Lab.RootPassword(), target.Lab.CAPEM())
 			acctest.Must(t, err)
 			acctest.Must(t, target.Lab.Faults().SetDisk("pve1", pvelab.Disk{Device: "/dev/sdb", Serial: "S1"}))
@@ -61,7 +61,8 @@ func TestAccAdviceTouchesNoGuest(t *testing.T) {
 				adviceRun{workspace.Dir(), workspace, target.Endpoint}.take(t, each)
 			}
 			for _, call := range target.Proxy.Calls()[calls:] {
-				if call.Method != http.MethodGet && concernsGuest.MatchString(call.Path) && !strings.HasSuffix(call.Path, "/config") {
+				mustStay := concernsGuest.MatchString(call.Path) || len(steps.with("unchanged")) > 0
+				if call.Method != http.MethodGet && mustStay && !strings.HasSuffix(call.Path, "/config") {
 					t.Errorf("the switch called %s", call)
 				}
 			}
@@ -70,6 +71,9 @@ func TestAccAdviceTouchesNoGuest(t *testing.T) {
 			}
 			acctest.EmptyPlan(t, workspace)
 			follow(t, workspace, "pveconvert .\npveconvert -check .")
+			for _, each := range steps.with("finally") {
+				acctest.OutputContains(t, follow(t, workspace, each.argument), strings.TrimSpace(each.text))
+			}
 		})
 	}
 }
@@ -95,7 +99,7 @@ func (r adviceRun) convertAndFollow(t *testing.T, steps script) {
 		return err
 	}))
 	for _, each := range steps {
-		if !slices.Contains(strings.Fields("from old cluster state guest reports first afterwards prints"), each.verb) {
+		if !slices.Contains(strings.Fields("from old cluster state guest reports first afterwards prints unchanged finally"), each.verb) {
 			r.take(t, each)
 		}
 	}
@@ -105,7 +109,8 @@ func (r adviceRun) convertAndFollow(t *testing.T, steps script) {
 }
 
 // take takes one step of an advice. "first" before its verb moves it before the conversion, and "afterwards"
-// behind the apply. "prints TEXT" is a part of the apply's output.
+// behind the apply. "prints TEXT" is a part of the apply's output, and "unchanged" forbids it to change an object.
+// "finally COMMAND" runs last, and prints the step's text.
 func (r adviceRun) take(t *testing.T, s step) {
 	t.Helper()
 	file := filepath.Join(r.dir, s.file)

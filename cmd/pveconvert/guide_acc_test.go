@@ -56,8 +56,8 @@ func TestAccSwitchingGuide(t *testing.T) {
 	if len(scripts) != 2 {
 		t.Fatalf("the guide has %d scripts, want the switch and the way back", len(scripts))
 	}
-	// Each guest's firewall is added, the security group, and the cluster's with its aliases.
-	for name, added := range map[string]int{"bpg": 4, "telmate": 0} {
+	// Each guest's firewall is added, and the cluster's with its aliases.
+	for name, added := range map[string]int{"bpg": 3, "telmate": 0} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			target := acctest.OnlyLab(t, "the old state has fixed VMIDs")

@@ -11,6 +11,7 @@ import (
 	providerschema "github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
 // oldProvider stands in for bpg and Telmate. It reads the types of typesFile, so that the CLI can
@@ -25,8 +26,9 @@ func (oldProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *pro
 	text, flag := providerschema.StringAttribute{Optional: true}, providerschema.BoolAttribute{Optional: true}
 	resp.Schema = providerschema.Schema{
 		Attributes: map[string]providerschema.Attribute{
-			"endpoint": text, "api_token": text, "otp": text, "insecure": flag,
-			"pm_api_url": text, "pm_api_token_id": text, "pm_api_token_secret": text, "pm_parallel": text, "pm_tls_insecure": flag,
+			"endpoint": text, "api_token": text, "otp": text, "insecure": flag, "username": text, "password": text,
+			"api_headers": providerschema.MapAttribute{Optional: true, ElementType: types.StringType},
+			"pm_api_url":  text, "pm_api_token_id": text, "pm_api_token_secret": text, "pm_parallel": text, "pm_tls_insecure": flag,
 			"pm_otp": text, "pm_http_headers": text, "pm_proxy_server": text,
 		},
 		Blocks: map[string]providerschema.Block{"ssh": providerschema.SingleNestedBlock{Attributes: map[string]providerschema.Attribute{"agent": flag}}},

@@ -98,7 +98,7 @@ func TestAccEachWorkspaceTakesOverItsOwnObjects(t *testing.T) {
 	writeText(t, at("terraform.tfstate.d/test/terraform.tfstate"), asTest.Replace(state))
 	calls := len(target.Proxy.Calls())
 
-	const switched = "3 imported, 1 added, 0 changed, 0 destroyed"
+	const switched = "4 imported, 0 added, 0 changed, 0 destroyed"
 	follow(t, workspace, "terraform workspace select prod\nterraform state pull > before.json\npveconvert -state before.json -write .")
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), switched)
 
@@ -177,6 +177,38 @@ func TestAccResourcesWithASensitiveCountAreImported(t *testing.T) {
 	workspace := oldWorkspace(t, target, fixture)
 	follow(t, workspace, "terraform state pull > before.json\npveconvert -state before.json -write .")
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), "3 imported, 0 added, 0 changed, 0 destroyed")
+	acctest.EmptyPlan(t, workspace)
+}
+
+const teams = bpgRoot + `== main
+-- cluster
+POST /cluster/firewall/groups group=dev
+-- state
+@@cluster_firewall_security_group.team["dev"] {"id": "dev", "name": "dev"}
+-- old
+variable "teams" { default = ["dev", "ops"] }
+resource "@@cluster_firewall_security_group" "team" {
+  for_each = toset(var.teams)
+  name     = each.key
+}
+`
+
+func TestAccNewInstanceIsLeftOutOfItsImportBlock(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the old state has fixed names")
+	fixture := parseScript(teams).fixture(t)
+	buildCluster(t, target.Hand, filepath.Join(fixture, "cluster.txt"))
+	workspace := oldWorkspace(t, target, fixture)
+	follow(t, workspace, "terraform state pull > before.json\npveconvert -state before.json -write .")
+
+	const failure = "Cannot import"
+	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, failure) {
+		t.Fatalf("the plan ends with %v:\n%s", err, output)
+	}
+	file := filepath.Join(workspace.Dir(), convert.HandoverFile)
+	acctest.OutputContains(t, readText(t, file), failure)
+	writeText(t, file, strings.Replace(readText(t, file), "toset(var.teams)", `{ for key, value in toset(var.teams) : key => value if key != "ops" }`, 1))
+	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), "1 imported, 1 added, 0 changed, 0 destroyed")
 	acctest.EmptyPlan(t, workspace)
 }
 

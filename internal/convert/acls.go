@@ -58,10 +58,11 @@ func (t translation) importACL(res *resource, address string, principal, role, p
 	instances := t.module.instancesOf(res.address())
 	canCompute := t.module.isRoot() && role != "" && path != ""
 	isPlain := canCompute && res.hasPlainName() && res.suitsImport("role_id", "path")
-	if t.skipsImport(res, address, instances, isPlain) {
+	choice := t.chooseImport(res, address, instances, isPlain)
+	if choice == noImport {
 		return true
 	}
-	if !isPlain && t.importStoredACL(instances, address, role, path) {
+	if choice == storedImport && t.importStoredACL(instances, address, role, path) {
 		return true
 	}
 	if canCompute {
@@ -122,9 +123,12 @@ func (t translation) collectACLs(res *resource) {
 	inner.blocks(row, tree)
 	entries := tree.at(last, "acl").render()
 	if all.over != "" {
+		all.over = res.plainCount(all.over)
 		entries = "merge([\n" + all.head() + entries.Branch() + "\n]...)"
 	}
-	entries = res.forEachOf(expr.If(all.condition, entries, "{}"))
+	if all.condition != expr.True {
+		entries = expr.If(res.plainCount(all.condition), entries, "{}")
+	}
 	if mayBeUnknown.MatchString(string(entries)) {
 		t.report.add(at, Differs, "acl: a plan now fails while a path or role is unknown, as the VMID of a new guest is: set vmid, or create the guest first")
 	}
@@ -137,14 +141,15 @@ func (t translation) collectACLs(res *resource) {
 		commented(tree.at(last, "acl").commentsAbove(), repetition)+res.providerLine(),
 		"principal = "+string(principal)+"\npath = each.value.path\nrole = each.value.role\npropagate = each.value.propagate"))
 
-	switch instances, isPlain := t.module.instancesOf(res.address()), t.module.isRoot() && res.hasPlainName(); {
-	case t.skipsImport(res, address, instances, isPlain):
-	case t.module.state != nil && !res.ignoresACLs() && !isPlain:
+	instances := t.module.instancesOf(res.address())
+	switch choice := t.chooseImport(res, address, instances, res.hasPlainName()); {
+	case choice == noImport:
+	case choice == storedImport && !res.ignoresACLs():
 		t.importKeyedACLs(instances, address, res.isMany())
 	case t.module.isRoot():
 		id := expr.Concat(principal, `":"`, "each.value.role", `":"`, "each.value.path")
 		t.module.handover = append(t.module.handover, expr.Format(renderBlock("import", repetition, "to = "+address+"[each.key]\nid = "+string(id)), nil))
-	case t.module.state == nil:
+	case choice == unknownImport:
 		t.report.manual(at, address+" must be imported: "+needsState, "")
 	default:
 		t.report.manual(at, address+" must be imported, and with acl in ignore_changes the state may have other entries: write its import blocks", "")

@@ -233,7 +233,7 @@ func (t translation) apply(rows []mapping.Row, out *node) {
 			t.blocks(row, out)
 			continue
 		}
-		if row.Early != nil && t.isEarly() {
+		if row.Early != nil && t.usesEarlyRows() {
 			row = *row.Early
 		}
 		matched := false
@@ -251,6 +251,8 @@ func (t translation) apply(rows []mapping.Row, out *node) {
 		case matched:
 		case slices.ContainsFunc(row.Others(), func(name string) bool { return t.body.arguments[name] != nil }):
 			t.argument(row, out)
+		case row.OurDefault != "":
+			t.keepComputed(row)
 		case row.IfOmitted != "" && !t.owner.template:
 			t.report.add(t.at, Differs, row.IfOmitted)
 		default:

@@ -39,7 +39,7 @@ type resource struct {
 	parts  []*resource
 	// only is the condition for the guest's instances to which a part applies.
 	only expr.Expr
-	// withoutImport is set for a firewall that [takesOver] what it configures.
+	// withoutImport is set for a firewall that is created, and takes over what it configures.
 	withoutImport bool
 	// merged is set for a part whose instances add up to one value of each attribute.
 	merged bool

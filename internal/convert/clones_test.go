@@ -25,7 +25,7 @@ func TestDefaultsOfClones(t *testing.T) {
 	}{
 		"no clone": {vm, `disk {}; network_device {}`, "", []string{"!backup", "!firewall"}, []string{"!reset them"}},
 		"computed slot": {
-			vm, clone + `disk { interface = var.x }`, "", []string{"backup = true", "iothread = false", "ssd = false"}, []string{"disks (aio, read_only, serial, wwn), hook_script."},
+			vm, clone + `disk { interface = var.x }`, "", []string{"backup = true", "iothread = false", "ssd = false"}, []string{"disks (aio, read_only, serial, wwn)."},
 		},
 		"other bus":       {vm, clone + `disk { interface = "virtio0" }`, "", []string{"!ssd"}, []string{"disks (aio, read_only, serial)"}},
 		"set option":      {vm, clone + `network_device { mtu = 9000 }`, "", nil, []string{"network (queues, rate_mbps, trunks)"}},

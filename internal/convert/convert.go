@@ -94,6 +94,8 @@ type run struct {
 	findings []Finding
 	again    bool
 	used     map[useKey]use
+	// bpg has the releases of bpg/proxmox that the configuration may use.
+	bpg releaseRange
 }
 
 // Convert converts the root module in dir and its local modules. It changes no file.
@@ -130,7 +132,7 @@ func (c *config) convert() (*Result, error) {
 	c.findDiskImages()
 	c.findSnippets()
 	c.groupParts()
-	r := &run{config: c, again: true, used: map[useKey]use{}}
+	r := &run{config: c, again: true, used: map[useKey]use{}, bpg: c.bpgReleases()}
 	for r.again {
 		r.again, r.findings = false, slices.Clone(c.skipped)
 		for _, m := range c.modules {
@@ -148,6 +150,7 @@ func (c *config) convert() (*Result, error) {
 		r.convertProviders(m)
 	}
 	r.reportUnseen()
+	r.reportNewerBPG()
 	return r.result()
 }
 

@@ -25,7 +25,8 @@ func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
 		}
 		tree.at(0, "foreign").set(foreign, false)
 	}
-	res.withoutImport = takesOver(func(name string) bool { return tree.find(name) != nil })
+	mayBeNewGroup := isGroup && s.module.state == nil
+	res.withoutImport = res.isOfGuests() || mayBeNewGroup || takesOver(func(name string) bool { return tree.find(name) != nil })
 	if tree.find("foreign") != nil && !isGroup && !res.withoutImport {
 		s.report.add(res.block.DefRange(), Differs, "the whole firewall is imported, so a destroy of this resource also removes what was added by hand")
 	}
@@ -42,6 +43,16 @@ func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
 		}
 	}
 	return first
+}
+
+// reportUnprotected reports an ignore_changes that cannot protect a firewall during the switch.
+func (s scope) reportUnprotected(res *resource, ignored ignoreList) {
+	mayExist := s.module.state == nil || len(res.stored()) > 0
+	ignoresChanges := ignored.all || len(ignored.paths) > 0
+	if res.withoutImport && mayExist && ignoresChanges {
+		s.report.manual(res.block.DefRange(), res.newAddress()+" is created without an import, so the switch overwrites what ignore_changes covers: "+
+			"before you apply, copy what was changed in Proxmox VE into the configuration", "")
+	}
 }
 
 // needs reports whether a firewall's rules may name a security group, or whether one of its parts depends on the group.

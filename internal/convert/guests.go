@@ -64,6 +64,9 @@ func (t translation) finishGuest(res *resource, tree *node) {
 		t.inherit(res, tree)
 		t.reportInherited(res, tree)
 	}
+	if res.provider == mapping.BPG {
+		t.compareBPGReleases(tree)
+	}
 	t.addTrigger()
 	t.reportEdits()
 	t.reportRefusedEdits(tree)

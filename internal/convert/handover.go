@@ -88,27 +88,26 @@ func (p *report) unsound(at hcl.Range, address string, instances []instance, mov
 // writeImports imports the instances of importer, which is res or one of its parts, as those of res.
 func (s scope) writeImports(res, importer *resource, instances []instance) {
 	at := res.block.DefRange()
-	// A guest's firewall and a security group are taken over without an import.
-	if importer.typ.ImportID == "" || res.role() == mapping.FirewallPart && importer.isOfGuests() {
+	if importer.typ.ImportID == "" {
 		return
 	}
-	if s.module.state == nil {
-		s.report.manual(at, res.newAddress()+" must be imported: "+needsState, "")
-	}
 	configured := s.configuredID(importer)
-	_, isConstant := configured.Text()
-	canCompute := s.module.state != nil && s.module.isRoot() && !configured.IsNull()
-	if !s.skipsImport(res, res.newAddress(), instances, canCompute) && canCompute {
+	switch s.chooseImport(res, res.newAddress(), instances, !configured.IsNull()) {
+	case noImport:
+	case unknownImport:
+		s.report.manual(at, res.newAddress()+" must be imported: "+needsState, "")
+	case computedImport:
 		s.importComputed(res, res.newAddress(), configured)
-		instances = nil
-	}
-	for _, each := range instances {
-		switch id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); {
-		case id.IsNull():
-		case isConstant:
-			s.writeImport("", each.address(res.newAddress()), id)
-		default:
-			s.importStored(each.address(res.newAddress()), id)
+	case storedImport:
+		_, isConstant := configured.Text()
+		for _, each := range instances {
+			switch id := importer.typ.ImportID.Fill(s.module.facts(nil), each.Attributes.get); {
+			case id.IsNull():
+			case isConstant:
+				s.writeImport("", each.address(res.newAddress()), id)
+			default:
+				s.importStored(each.address(res.newAddress()), id)
+			}
 		}
 	}
 	if res.typ.To == "proxmox_user_token" {
@@ -160,9 +159,15 @@ func (s scope) retireImport(block *hclsyntax.Block) {
 
 // finishHandover writes the module's handover blocks to their file.
 func (m *module) finishHandover() {
-	if len(m.handover) > 0 {
-		m.appendTo(HandoverFile, "# These blocks hand the state over. Delete this file once every workspace has been applied.\n\n"+strings.Join(m.handover, "\n\n"))
+	if len(m.handover) == 0 {
+		return
 	}
+	heading := "# These blocks hand the state over. Delete this file once every workspace has been applied.\n"
+	if slices.ContainsFunc(m.handover, func(block string) bool { return strings.HasPrefix(block, "import ") }) {
+		heading += "# Until then, a new instance of an imported resource fails with \"Cannot import\":\n" +
+			"# leave that instance out of the for_each of its import block.\n"
+	}
+	m.appendTo(HandoverFile, heading+"\n"+strings.Join(m.handover, "\n\n"))
 }
 
 // appendTo adds blocks to a file of the module, which it creates if necessary.

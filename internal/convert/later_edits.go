@@ -96,7 +96,8 @@ func (t translation) reportEdits() {
 		t.report.add(t.at, Replaces, "a change of its disks may now replace the template. Its clones are then replaced too, "+
 			"unless it has a fixed vmid or they ignore the change")
 	case len(t.replacedThere) > 0:
-		t.report.add(t.at, Differs, "a change of "+strings.Join(t.replacedThere, ", ")+" no longer replaces the guest: use -replace for a new guest")
+		t.report.add(t.at, Differs, "a change of "+strings.Join(t.replacedThere, ", ")+" no longer replaces the guest: "+
+			"for a new guest use -replace, or terraform taint if the plan rejects the change")
 	}
 }
 
@@ -152,6 +153,18 @@ func (t translation) Ignore(attribute, why string) {
 		which = "a slot other than " + string(expr.Join(slots, ", "))
 	}
 	t.reportAs(Replaces, "the slot is computed, so a new image in "+which+" replaces the VM. To keep the VM, add "+t.target+`["SLOT"].`+attribute+" to ignore_changes")
+}
+
+// keepComputed keeps the value that an object has for an omitted argument, if the switch would reset it.
+func (t translation) keepComputed(row mapping.Row) {
+	hasOtherValue := slices.ContainsFunc(t.stored, func(stored stateObject) bool {
+		value := stored.get(row.From)
+		return value != "" && value != row.OurDefault
+	})
+	if hasOtherValue && !t.ignored.covers(row.To) {
+		t.ignored.add(row.To, "It keeps its value. Delete this line when you configure it.")
+		t.report.add(t.at, Differs, row.From+": it is now in ignore_changes, so that it does not return to its default: remove it there when you configure it")
+	}
 }
 
 // knownSlots returns the slots of the disks that have the argument at hand in the state or, for a

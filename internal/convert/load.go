@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/renames"
 	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/keycheck/hclinput"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // config is a root module with its local modules.
@@ -26,6 +27,8 @@ type config struct {
 	modules []*module
 	byDir   map[string]*module
 	state   *state
+	// lock is the text of the lock file, or "".
+	lock string
 	// keys checks converted blocks. It is nil without a schema.
 	keys *keycheck.Config
 	// attributeNames caches [config.readsAttribute].
@@ -100,8 +103,9 @@ func load(dir string, options Options, asTerraform bool) (*config, error) {
 		}
 	}
 	root.variableFiles = readVariableFiles(dir)
-	lock, _ := os.ReadFile(filepath.Join(dir, ".terraform.lock.hcl")) //nolint:gosec // The user names the directory.
-	c.OpenTofu = c.OpenTofu || bytes.Contains(lock, []byte(openTofuRegistry))
+	lock, _ := os.ReadFile(filepath.Join(dir, lockFile)) //nolint:gosec // The user names the directory.
+	c.lock = textfile.Decode(string(lock))
+	c.OpenTofu = c.OpenTofu || strings.Contains(c.lock, openTofuRegistry)
 	if options.State != nil {
 		err = c.readState(options.State)
 	}

@@ -1,6 +1,8 @@
 package convert
 
 import (
+	"slices"
+
 	"regexp"
 	"strings"
 
@@ -19,6 +21,11 @@ func (t translation) Outlines() []string {
 		}
 	}
 	return all
+}
+
+// IsText implements [mapping.Source].
+func (t translation) IsText() bool {
+	return slices.ContainsFunc(t.facts().Of(t.Get("").Parse()), func(origin expr.Origin) bool { return origin.Value.Type() == cty.String })
 }
 
 // outlinesOf returns the outlines of an expression in a resource's block.

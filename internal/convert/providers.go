@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
@@ -139,6 +141,7 @@ func (s scope) convertProvider(block *hclsyntax.Block, written map[string]bool) 
 		t := translation{scope: s, shared: &shared{inProvider: true}, body: s.file.readBody(block), at: at}
 		tree := &node{}
 		t.apply(slices.Concat(providerMeta, provider.Config), tree)
+		t.preferToken(tree)
 		t.keepComments(tree)
 		t.reportLeftovers()
 		if tree.find("endpoint") == nil || tree.find("token") == nil && tree.find("token_secret") == nil && tree.find("password") == nil {
@@ -155,6 +158,23 @@ func (s scope) convertProvider(block *hclsyntax.Block, written map[string]bool) 
 		m.handover = append(m.handover, old)
 	}
 	return format(strings.Join(blocks, "\n\n"))
+}
+
+// preferToken leaves a provider block its user and password only while it has no token.
+// The old providers ignore a user beside a token, and this one rejects that.
+func (t translation) preferToken(tree *node) {
+	token := cmp.Or(t.Get("api_token"), t.Get("pm_api_token_secret"))
+	lacksToken := t.Fill(`$1 == null || $1 == ""`, token)
+	for _, name := range []string{"username", "password"} {
+		switch login := tree.find(name); {
+		case login == nil:
+		case lacksToken == expr.False:
+			tree.remove(name)
+			t.report.note(t.at, name+": dropped: the token takes precedence")
+		default:
+			login.value = expr.If(lacksToken, login.value, expr.Null)
+		}
+	}
 }
 
 var providerMeta = []mapping.Row{{From: "alias", To: "alias"}, {From: "for_each", To: "for_each"}, {From: "version", Dropped: "it was the old provider's"}}

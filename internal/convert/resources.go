@@ -207,6 +207,7 @@ func (s scope) convertResource(res *resource) string {
 		s.run.keep(res, why)
 	}
 	s.handOver(res)
+	s.reportUnprotected(res, common.ignored)
 	text := s.finishText(header, sections, comments)
 	blocks := append(slices.Clone(common.siblings), text)
 	if res.typ.Principal != "" {

@@ -38,7 +38,10 @@ func TestEveryTypeOfBPGConvertsOrIsListed(t *testing.T) {
 			}
 		}
 	}
-	want := []string{"data.apt_repository", "data.apt_standard_repository", "data.ceph_status", "data.hosts"}
+	want := []string{
+		"data.apt_repository", "data.apt_standard_repository", "data.ceph_status", "data.hosts",
+		"ceph_fs", "ceph_mds", "cloudinit_bootstrap", "network_applier",
+	}
 	if staying = slices.Compact(staying); !slices.Equal(staying, want) {
 		t.Errorf("these types stay: %v", staying)
 	}

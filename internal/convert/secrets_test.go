@@ -49,3 +49,18 @@ func TestTicketBecomesThePassword(t *testing.T) {
 		expect(t, got.report+got.diff, "!to do", "!c2ln")
 	}
 }
+
+func TestTokenTakesPrecedenceOverThePassword(t *testing.T) {
+	t.Parallel()
+	const login = "\nusername = \"root@pam\"\npassword = \"hunter2\"\napi_headers = { X-Access = \"letmein\" }\n}\n"
+	for token, want := range map[string][]string{
+		`"a@pve!b=c"`: {"!username", "!password"},
+		`""`:          {`username = "root@pam"`, `password = "hunter2"`, "!token"},
+		"var.t":       {`username = var.t == null || var.t == "" ? "root@pam" : null`, `password = var.t == null || var.t == "" ? "hunter2" : null`},
+	} {
+		text := "variable \"t\" { default = null }\nprovider \"proxmox\" {\napi_token = " + token + login
+		got := run(t, tree{"main.tf": requiring("bpg/proxmox") + text + block("@pool", "a", `pool_id = "a"`)}, options(""))
+		expect(t, got.files["main.tf"], append(want, `headers = { X-Access = "letmein" }`)...)
+		expect(t, got.report+got.diff, "!to do", "!hunter2", "!letmein")
+	}
+}

@@ -37,34 +37,55 @@ func (s scope) importStored(to string, id expr.Expr) {
 	s.writeImport("for_each = "+string(ids)+" # Add each workspace's own id, or [] for none.\n", to, "each.value")
 }
 
-// skipsImport reports whether a resource gets no import block because this state has no instance of it. Another workspace
-// may have instances of a repeated resource, so that gets an import block if its id can be computed, and otherwise a note.
-func (s scope) skipsImport(res *resource, address string, instances []instance, canCompute bool) bool {
-	if s.module.state == nil || len(instances) > 0 || canCompute && s.repetition(res) != "" {
-		return false
-	}
-	if res.repeats() || !res.module.isRoot() {
+// importChoice is how a resource gets its import blocks.
+type importChoice int
+
+const (
+	noImport importChoice = iota
+	// computedImport computes the ids as the configuration does, and storedImport takes them from the state.
+	computedImport
+	storedImport
+	// unknownImport means that there is no state to show what exists.
+	unknownImport
+)
+
+// chooseImport decides whether a resource is imported, and notes one that has no instance in this state but may
+// have some in another workspace. hasPlainID is set if its arguments suit an import id.
+func (s scope) chooseImport(res *resource, address string, instances []instance, hasPlainID bool) importChoice {
+	canCompute := hasPlainID && s.module.isRoot()
+	switch {
+	case s.module.state == nil:
+		return unknownImport
+	case len(instances) > 0 && canCompute:
+		return computedImport
+	case len(instances) > 0:
+		return storedImport
+	case canCompute && s.repetition(res) != "":
+		s.report.note(res.block.DefRange(), address+" has no instance in this state: unless another workspace has one, delete its import block, which fails for a new instance")
+		return computedImport
+	case res.repeats() || !s.module.isRoot():
 		s.report.note(res.block.DefRange(), address+" has no instance in this state: a workspace that has one needs an import block for it")
 	}
-	return true
+	return noImport
 }
 
-// forEachOf returns a for_each that is computed from the resource's count. The CLI accepts a sensitive count, but no sensitive for_each.
-func (r *resource) forEachOf(collection expr.Expr) expr.Expr {
+// plainCount prepares a value that follows only from the resource's count for use in a for_each.
+// The CLI accepts a sensitive count, but no sensitive for_each.
+func (r *resource) plainCount(value expr.Expr) expr.Expr {
 	for _, each := range append([]*resource{r}, r.parts...) {
 		if kind, count := repetitionOf(each.block.Body); kind == "count" && r.module.mayBeSensitive(count.Expr, nil) {
-			return expr.Call("nonsensitive", collection)
+			return expr.Call("nonsensitive", value)
 		}
 	}
-	return collection
+	return value
 }
 
 // importComputed imports each instance of a root module's resource that is repeated like res.
 func (s scope) importComputed(res *resource, to string, id expr.Expr) {
 	repetition := s.repetition(res)
 	if count, isCounted := strings.CutPrefix(repetition, "count = "); isCounted {
-		indexes := expr.Expr("{ for i in range(" + strings.TrimSpace(count) + ") : i => i }")
-		repetition = "for_each = " + string(res.forEachOf(indexes)) + "\n"
+		indexes := expr.Call("range", res.plainCount(expr.Expr(strings.TrimSpace(count))))
+		repetition = "for_each = { for i in " + string(indexes) + " : i => i }\n"
 		to, id = to+"[each.value]", expr.Expr(strings.ReplaceAll(string(id), "count.index", "each.value"))
 	} else if repetition != "" {
 		to += "[each.key]"

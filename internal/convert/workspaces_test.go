@@ -1,6 +1,9 @@
 package convert_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestImportsBelongToTheirWorkspace(t *testing.T) {
 	t.Parallel()
@@ -17,6 +20,7 @@ func TestImportsBelongToTheirWorkspace(t *testing.T) {
 		"maybe unknown":      {"proxmox_pool", `pool_id = random_pet.a.id`, pool, ofProd},
 		"assigned VMID":      {"proxmox_vm", `name = "a"`, vm, `{ "prod" = ["adopt:104"] }`},
 		"only elsewhere":     {"proxmox_pool", `count = var.x; pool_id = "p"`, vm, `to = proxmox_pool.a_pve[each.value] id = "p"`},
+		"never applied":      {"proxmox_pool", `for_each = var.x; pool_id = each.key`, vm, "delete its import block, which fails for a new instance"},
 		"VM only elsewhere":  {"proxmox_vm", `count = var.x; name = "a"`, pool, "proxmox_vm.a_pve has no instance in this state"},
 		"ACL only elsewhere": {"@group", `count = var.x; group_id = "g"; acl {; path = "/"; role_id = "r"; }`, pool, `to = proxmox_acl.a[each.value]`},
 		"optional VMID":      {"proxmox_vm", `name = "a"; id = var.x`, vm, `{ "prod" = ["adopt:104"] }`},
@@ -51,6 +55,21 @@ func TestSecurityGroupWaitsUnlessTheClusterNeedsIt(t *testing.T) {
 			want = []string{"depends_on = [proxmox_firewall.office]", "!no longer waits"}
 		}
 		expect(t, got.files["main.tf"]+got.report, want...)
+	}
+}
+
+func TestOnlyACountLosesItsSensitivity(t *testing.T) {
+	t.Parallel()
+	const acl = `; group_id = "g"; dynamic "acl" {; for_each = ["r"]; content {; path = var.secret; role_id = acl.value; }; }`
+	for count, want := range map[string]string{
+		`var.secret != "" ? 1 : 0`: `nonsensitive(var.secret != "") ?`,
+		`length(var.secret)`:       `in nonsensitive(range(length(var.secret))) :`,
+	} {
+		got := run(t, tree{"main.tf": "variable \"secret\" { sensitive = true }\n" + block("@group", "a", "count = "+count+acl)}, options(""))
+		expect(t, got.files["main.tf"], want)
+		if calls := strings.Count(got.files["main.tf"], "nonsensitive("); calls != 1 {
+			t.Errorf("got %d calls of nonsensitive, want 1", calls)
+		}
 	}
 }
 

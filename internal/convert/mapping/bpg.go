@@ -10,14 +10,17 @@ import (
 var bpg = Provider{
 	Source: "bpg/proxmox", Name: "bpg",
 	Variables: "no PROXMOX_VE_* variable is read: set PROXMOX_ENDPOINT, PROXMOX_TOKEN (for PROXMOX_VE_API_TOKEN), PROXMOX_USERNAME, " +
-		"PROXMOX_PASSWORD (also for PROXMOX_VE_AUTH_TICKET) and PROXMOX_INSECURE instead; " + otherPort + otherPath,
-	Config: rows(each(endpoint("endpoint", true)), same("insecure"), authTicket, optional(empty, "api_token:token username password"), each(
-		dropped("ssh", "this provider uses only the API"), dropped("tmp_dir", "images are unpacked in `TMPDIR`"),
+		"PROXMOX_PASSWORD (also for PROXMOX_VE_AUTH_TICKET), PROXMOX_HEADERS (for PROXMOX_VE_API_HEADERS, as a JSON object) " +
+		"and PROXMOX_INSECURE instead; " + otherPort + otherPath,
+	Config: rows(each(endpoint("endpoint", true)), same("insecure api_headers:headers"), authTicket, optional(empty, "api_token:token username password"), each(
+		dropped("ssh", "this provider uses only the API, so a setting that only root@pam may change needs `username` and `password`"),
+		dropped("tmp_dir", "images are unpacked in `TMPDIR`"),
 		dropped("min_tls", "TLS 1.2 and newer are accepted"),
 		dropped("random_vm_ids|random_vm_id_start|random_vm_id_end", "new guests get the next free VMID of `vmid_range`"),
 		dropped("csrf_prevention_token", "the login with the ticket returns one"), manual("otp", "use a token, or a ticket as `password`"),
 	)),
-	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgNetworks, bpgFabrics, bpgCluster, bpgNodes, bpgStorageData, bpgData, bpgLookups),
+	Types: slices.Concat([]Type{bpgVM, bpgNewVM, bpgContainer, bpgBootstrap}, bpgFiles, bpgAccess, bpgFirewalls, bpgStorages, bpgCeph,
+		bpgNetworks, bpgFabrics, bpgCluster, bpgNodes, bpgStorageData, bpgData, bpgLookups),
 }
 
 // authTicket comes before the rows of username and password, because bpg prefers it to them. A ticket names its user.
@@ -167,7 +170,7 @@ var bpgFirewalls = []Type{
 		below("options", same("enabled log_level_forward log_level_in log_level_out ndp nftables nosmurfs:no_smurfs smurf_log_level tcp_flags_log_level "+
 			"nf_conntrack_max:conntrack_max nf_conntrack_tcp_timeout_established:conntrack_tcp_timeout_established_seconds")))},
 	{
-		From: "cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart,
+		From: "cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart, ImportID: `"security_group/${$name}"`,
 		Rows:  each(to("name", "scope").as(`{ security_group = $ }`), to("comment", "comment"), firewallRules, dropped("node_name|vm_id|container_id", "a security group belongs to the cluster")),
 		Reads: reads("name:scope.security_group id:scope.security_group"),
 	},

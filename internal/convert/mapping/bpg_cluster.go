@@ -6,24 +6,19 @@ import (
 
 var disable = to("disable", "enabled").as(negated)
 
+var storageBackups = block("backups", "", same("max_protected_backups"),
+	below("retention", same("keep_all keep_daily keep_hourly keep_last keep_monthly keep_weekly keep_yearly")))
+
 func storage(kind, object string, own ...[]Row) Type {
-	return Type{From: "storage_" + kind, To: "proxmox_storage", Rows: rows(same("id:name content nodes shared preallocation create_subdirs"), below(object, own...), each(
-		disable, block("backups", "", same("max_protected_backups"),
-			below("retention", same("keep_all keep_daily keep_hourly keep_last keep_monthly keep_weekly keep_yearly"))),
-	))}
+	return Type{From: "storage_" + kind, To: "proxmox_storage", Rows: rows(
+		same("id:name content nodes shared preallocation create_subdirs"), below(object, own...), each(disable, storageBackups),
+	)}
 }
 
 var createsMountPoint = each(unmanaged("create_base_path").unset(expr.True))
 
 var bpgStorages = []Type{
 	bpgZFSPool,
-	{From: "ceph_pool", To: "proxmox_ceph_pool", SameState: true, Rows: rows(
-		same("name application size min_size crush_rule pg_num pg_num_min pg_autoscale_mode target_size_ratio"), each(
-			to("target_size", "target_size_gib").by(gib), dropped("node_name", "a pool belongs to the cluster"),
-		), properties("erasure_coding", "erasure_coding", "k m profile device-class:device_class failure-domain:failure_domain"), each(
-			manual("add_storages", "write a proxmox_storage, and import it").unset(expr.False),
-			dropped("force_destroy|remove_ecprofile|remove_storages", "a pool with data is never destroyed, and its storages are resources of their own"),
-		))},
 	storage("directory", "dir", same("path create_base_path:create_path")),
 	storage("nfs", "nfs", same("server export options snapshot_as_volume_chain"), createsMountPoint),
 	storage("cifs", "cifs", same("server share username domain options subdirectory:folder snapshot_as_volume_chain"), password("password", "password_wo"), createsMountPoint),
@@ -39,7 +34,7 @@ func linuxInterface(kind string, own ...[]Row) Type {
 		to("autostart", "autostart").or("true"),
 		to("address", "ipv4").as(`$ == null ? null : { address = $, gateway = $gateway }`),
 		to("address6", "ipv6").as(`$ == null ? null : { address = $, gateway = $gateway6 }`),
-		dropped("timeout_reload", oneTimeout), fixed(kind, "{}"),
+		dropped("timeout_reload", oneTimeout), differsIf("reload", isFalse, alwaysReloads), fixed(kind, "{}"),
 	), below(kind, own...)), Reads: []Read{read("id", `"${$.node}:${$.name}"`)}}
 }
 
@@ -61,18 +56,18 @@ var bpgNetworks = []Type{
 	{From: "sdn_subnet", To: "proxmox_sdn_subnet", SameState: true, Rows: rows(same("cidr vnet dhcp_dns_server dns_zone_prefix gateway snat"),
 		each(to("dhcp_range", "dhcp_ranges").as(`[{ first = $.start_address, last = $.end_address }]`)))},
 	{From: "sdn_controller_evpn", To: "proxmox_sdn_controller", Rows: same("id:name asn:evpn.asn peers:evpn.peers fabric:evpn.fabric")},
-	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated, Rows: each(alwaysApplies("on_create"), alwaysApplies("on_destroy"))},
+	{From: "proxmox_sdn_controller_bgp", To: "proxmox_sdn_controller", Rows: rows(
+		same("id:name "+bgpAttributes), each(unmanaged("bgp_multipath_as_path_relax|ebgp_multihop|loopback").unset(expr.False)),
+	)},
+	{From: "sdn_applier", To: "proxmox_sdn_apply", Role: Recreated, Rows: each(differsIf("on_create", isFalse, alwaysApplies), differsIf("on_destroy", isFalse, alwaysApplies))},
+	{From: "proxmox_network_applier", Stays: alwaysReloads + ". Put a `removed` block with `destroy = false` in the applier's place, because its destroy reloads the node's network"},
 }
 
-func alwaysApplies(from string) Row {
-	const always = "proxmox_sdn_apply applies the pending changes both when it is created and when it is destroyed"
-	return Row{From: from, Doc: always, Func: func(s Source) expr.Expr {
-		if s.Fill(`$ == false`) != expr.False {
-			s.Differs(always)
-		}
-		return ""
-	}}
-}
+const (
+	bgpAttributes = "node:bgp.node asn:bgp.asn peers:bgp.peers ebgp:bgp.external"
+	alwaysApplies = "proxmox_sdn_apply applies the pending changes both when it is created and when it is destroyed"
+	alwaysReloads = "each proxmox_network_interface activates its own change, so several changes cannot share one reload"
+)
 
 func hardware(kind, typ string, own ...[]Row) Type {
 	return Type{From: "hardware_mapping_" + kind, To: typ, Rows: rows(same("name comment"), rows(own...)), Reads: reads("id:name")}
@@ -83,7 +78,7 @@ const pluginData expr.Form = `join("\n", [for name, value in $ : "${name}=${valu
 const guestOfHA expr.Form = `[for id in $ : tonumber(regex("[0-9]+", id))]`
 
 var bpgCluster = []Type{
-	{From: "haresource", Role: GuestPart, Owner: "resource_id", Rows: rows(below("ha", same("comment failback group max_relocate max_restart"),
+	{From: "haresource", Role: GuestPart, Owner: "resource_id", Rows: rows(below("ha", same("auto_rebalance comment failback group max_relocate max_restart"),
 		each(to("state", "state").or(`"started"`))), each(dropped("type", "the guest's resource has the type")))},
 	{From: "pool_membership", Role: GuestPart, Owner: "vm_id", Rows: each(to("pool_id", "pool").doc("with `storage_id`, the resource becomes a `proxmox_pool_storage`"))},
 	{From: "hagroup", To: "proxmox_ha_group", Reads: reads("id:name"), Rows: rows(same("group:name comment restricted"),
@@ -91,12 +86,16 @@ var bpgCluster = []Type{
 	{From: "harule", To: "proxmox_ha_rule", Reads: reads("id:name"), Rows: rows(same("rule:name comment affinity strict"),
 		each(to("resources", "guests").as(guestOfHA), priorities, disable, dropped("type", "`nodes` or `affinity` decides the type")))},
 	{From: "backup_job", To: "proxmox_backup_job", SameState: true, Rows: rows(
-		same("id schedule storage all compress enabled fleecing mode node notes_template pool protected repeat_missed vmid:guests exclude"),
+		same("id schedule storage all comment compress enabled fleecing mode node notes_template notification_mode pool protected repeat_missed vmid:guests exclude"),
 		same("mailto mailnotification:mail_notification exclude_path:exclude_paths stdexcludes:standard_excludes pbs_change_detection_mode remove:prune"),
 		same("bwlimit:bandwidth_kib ionice:io_priority performance pigz:pigz_threads zstd:zstd_threads"),
 		same("lockwait:lock_wait_minutes stopwait:stop_wait_minutes script:hook_script tmpdir:temporary_directory"),
 		each(to("prune_backups", "retention").as(`{ for name, n in $ : replace(name, "-", "_") => name == "keep-all" ? tostring(n == "1") : n }`),
 			manual("maxfiles", "set `retention.keep_last`"), manual("starttime", "put the time into `schedule`")))},
+	{
+		From: "proxmox_custom_cpu_model", To: "proxmox_cpu_model", Reads: reads("cputype:cpu_type"),
+		Rows: same("id:name reported_model flags guest_phys_bits hidden hv_vendor_id level phys_bits"),
+	},
 	hardware("dir", "proxmox_directory_mapping", same("map:directories")),
 	hardware("pci", "proxmox_pci_mapping", same("map:devices mediated_devices:mediated")),
 	hardware("usb", "proxmox_usb_mapping", same("map:devices")),

@@ -35,10 +35,9 @@ var bpgDestroy = each(
 var bpgVM = Type{
 	From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Guest,
 	Inherits: map[string]expr.Expr{"tags": "[]", "bios": `"seabios"`, "scsi_controller": `"virtio-scsi-pci"`, "keyboard": `"en-us"`},
-	Resets:   "hook_script",
 	Rows: bpgVMEdits.rows(
 		same("name node_name:node description tags acpi bios protection tablet_device:tablet"),
-		optional(empty, "pool_id:pool machine:machine.type kvm_arguments:args hook_script_file_id:hook_script"),
+		optional(empty, "pool_id:pool kvm_arguments:args hook_script_file_id:hook_script"), bpgMachine,
 		each(
 			to("vm_id", "vmid").unset(zero, minusOne),
 			to("on_boot", "on_boot").or("true"),
@@ -83,7 +82,7 @@ var bpgVM = Type{
 	),
 	Reads: reads("vm_id:vmid node_name:node name ipv4_addresses.1:addresses.net0.ipv4 ipv6_addresses.1:addresses.net0.ipv6 "+
 		"ipv4_addresses.2:addresses.net1.ipv4 ipv6_addresses.2:addresses.net1.ipv6",
-		read("id", `tostring($.vmid)`),
+		read("id", `tostring($.vmid)`), readMachine,
 		devices("network_device", "bridge model vlan_id:vlan", "firewall disconnected:link_down mtu queues rate_limit:rate_mbps", mac("mac_address")),
 		read("network_device.0.mac_address", `$.addresses.net0.mac`), read("network_device.1.mac_address", `$.addresses.net1.mac`),
 		read("initialization.0.ip_config.0.ipv4.0.address", `coalesce($.cloud_init.interfaces.net0.ipv4.address, "dhcp")`),
@@ -114,7 +113,7 @@ var asTemplate = to("template", "as_template").doc("its VMID goes into `template
 })
 
 // Template maps bpg's VM with template = true. It has the VM's rows for what a template has.
-var Template = Type{From: bpgVM.From, To: "proxmox_template", Role: Guest, Rows: templateRows(), Reads: reads("vm_id:vmid node_name:node name", read("id", `tostring($.vmid)`))}
+var Template = Type{From: bpgVM.From, To: "proxmox_template", Role: Guest, Rows: templateRows(), Reads: reads("vm_id:vmid node_name:node name", read("id", `tostring($.vmid)`), readMachine)}
 
 func templateRows() []Row {
 	all := slices.Clone(bpgVM.Rows)
@@ -267,11 +266,14 @@ var bpgNewVM = Type{
 	Reads: reads("id:vmid node_name:node name"),
 }
 
+var containerCores = to("cores", "cpu.cores").unset(zero).early(to("cores", "cpu.cores").or("1")).
+	doc("the default was `1` before 0.122; see [Versions of bpg](switching.md#versions-of-bpg)")
+
 var bpgContainer = Type{
 	From: "container", To: "proxmox_container", Role: Guest, Inherits: map[string]expr.Expr{"tags": "[]"},
 	// bpg does not refresh a clone's protection unless it is configured, so an existing clone may be protected.
 	Resets: "protection network.*.ipv4 network.*.ipv6",
-	Rows: bpgContainerEdits.rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), each(
+	Rows: bpgContainerEdits.rows(same("node_name:node description tags protection"), optional(empty, "pool_id:pool hook_script_file_id:hook_script"), bpgDestroy, each(
 		to("vm_id", "vmid").unset(zero, minusOne), to("unprivileged", "unprivileged").or("false").only(Fresh),
 		to("start_on_boot", "on_boot").or("true"), to("started", "power").as(power), asTemplate, bpgStartup,
 		Row{IfOmitted: noReboot},
@@ -281,8 +283,8 @@ var bpgContainer = Type{
 			to("vm_id", "clone_from").doc("with a `network_interface`, `drop_inherited` is added for the template's others"), to("full", "linked_clone").as(negated),
 			to("datastore_id", "root_volume.storage").unset(empty), dropped("node_name", foundItself),
 		)),
-		block("cpu", "", each(to("cores", "cpu.cores").or("1"), to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh).
-			resets("cpu.cores cpu.limit architecture"),
+		block("cpu", "", each(containerCores, to("architecture", "architecture")), optional(zero, "limit:cpu.limit units:cpu.units")).implied().only(Fresh).
+			resets("cpu.limit architecture"),
 		block("memory", "memory", each(to("dedicated", "mib").ofClone("512"), to("swap", "swap_mib").or("0"))).implied().only(Fresh).resets("mib swap_mib"),
 		block("disk", "root_volume", same("acl quota replicate mount_options"),
 			each(to("datastore_id", "storage").or(`"local"`).only(Fresh), to("size", "size_gib").or("4").only(Fresh))).implied().only(Fresh),
@@ -304,10 +306,14 @@ var bpgContainer = Type{
 				block("ipv6", "", each(addressRow("address", "gateway", "ipv6", "dhcp", "auto", "manual"))),
 			)},
 		)),
-		block("wait_for_ip", "", each(to("ipv4", "wait_for").as(`$ == true || $ipv6 == true ? "addresses" : null`))),
+		block("wait_for_ip", "", each(
+			to("ipv4", "wait_for").as(`$ == true || $ipv6 == true || $cidrs != null || $interfaces != null || $timeout != null ? "addresses" : null`),
+			differsIf("cidrs|interfaces|timeout", `$ != null`, "an apply now waits for the configured addresses of every network device, for as long as `timeouts` allows"),
+		)),
+		dropped("migrate", "changing `node` migrates the container"),
 		manual("idmap", "the API cannot write lxc.idmap: existing lines stay, and a volume has `id_map`"),
 		to("timeout_create", "timeouts.create").as(seconds), to("timeout_update", "timeouts.update").as(seconds),
-		to("timeout_delete", "timeouts.delete").as(seconds), dropped("timeout_clone|timeout_start", oneTimeout),
+		to("timeout_delete", "timeouts.delete").as(seconds), dropped("timeout_clone|timeout_migrate|timeout_start", oneTimeout),
 	)),
 	Reads: reads("vm_id:vmid node_name:node initialization.0.hostname:hostname "+
 		"network_interface.0.mac_address:addresses.net0.mac initialization.0.ip_config.0.ipv4.0.gateway:network.net0.ipv4.gateway",

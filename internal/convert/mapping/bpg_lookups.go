@@ -98,8 +98,9 @@ var bpgLookups = []Type{
 	}},
 	{From: "backup_jobs", To: "proxmox_backup_jobs", Role: Data, Reads: []Read{{
 		From: "jobs", To: `for job in $.backup_jobs`, Lacks: []string{"prune_backups"},
-		Fields: common(append(fields("job", "id all compress enabled mailnotification:mail_notification mode node notes_template pool protected schedule storage"),
+		Fields: common(append(fields("job", "id all comment compress enabled mailnotification:mail_notification mode node notes_template notification_mode pool protected schedule storage"),
 			Field{Name: "mailto", Form: `job.mailto == null ? null : [for address in job.mailto : address]`},
+			Field{Name: "exclude", Form: `job.exclude == null ? null : [for vmid in job.exclude : tostring(vmid)]`},
 			Field{Name: "vmid", Form: `job.guests == null ? null : [for vmid in job.guests : tostring(vmid)]`})),
 	}}},
 	{From: "acme_account", To: "proxmox_acme_accounts", Role: Data, Rows: each(dropped("name", namedInReferences)), Reads: []Read{
@@ -122,6 +123,7 @@ var bpgLookups = []Type{
 	oneOf("hardware_mapping_dir", "directory_mappings", "name", "name comment map:directories"),
 	*MappingLists["pci"],
 	oneOf("sdn_controller_evpn", "sdn_controllers", "id", "asn:evpn.asn peers:evpn.peers fabric:evpn.fabric"),
+	oneOf("proxmox_sdn_controller_bgp", "sdn_controllers", "id", bgpAttributes),
 	{From: "sdn_subnet", To: "proxmox_sdn_subnets", Role: Data, Rows: each(dropped("vnet|cidr", namedInReferences), dropped("dhcp_range", "it never selected the subnet")), Reads: []Read{
 		read("gateway", subnet+".gateway"), read("snat", subnet+".snat"),
 		read("dhcp_dns_server", subnet+".dhcp_dns_server"), read("dns_zone_prefix", subnet+".dns_zone_prefix"),

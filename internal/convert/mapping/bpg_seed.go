@@ -16,6 +16,14 @@ var SeedData = map[string]string{
 // with its text, and its id stands for that text.
 var SnippetText = Type{From: "file", To: "local", Role: Snippet, Reads: []Read{read("id", `$`)}}
 
+// bpgBootstrap has removed its ISO image after the first boot. A seed would give the VM another instance id.
+var bpgBootstrap = Type{
+	From: "proxmox_cloudinit_bootstrap",
+	Stays: "to switch it, give the VM `seed = { storage = <datastore_id>, user_data = <user_data> }`, with any `vendor_data`, `meta_data` and `network_config`. " +
+		"Add `seed` to the VM's `ignore_changes`, or an existing VM runs its user data again at its next boot. " +
+		"Replace the VM's `power` with `wait_for = \"cloud-init\"`, and this resource with a `removed` block that has `destroy = false`",
+}
+
 var bpgSeed = block("initialization", "seed",
 	optional(empty, "user_data_file_id:user_data vendor_data_file_id:vendor_data meta_data_file_id:meta_data network_data_file_id:network_config"),
 	each(

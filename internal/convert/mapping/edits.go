@@ -27,7 +27,7 @@ const (
 // edits has the paths of a type's arguments by their edit. All other arguments keep the guest.
 type edits map[Edit]string
 
-// These follow the schemas and the custom diffs of bpg/proxmox 0.111.1 and Telmate/proxmox 3.0.2.
+// These follow the schemas and the custom diffs of bpg/proxmox at [KnownBPGVersion] and of Telmate/proxmox 3.0.2.
 var (
 	bpgVMEdits = edits{
 		Replaces: "vm_id clone.vm_id clone.full disk.file_id",
@@ -43,7 +43,7 @@ var (
 	}
 	bpgContainerEdits = edits{
 		Replaces: "vm_id unprivileged template operating_system.template_file_id clone.vm_id clone.full",
-		ReplacedThere: "node_name pool_id clone.datastore_id clone.node_name disk.datastore_id mount_point mount_point.volume mount_point.size " +
+		ReplacedThere: "node_name pool_id clone.datastore_id clone.node_name disk.datastore_id mount_point.volume mount_point.size " +
 			"initialization.user_account.keys initialization.user_account.password",
 	}
 	telmateVMEdits = edits{

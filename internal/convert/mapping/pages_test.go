@@ -56,10 +56,12 @@ description: |-
 | ‡ | the value changes its form, as from a text to a list: see the attribute's reference, or let ~pveconvert~ print the expression |
 `
 
-const bpgRemarks = " Short type names, such as `proxmox_download_file`, are converted too. If both providers have a type, the resource's name " +
+const bpgRemarks = " It describes bpg/proxmox " + KnownBPGVersion + "; [older versions](switching.md#versions-of-bpg) convert too." +
+	" Short type names, such as `proxmox_download_file`, are converted too. If both providers have a type, the resource's name " +
 	"may get the suffix `_pve`, because a move needs two addresses."
 
-const telmateRemarks = "\n\nA template that is rebuilt under its name replaces no clone. If the template is gone, every plan warns, and one that creates a VM fails.\n\n" +
+const telmateRemarks = " It describes Telmate/proxmox 3.0.2-rc09; older versions from 2.9 on convert too." +
+	"\n\nA template that is rebuilt under its name replaces no clone. If the template is gone, every plan warns, and one that creates a VM fails.\n\n" +
 	"~> **If `depends_on` delays the lookup of a missing template, a replacement fails after the old VM is destroyed.** Set `create_before_destroy` there.\n\n" +
 	"If you upgraded Telmate after a VM's last update, the plan of the switch may change `balloon_mib` to 0: remove that attribute before you apply. " +
 	"Leave `defaults.pool` unset while Telmate manages a `proxmox_lxc` in the cluster, or its refresh fails with \"PoolName may only contain\"."

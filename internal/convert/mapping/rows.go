@@ -11,6 +11,7 @@ import (
 // Forms that several rows share.
 const (
 	negated expr.Form = `!$`
+	isFalse expr.Form = `$ == false`
 	isOne             = expr.IsOne
 	filled  expr.Form = `try(length($), 0) == 0 ? null : $`
 	power   expr.Form = `$ ? "running" : "stopped"`
@@ -69,6 +70,21 @@ func manual(from, advice string) Row { return Row{From: from, Manual: advice} }
 // unmanaged is a row for options of an object that this provider neither sets nor removes.
 func unmanaged(from string) Row {
 	return manual(from, "this provider lacks the option: an existing object keeps its value, and a new one needs it set in Proxmox VE")
+}
+
+// differsIf is a row for an argument without a counterpart, which makes a difference if it meets a condition.
+func differsIf(from string, condition expr.Form, difference string) Row {
+	return Row{From: from, Doc: difference, Func: func(s Source) expr.Expr {
+		if s.Fill(condition) != expr.False {
+			s.Differs(difference)
+		}
+		return ""
+	}}
+}
+
+// computed is a row for an argument that the old provider leaves alone if it is omitted, and this one resets.
+func computed(name string, ourDefault expr.Expr) Row {
+	return Row{From: name, To: name, OurDefault: ourDefault}
 }
 
 // fixed is a row that writes a value which the old type implies.
@@ -202,21 +218,6 @@ func parsed(from, path, function, names string) Row {
 		}
 		return s.Fill(expr.Form("{ "+strings.Join(items, ", ")+" }"), values...)
 	}).doc("`" + expr.Provider + function + "()` parses it")
-}
-
-// properties maps the keys of a property string to attributes below a path. A word "old:new"
-// renames one.
-func properties(from, path, names string) []Row {
-	all := same(names)
-	keys := make([]string, len(all))
-	for i, row := range all {
-		keys[i] = row.From
-		all[i] = to(from, path+"."+row.To).by(func(s Source) expr.Expr {
-			reportOtherKeys(s, keys...)
-			return s.Get("").Property(row.From)
-		})
-	}
-	return all
 }
 
 // otherKeys returns the keys of a property string that are not known, also in its examples.

@@ -160,11 +160,13 @@ type Row struct {
 	Unset []expr.Expr
 	// Default is the old provider's default, in this provider's terms.
 	Default expr.Expr
+	// OurDefault is this provider's default for an argument whose value the old provider kept if it was omitted.
+	OurDefault expr.Expr
 	// Scope limits Default, or Implied.
 	Scope Scope
 	// Recent is set if only Telmate/proxmox 3 writes the default.
 	Recent bool
-	// Early, if set, takes the row's place before Telmate/proxmox 3.0.1-rc4.
+	// Early, if set, takes the row's place before Telmate/proxmox 3.0.1-rc4, or before bpg/proxmox 0.122.
 	Early *Row
 	// Buses is a pattern of the slots on which a disk's option has an effect.
 	Buses string
@@ -225,6 +227,8 @@ type Source interface {
 	Examples() []expr.Expr
 	// Outlines returns the texts that the configuration and the state have for it, with [expr.Gap] for unknown parts.
 	Outlines() []string
+	// IsText reports whether the configuration shows the row's argument to be a string.
+	IsText() bool
 	// Exists reports whether the state has the resource.
 	Exists() bool
 	// IsInISO reports whether the row's argument may come from a file of the content type iso.

@@ -79,10 +79,11 @@ var sources = map[string]source{
 	"network_linux_bridge": bpgInterface, "network_linux_vlan": bpgInterface, "network_linux_bond": bpgInterface,
 
 	"storage_cifs": bpgStorage, "storage_directory": bpgStorage, "storage_lvm": bpgStorage, "storage_lvmthin": bpgStorage,
-	"storage_nfs": bpgStorage, "storage_pbs": bpgStorage, "storage_zfspool": bpgStorage,
+	"storage_nfs": bpgStorage, "storage_pbs": bpgStorage, "storage_zfspool": bpgStorage, "storage_rbd": bpgStorage, "storage_cephfs": bpgStorage,
 
 	"sdn_zone_evpn": bpgZone, "sdn_zone_qinq": bpgZone, "sdn_zone_simple": bpgZone, "sdn_zone_vlan": bpgZone, "sdn_zone_vxlan": bpgZone,
 	"sdn_controller_evpn": named("proxmox_sdn_controller", "id"),
+	"sdn_controller_bgp":  named("proxmox_sdn_controller", "id"),
 	"sdn_vnet":            named("proxmox_sdn_vnet", "id"),
 	"sdn_subnet":          {to: "proxmox_sdn_subnet", id: joined("vnet", "cidr")},
 
@@ -92,6 +93,7 @@ var sources = map[string]source{
 	"acme_dns_plugin":      named("proxmox_acme_plugin", "plugin"),
 	"backup_job":           named("proxmox_backup_job", "id"),
 	"ceph_pool":            named("proxmox_ceph_pool", "name"),
+	"custom_cpu_model":     named("proxmox_cpu_model", "id"),
 	"hagroup":              named("proxmox_ha_group", "group"),
 	"harule":               named("proxmox_ha_rule", "rule"),
 	"hardware_mapping_dir": named("proxmox_directory_mapping", "name"),
@@ -113,6 +115,8 @@ var sources = map[string]source{
 	"pool_membership": {instead: "Set the pool attribute of the guest."},
 	"sdn_applier":     {instead: "Write a proxmox_sdn_apply, which needs no import."},
 	"cluster_options": {instead: "Write a proxmox_cluster_options resource under another name. It takes over the configured options without an import."},
+
+	"cloudinit_bootstrap": {instead: "Give the VM a seed, and add seed to its ignore_changes, so that the existing VM does not run its user data again."},
 
 	"dns": nodeSettings, "hosts": nodeSettings, "time": nodeSettings, "node_config": nodeSettings,
 	"apt_repository": repository, "apt_standard_repository": repository,

@@ -1,4 +1,6 @@
 # These blocks hand the state over. Delete this file once every workspace has been applied.
+# Until then, a new instance of an imported resource fails with "Cannot import":
+# leave that instance out of the for_each of its import block.
 
 import {
   for_each = merge([
@@ -114,6 +116,11 @@ removed {
   lifecycle {
     destroy = false
   }
+}
+
+import {
+  to = proxmox_firewall.admin
+  id = "security_group/admin"
 }
 
 moved {
