@@ -1,9 +1,8 @@
 package convert
 
 import (
-	"slices"
-
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"

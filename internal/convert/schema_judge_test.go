@@ -67,8 +67,8 @@ type convertedFile struct {
 	toDo, told string
 }
 
-// needsState matches the to-dos that only the missing state causes.
-var needsState = regexp.MustCompile("vmid_range|with -state")
+// needsState matches the to-dos about what may exist, which a state without the resource would rule out.
+var needsState = regexp.MustCompile("vmid_range|with -state|is created without an import")
 
 // converter converts in one directory, and each text once.
 type converter struct {

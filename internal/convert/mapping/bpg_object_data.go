@@ -59,7 +59,11 @@ var bpgObjectData = []Type{
 	oneOf("sdn_zone_qinq", "sdn_zones", "id", zoneAttributes+"bridge:qinq.bridge service_vlan:qinq.tag service_vlan_protocol:qinq.protocol"),
 	oneOf("sdn_zone_vxlan", "sdn_zones", "id", zoneAttributes+"peers:vxlan.peers"),
 	oneOf("sdn_zone_evpn", "sdn_zones", "id", zoneAttributes+
-		"controller:evpn.controller vrf_vxlan:evpn.vrf_vxlan exit_nodes:evpn.exit_nodes primary_exit_node:evpn.primary_exit_node"),
+		"controller:evpn.controller vrf_vxlan:evpn.vrf_vxlan exit_nodes:evpn.exit_nodes primary_exit_node:evpn.primary_exit_node",
+		read("advertise_subnets", `§.evpn.advertise_subnets == true`),
+		read("disable_arp_nd_suppression", `§.evpn.disable_arp_nd_suppression == true`),
+		read("exit_nodes_local_routing", `§.evpn.exit_nodes_local_routing == true`),
+		read("rt_import", `§.evpn.rt_import == null ? null : join(",", §.evpn.rt_import)`)),
 	{From: "sdn_vnets", To: "proxmox_sdn_vnets", Role: Data, Reads: []Read{
 		{From: "vnets", To: `for vnet in $.sdn_vnets`, Fields: common(fields("vnet", "id:name "+vnetAttributes))},
 	}},
