@@ -38,11 +38,10 @@ type connectedCluster struct {
 	// so a wrong endpoint would empty the state in silence.
 	destroys bool
 
-	mu     sync.Mutex
-	status proxmox.ClusterStatus
-	// fingerprint is that of the CA.
-	fingerprint string
-	// statusErr is why there is no status, and caErr why there is no fingerprint.
+	mu        sync.Mutex
+	status    proxmox.ClusterStatus
+	authority proxmox.CA
+	// statusErr is why there is no status, and caErr why there is no authority.
 	statusErr, caErr error
 	// reread is set once the status was requested from a node with quorum.
 	reread bool
@@ -50,7 +49,23 @@ type connectedCluster struct {
 	warned bool
 }
 
-func (c *connectedCluster) ca() string { return c.fingerprint[:min(len(c.fingerprint), caLength)] }
+func shortened(fingerprint string) string { return fingerprint[:min(len(fingerprint), caLength)] }
+
+func (c *connectedCluster) ca() string { return shortened(c.authority.Fingerprint) }
+
+// hasCA reports whether the cluster has the recorded CA, whose certificate may have been renewed with the same key.
+func (c *connectedCluster) hasCA(recorded clusters.Identity) bool {
+	if recorded.CA == c.ca() {
+		return true
+	}
+	if recorded.CAKey != "" {
+		return recorded.CAKey == shortened(c.authority.Key)
+	}
+	// Earlier releases recorded no key, but ca_file may still have the recorded certificate.
+	return slices.ContainsFunc(c.client.TrustedCAs(), func(trusted proxmox.CA) bool {
+		return shortened(trusted.Fingerprint) == recorded.CA && trusted.Key == c.authority.Key
+	})
+}
 
 // Check judges the cluster for a resource.
 func (c *connectedCluster) Check(ctx context.Context, recorded clusters.Identity, effort clusters.Effort) clusters.Verdict {
@@ -61,7 +76,7 @@ func (c *connectedCluster) Check(ctx context.Context, recorded clusters.Identity
 		return clusters.Verdict{Current: c.identity(recorded)}
 	case c.isPrevious(recorded):
 		if c.statusErr == nil || apierrors.IsPermission(c.statusErr) {
-			recorded.CA = "" // Otherwise a CA that can no longer be read would be asked for forever.
+			recorded.CA, recorded.CAKey = "", "" // Otherwise a CA that can no longer be read would be asked for forever.
 		}
 		return clusters.Verdict{Current: c.identity(recorded), Relation: handover.ClusterConfirmed}
 	}
@@ -69,9 +84,9 @@ func (c *connectedCluster) Check(ctx context.Context, recorded clusters.Identity
 	switch {
 	case recorded.CA == "" || c.ca() == "":
 		return c.checkName(recorded, effort)
-	case recorded.CA == c.ca() && !c.isOffshoot(recorded):
+	case c.hasCA(recorded) && !c.isOffshoot(recorded):
 		return clusters.Verdict{Current: c.identity(recorded), Relation: handover.ClusterConfirmed}
-	case recorded.CA != c.ca() && !c.destroys && c.looksRebuilt(ctx, recorded):
+	case !c.hasCA(recorded) && !c.destroys && c.looksRebuilt(ctx, recorded):
 		return clusters.Verdict{Current: c.identity(recorded), Relation: handover.ClusterRebuilt, Refusal: c.refusal(recorded,
 			"\n\nThe connected cluster has no guests, so a plan with a refresh takes it for rebuilt, and creates what is missing. "+
 				"If it already has this object and that is somebody else's, remove the resource with terraform state rm, "+
@@ -112,7 +127,7 @@ func (c *connectedCluster) readMissing(ctx context.Context, recorded clusters.Id
 	defer cancel()
 	retries := effort >= clusters.Retry
 	if retries && recorded.CA != "" && c.caErr != nil {
-		c.fingerprint, c.caErr = c.client.Cluster.CAFingerprint(ctx)
+		c.authority, c.caErr = c.client.Cluster.CA(ctx)
 	}
 	if recorded.Name == "" || c.status.Is(recorded.Name) || apierrors.IsPermission(c.statusErr) || ctx.Err() != nil {
 		return
@@ -130,7 +145,9 @@ func (c *connectedCluster) identity(recorded clusters.Identity) clusters.Identit
 	if name := c.status.Identity(); name != "" {
 		current.Name, current.Address = name, c.status.AddressOf(name)
 	}
-	current.CA = cmp.Or(c.ca(), recorded.CA)
+	if c.ca() != "" {
+		current.CA, current.CAKey = c.ca(), shortened(c.authority.Key)
+	}
 	current.NameIsSpent = current.CA != "" && c.previous != "" && c.previous == current.Name
 	return current
 }

@@ -153,12 +153,12 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read, destroys: data.Command.Destroys}
 	cluster.status, cluster.statusErr = client.StatusAtLogin(ctx)
-	cluster.fingerprint, cluster.caErr = client.CAFingerprintAtLogin(ctx)
+	cluster.authority, cluster.caErr = client.CAAtLogin(ctx)
 	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {
 		data.Defaults.Node = nodes[0].Name
 	}
 	clusters.Connect(ctx, cluster)
-	claims.Connect(ctx, cmp.Or(cluster.fingerprint, options.Endpoint))
+	claims.Connect(ctx, cmp.Or(cluster.authority.Fingerprint, options.Endpoint))
 	data.Facts.Connect(options.Notes, cluster.status.Identity())
 	data.Templates = &tfbase.ProviderData{
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,

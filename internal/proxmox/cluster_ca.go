@@ -2,7 +2,14 @@ package proxmox
 
 import (
 	"context"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
+	"fmt"
+	"strings"
+
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // PVE creates a CA when a node is installed. The node keeps it when it founds a cluster, and gets the
@@ -11,40 +18,78 @@ import (
 
 var errNoCA = errors.New("the node does not list the cluster's CA, pve-root-ca.pem")
 
+// CA identifies a certificate authority by SHA-256 fingerprints, as "AB:CD:…".
+type CA struct {
+	// Fingerprint is that of its certificate.
+	Fingerprint string
+	// Key is that of its public key, which a renewal of the certificate keeps. It is "" if it is not known.
+	Key string
+}
+
+// casIn returns the readable certificates of a PEM text.
+func casIn(text string) (all []CA) {
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
+			all = append(all, CA{Fingerprint: fingerprintOf(certificate.Raw), Key: fingerprintOf(certificate.RawSubjectPublicKeyInfo)})
+		}
+	}
+	return all
+}
+
+func fingerprintOf(der []byte) string {
+	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(der)), " ", ":")
+}
+
+// TrustedCAs returns the certificates of ca_file or ca_pem.
+func (c *Client) TrustedCAs() []CA {
+	text := string(c.options.CAPEM)
+	if c.options.CAFile != "" {
+		text, _ = textfile.Read(c.options.CAFile) // The client was created from it without an error.
+	}
+	certificates, _ := textfile.Certificates(text) // There are none if neither is set.
+	return casIn(certificates)
+}
+
 type certificateFiles []struct {
 	Filename    string `json:"filename"`
 	Fingerprint string `json:"fingerprint"`
+	PEM         string `json:"pem"`
 }
 
-func (files certificateFiles) caFingerprint() (string, error) {
+func (files certificateFiles) ca() (CA, error) {
 	for _, file := range files {
-		if file.Filename == "pve-root-ca.pem" && file.Fingerprint != "" {
-			return file.Fingerprint, nil
+		if file.Filename != "pve-root-ca.pem" || file.Fingerprint == "" {
+			continue
 		}
+		ca := CA{Fingerprint: file.Fingerprint}
+		if parsed := casIn(file.PEM); len(parsed) > 0 {
+			ca.Key = parsed[0].Key
+		}
+		return ca, nil
 	}
-	return "", errNoCA
+	return CA{}, errNoCA
 }
 
-// CAFingerprint returns the SHA-256 fingerprint of the cluster's CA, as "AB:CD:…". It needs no privilege.
-func (s *ClusterService) CAFingerprint(ctx context.Context) (string, error) {
+// CA returns the cluster's CA. It needs no privilege.
+func (s *ClusterService) CA(ctx context.Context) (CA, error) {
 	var files certificateFiles
 	if err := s.c.wire.Get(ctx, at("nodes", endpointNode, "certificates", "info"), nil, &files); err != nil {
-		return "", err
+		return CA{}, err
 	}
-	return files.caFingerprint()
+	return files.ca()
 }
 
-// CAFingerprintAtLogin is [ClusterService.CAFingerprint] after [Client.CheckLogin]. It sends one request,
+// CAAtLogin is [ClusterService.CA] after [Client.CheckLogin]. It sends one request,
 // and none if that check has reached no node.
-func (c *Client) CAFingerprintAtLogin(ctx context.Context) (string, error) {
+func (c *Client) CAAtLogin(ctx context.Context) (CA, error) {
 	if c.unreachable != nil {
-		return "", c.unreachable
+		return CA{}, c.unreachable
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginCheckTimeout)
 	defer cancel()
 	var files certificateFiles
 	if err := c.wire.GetOnce(ctx, at("nodes", endpointNode, "certificates", "info"), &files); err != nil {
-		return "", err
+		return CA{}, err
 	}
-	return files.caFingerprint()
+	return files.ca()
 }

@@ -64,6 +64,7 @@ func setPrevious(t *testing.T, lab *protocol.Lab, previous any) {
 func asReleased(t *testing.T, r *protocol.Resource, cluster string) {
 	t.Helper()
 	r.SetPrivate(t, "cluster_ca", "")
+	r.SetPrivate(t, "cluster_ca_key", "")
 	r.SetPrivate(t, "cluster", cluster)
 }
 
@@ -286,4 +287,36 @@ func TestUnreadableCA(t *testing.T) {
 	quietly(t, r, commented)
 	setPrevious(t, lab, nil)
 	quietly(t, r, pool)
+}
+
+func TestRenewedCAIsTheSameCluster(t *testing.T) {
+	t.Parallel()
+	for _, hasKey := range []bool{true, false} {
+		lab, r := newPool(t, false)
+		quietly(t, lab.Manage(t, "proxmox_vm"), guest)
+		if !hasKey {
+			r.SetPrivate(t, "cluster_ca_key", "") // Only ca_pem has the key of the recorded certificate.
+		}
+		for range 2 { // After the first renewal, ca_pem no longer has the recorded certificate.
+			protocol.Must(t, lab.Faults().RenewCA())
+			lab.Restart(t)
+			r.WantSettled(t, pool)
+			quietly(t, r, pool)
+		}
+	}
+}
+
+func TestAnotherKeyIsAnotherCluster(t *testing.T) {
+	t.Parallel()
+	for _, hasKey := range []bool{true, false} {
+		lab, r := newPool(t, false)
+		quietly(t, lab.Manage(t, "proxmox_vm"), guest)
+		if !hasKey {
+			r.SetPrivate(t, "cluster_ca_key", "")
+		}
+		protocol.Must(t, lab.Faults().RegenerateCA())
+		lab.Restart(t)
+		setPrevious(t, lab, wantRefused(t, r))
+		quietly(t, r, pool)
+	}
 }

@@ -15,6 +15,8 @@ const (
 	// privateCA contains [Identity.CA], then " spent" for [Identity.NameIsSpent]. It is a key of its own,
 	// because releases that do not know it would read it as part of the address.
 	privateCA tfbase.PrivateKey[string] = "cluster_ca"
+	// privateCAKey contains [Identity.CAKey].
+	privateCAKey tfbase.PrivateKey[string] = "cluster_ca_key"
 )
 
 const spentSuffix = " spent"
@@ -27,6 +29,8 @@ type Identity struct {
 	Address string
 	// CA is the beginning of the fingerprint of the cluster's CA.
 	CA string
+	// CAKey is the beginning of the fingerprint of that CA's public key.
+	CAKey string
 	// NameIsSpent is set if previous_cluster was Name when the identity was recorded.
 	NameIsSpent bool
 }
@@ -44,6 +48,9 @@ func (i Identity) String() string {
 
 // succeeds reports whether the cluster is another one than an earlier one.
 func (i Identity) succeeds(earlier Identity) bool {
+	if i.CAKey != "" && earlier.CAKey != "" {
+		return i.CAKey != earlier.CAKey
+	}
 	if i.CA != "" && earlier.CA != "" {
 		return i.CA != earlier.CA
 	}
@@ -63,6 +70,9 @@ func recordedIn(private []byte) (recorded Identity) {
 	if json.Unmarshal(keys[string(privateCA)], &text) == nil {
 		recorded.CA, recorded.NameIsSpent = strings.CutSuffix(text, spentSuffix)
 	}
+	if json.Unmarshal(keys[string(privateCAKey)], &text) == nil {
+		recorded.CAKey = text
+	}
 	return recorded
 }
 
@@ -79,7 +89,12 @@ func record(private []byte, cluster Identity) (_ []byte, err error) {
 	if cluster.NameIsSpent {
 		ca += spentSuffix
 	}
-	for key, text := range map[string]string{string(privateCluster): strings.TrimSpace(cluster.Name + " " + cluster.Address), string(privateCA): ca} {
+	texts := map[string]string{
+		string(privateCluster): strings.TrimSpace(cluster.Name + " " + cluster.Address),
+		string(privateCA):      ca,
+		string(privateCAKey):   cluster.CAKey,
+	}
+	for key, text := range texts {
 		if text == "" {
 			delete(keys, key)
 		} else if keys[key], err = json.Marshal(text); err != nil {

@@ -10,6 +10,7 @@ func TestRecordedFormat(t *testing.T) {
 		`{"cluster":"InN0YW5kYWxvbmU6cHZlMSAxMC45OS4wLjEi","cluster_ca":"IkFCOkNEIg=="}`: {Name: "standalone:pve1", Address: "10.99.0.1", CA: "AB:CD"},
 		`{"cluster":"ImxhYiI=","cluster_ca":"IkFCOkNEIHNwZW50Ig=="}`:                     {Name: "lab", CA: "AB:CD", NameIsSpent: true},
 		`{"cluster_ca":"IkFCOkNEIg=="}`:                                                  {CA: "AB:CD"},
+		`{"cluster_ca":"IkFCOkNEIg==","cluster_ca_key":"IkVGOjAxIg=="}`:                  {CA: "AB:CD", CAKey: "EF:01"},
 	} {
 		if got := recordedIn([]byte(private)); got != identity {
 			t.Errorf("%s is read as %#v, want %#v", private, got, identity)
