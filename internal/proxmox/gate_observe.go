@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"fmt"
+	"net/http"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -47,7 +48,8 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Observation, error) {
 			if err == nil {
 				return classify(guest, config), nil
 			}
-			if apierrors.IsBalanced(err) || !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) && !apierrors.IsUnavailable(err) {
+			mayBeMissing := hasKnownCause(err) || apierrors.HasStatus(err, http.StatusInternalServerError)
+			if apierrors.IsBalanced(err) || !mayBeMissing {
 				return Observation{}, err
 			}
 			missed = err
@@ -64,6 +66,12 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Observation, error) {
 		node = next
 	}
 	return Observation{}, fmt.Errorf("cannot locate %s because it keeps moving between nodes: %w", NameGuest(guest.GuestKind(), guest.VMID, "", node), missed)
+}
+
+// hasKnownCause reports whether a failed read says that the guest is missing, hidden or out of reach. Any other internal
+// error may be a missing configuration in other words.
+func hasKnownCause(err error) bool {
+	return apierrors.IsNotFound(err) || apierrors.IsPermission(err) || apierrors.IsUnavailable(err)
 }
 
 // locate locates a guest that could not be read on node. missed is the error of that read, or nil if
@@ -83,6 +91,10 @@ func (g *Gate) locate(ctx context.Context, guest Guest, node string, missed erro
 	if listed && (resource.Node != node || missed == nil) {
 		return Observation{}, resource.Node, nil
 	}
+	isUnexplained := missed != nil && !hasKnownCause(missed)
+	if listed && isUnexplained {
+		return Observation{}, "", missed
+	}
 	silent := Observation{ownership: Unreachable, node: node, detail: textOf(missed), nodeRemoved: apierrors.IsNodeRemoved(missed)}
 	if listed && apierrors.IsUnavailable(missed) {
 		return silent, "", nil
@@ -93,6 +105,8 @@ func (g *Gate) locate(ctx context.Context, guest Guest, node string, missed erro
 		return Observation{}, "", err
 	case free:
 		return Observation{ownership: Gone}, "", nil
+	case isUnexplained:
+		return Observation{}, "", missed
 	case listed && apierrors.IsNotFound(missed):
 		return Observation{}, node, nil
 	case apierrors.IsUnavailable(missed):

@@ -159,7 +159,7 @@ func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string][]pvetest.Step{
-		"unexpected response": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else")),
+		"unexpected response": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})),
 		"list fails":          pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Fail(500, "got timeout")),
 		"absence check fails": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Fail(596, "Broken pipe")),
 	}

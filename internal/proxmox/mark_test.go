@@ -68,7 +68,7 @@ func TestMarkRefuses(t *testing.T) {
 	if err := script(t, bare, pvetest.On(pvetest.WriteGuest).Fail(403, "Permission check failed (/vms/10000, VM.Config.Options)")).Mark(t.Context(), ourGuest()); !apierrors.IsPermission(err) {
 		t.Errorf("status 403: got %v, want a permission error", err)
 	}
-	if err := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, "no such thing")).Mark(t.Context(), ourGuest()); err == nil {
+	if err := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, "no such thing"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})).Mark(t.Context(), ourGuest()); err == nil {
 		t.Error("unreadable guest: got no error, want one")
 	}
 	c := script(t, bare, pvetest.On(pvetest.WriteGuest).Fail(500, "VM is locked (backup)"))

@@ -49,7 +49,7 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error))
 			return &WaitError{What: what, Err: ctx.Err(), last: last, limit: a.Turn.waitLimit()} // The request that it ended is not the cause.
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
-		case err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err):
+		case err != nil && !mayStillRespond(err):
 			return err
 		}
 		if result := rolling.WaitResult(a.Plan.WaitFor(), err); result != last {
@@ -60,6 +60,14 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error))
 			return &WaitError{What: what, Err: err, last: last, limit: a.Turn.waitLimit()}
 		}
 	}
+}
+
+// mayStillRespond reports whether a wait goes on after an error. An unknown internal error may be a silent agent in other words.
+func mayStillRespond(err error) bool {
+	if apierrors.IsAgentUnavailable(err) || apierrors.IsUnavailable(err) {
+		return true
+	}
+	return apierrors.CanKeepPolling(err) && !apierrors.IsNotFound(err)
 }
 
 // Afterwards returns a context with a new timeout, to clean up after ctx has timed out. It still
