@@ -76,10 +76,10 @@ var pages = map[string]page{
 	"resources/proxmox_seed_iso":      {capabilities: []string{"seed_iso"}},
 	"resources/proxmox_snapshot":      {capabilities: []string{"snapshot"}},
 	"resources/proxmox_volume":        {capabilities: []string{"volume", "volume.guard", "id-ledger", "vm.migrate"}},
-	"resources/proxmox_template":      {capabilities: []string{"vm.create-without-template", "vm.import", "vm.copy-disk", "vm.cloud-init", "vm.cdrom", "vm.hardware", "vm.migrate", "pool.join", "seed_iso"}},
+	"resources/proxmox_template":      {capabilities: []string{"vm.create-without-template", "vm.import", "vm.copy-disk", "vm.cloud-init", "vm.snippets", "vm.cdrom", "vm.hardware", "vm.migrate", "pool.join", "seed_iso"}},
 	"resources/proxmox_container":     {capabilities: []string{"container.create", "id-ledger", "container.clone", "container.restore", "container.privileged", "container.migrate", "pool.join", "guest.ha", "guest.replication", "volume.attach"}},
 	"resources/proxmox_vm": {capabilities: []string{
-		"vm.create", "vm.create-without-template", "vm.restore", "vm.import", "vm.copy-disk", "id-ledger", "vm.cloud-init", "vm.cloud-init-regenerate", "vm.cloud-init-status", "vm.addresses", "seed_iso", "vm.seed", "vm.cdrom",
+		"vm.create", "vm.create-without-template", "vm.restore", "vm.import", "vm.copy-disk", "id-ledger", "vm.cloud-init", "vm.cloud-init-regenerate", "vm.cloud-init-status", "vm.cloud-init-settings", "vm.snippets", "vm.addresses", "seed_iso", "vm.seed", "vm.cdrom",
 		"vm.hardware", "vm.usb", "vm.pci", "vm.virtiofs", "vm.cpu-model", "vm.hwrng", "vm.host-cdrom", "vm.startup-order", "vm.migrate", "vm.create-elsewhere", "pool.join",
 		"guest.ha", "probe.service", "guest.replication", "volume.attach", "vm.lun",
 	}},

@@ -35,8 +35,8 @@ type creator struct {
 	responseLost bool
 	// started is set while a clone for this VMID is known to have started.
 	started bool
-	// conflict is why the last VMID was unavailable. That VMID was not listed, so the token cannot
-	// see all guests.
+	// conflict is why the last VMID was unavailable. That VMID was not listed, so the lists do not
+	// tell which ones are available.
 	conflict error
 	// tracker has the volumes that failed attempts may have left under this VMID. sent is the time of
 	// the first request whose response was lost, or else of the last one.
@@ -50,7 +50,7 @@ type outcome int
 const (
 	// outcomeCreated: the guest exists and has our marker.
 	outcomeCreated outcome = iota + 1
-	// outcomeTaken: the VMID is in use by another guest.
+	// outcomeTaken: the VMID is in use by another guest, or the cluster forbids an allocated one.
 	outcomeTaken
 	// outcomeRetry: nothing exists, so the same request may be sent again.
 	outcomeRetry
@@ -74,7 +74,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 			return k.verify(ctx)
 		}
 		k.warnUnproven()
-		k.c.IDs.MarkTaken(k.candidate)
+		k.c.IDs.MarkRejected(k.candidate, k.conflict)
 		k.c.View.Drop(k.node) // Somebody else is creating guests too.
 		if k.vmid != 0 {
 			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.candidate, Detail: k.conflict.Error()}
@@ -157,7 +157,7 @@ func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 		return 0, err
 	case k.responseLost, k.started:
 		return k.resolve(ctx, err)
-	case apierrors.IsExists(err):
+	case k.isConflict(err):
 		k.conflict = err
 		return outcomeTaken, nil
 	case apierrors.IsLocked(err), apierrors.IsLockTimeout(err), apierrors.CanResendChange(err):
@@ -165,6 +165,14 @@ func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 	default:
 		return 0, err
 	}
+}
+
+// isConflict reports whether the VMID is taken, or is forbidden while another one may be chosen.
+func (k *creator) isConflict(err error) bool {
+	if apierrors.IsVMIDForbidden(err) {
+		return k.vmid == 0
+	}
+	return apierrors.IsExists(err)
 }
 
 // resolve reads the guest after an attempt that started, or may have. PVE rolls back a failed
@@ -179,7 +187,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 		return 0, errors.Join(cause, err)
 	}
 	s = k.removeFailedRestore(ctx, s, cause)
-	passing := apierrors.CanRetryChange(cause) || apierrors.IsExists(cause)
+	passing := apierrors.CanRetryChange(cause) || k.isConflict(cause)
 	var failed *apierrors.TaskError
 	switch {
 	case s.Ownership().Owned() && IsUnsettled(s): // No task is running.
@@ -210,7 +218,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	switch {
 	case !passing:
 		return 0, cause
-	case s.Ownership() == proxmox.Gone && !apierrors.IsExists(cause):
+	case s.Ownership() == proxmox.Gone && !k.isConflict(cause):
 		return outcomeRetry, nil
 	case s.Ownership() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.candidate)):
 		return k.leftover(cause)

@@ -36,7 +36,7 @@ func (p Proof) String() string { return [...]string{"missing", "inferred", "prov
 //	bridge    a bridge
 //	node      a node
 //	storage   a storage for any content
-//	images, rootdir, vztmpl, iso, import
+//	images, rootdir, vztmpl, iso, import, snippets
 //	          a storage for that content
 //	usb, pci, dir
 //	          a resource mapping of that kind

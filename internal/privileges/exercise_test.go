@@ -36,6 +36,8 @@ var exercises = map[string]func(context.Context, *subject) error{
 		"ide2": "shared-nfs:cloudinit", "ciuser": "ops",
 	}),
 	"vm.cloud-init-regenerate": exerciseRegenerate,
+	"vm.cloud-init-settings":   exerciseSettings(map[string]string{"ciuser": "ops"}),
+	"vm.snippets":              exerciseSettings(map[string]string{"cicustom": "vendor=local:snippets/vendor.yaml"}),
 	"vm.cdrom":                 exerciseCDROM,
 	"vm.host-cdrom":            exerciseSettings(map[string]string{"sata1": "cdrom,media=cdrom"}),
 	"vm.seed":                  exerciseSeedDrive,

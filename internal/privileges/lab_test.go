@@ -42,7 +42,7 @@ func TestCapabilities(t *testing.T) {
 			if capability.IsObject() {
 				continue // These are tested with their resources.
 			}
-			if capability.Name == "image.oci" && !b.version.AtLeast(9, 1) || capability.Name == "vm.cpu-model" && !b.version.AtLeast(9, 2) {
+			if minor, isNew := sinceMinor[capability.Name]; isNew && !b.version.AtLeast(9, minor) {
 				continue
 			}
 			t.Run(capability.Name, func(t *testing.T) {
@@ -52,6 +52,9 @@ func TestCapabilities(t *testing.T) {
 		}
 	})
 }
+
+// sinceMinor has the first minor version of PVE 9 for the capabilities that not every version has.
+var sinceMinor = map[string]int{"image.oci": 1, "vm.cpu-model": 2, "vm.cloud-init-settings": 3, "vm.snippets": 3}
 
 // bench is a lab with an administrator.
 type bench struct {
@@ -168,7 +171,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 	s := &subject{bench: b, vmid: vmid, scope: privileges.Scope{
 		"vmid": {strconv.Itoa(vmid), strconv.Itoa(vmid + 1)}, "template": {strconv.Itoa(benchTemplate)}, "pool": {"terraform"}, "bridge": {"vmbr0"},
 		"node": {"pve1"}, "images": {"shared-nfs"}, "rootdir": {"local-lvm"}, "vztmpl": {"local"}, "iso": {"seeds"}, "import": {"local"}, "source": {strconv.Itoa(benchTemplate)}, "storage": {"shared-nfs"},
-		"backup": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"}, "cpu": {"fleet"}, "zone/vnet": {"lab/web"},
+		"backup": {"local"}, "snippets": {"local"}, "usb": {"dongle"}, "pci": {"gpu"}, "dir": {"share"}, "cpu": {"fleet"}, "zone/vnet": {"lab/web"},
 	}}
 	if talks(capability.Name) {
 		s.scope["vmid"] = []string{strconv.Itoa(b.agentVMID)}

@@ -16,6 +16,7 @@ const (
 	vztmplPath   = "/storage/{vztmpl}"
 	isoPath      = "/storage/{iso}"
 	importPath   = "/storage/{import}"
+	snippetsPath = "/storage/{snippets}"
 	sourcePath   = "/vms/{source}"
 	backupPath   = "/storage/{backup}"
 	storagePath  = "/storage/{storage}"
@@ -48,6 +49,7 @@ var (
 	NeedSeeAllGuests = Need{Path: guestsPath, Privilege: "VM.Audit", Why: "see every guest of the node, so that none is overlooked"}
 	NeedShutdown     = Need{Path: nodePath, Privilege: "Sys.PowerMgmt", Why: "shut down the node"}
 	needHardware     = Need{Path: guestPath, Privilege: "VM.Config.HWType", Why: "set the hardware"}
+	needCloudInit    = Need{Path: guestPath, Privilege: "VM.Config.Cloudinit", Why: "write the cloud-init settings"}
 	needCDROM        = Need{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "attach the image to the VM"}
 	needImage        = Need{Path: isoPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "use the image"}
 	needReplicate    = Need{Path: guestPath, Privilege: "VM.Replicate", Path8: "/storage", Privilege8: "Datastore.Allocate", Why: "create, change and remove replication jobs"}
@@ -139,6 +141,14 @@ var capabilities = []Capability{
 	{
 		Name: "vm.cloud-init-regenerate", Doc: "Regenerate a running VM's cloud-init drive when `cloud_init` changes",
 		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "regenerate the cloud-init drive"}, needAudit},
+	},
+	{
+		Name: "vm.cloud-init-settings", Doc: "Set `cloud_init`, since Proxmox VE 9.3",
+		Needs: []Need{needCloudInit, needAudit},
+	},
+	{
+		Name: "vm.snippets", Doc: "Set `cloud_init.custom`, since Proxmox VE 9.3",
+		Needs: []Need{{Path: snippetsPath, Privilege: "Datastore.AllocateSpace", Alternative: "Datastore.Allocate", Why: "use the snippets on the storage"}, needCloudInit, needAudit},
 	},
 	{
 		Name: "vm.cdrom", Doc: "Put an ISO image into a VM's drive",

@@ -16,6 +16,8 @@ type (
 	VMIDNotes = vmids.Notes
 	// ExhaustedError reports that a range has no VMID left.
 	ExhaustedError = vmids.ExhaustedError
+	// ForbiddenRangeError reports that the cluster forbids each VMID that a range has left.
+	ForbiddenRangeError = vmids.ForbiddenRangeError
 	// TakenError reports that the configured VMID belongs to another guest.
 	TakenError = vmids.TakenError
 	// ReservationPoolError reports that VMIDs cannot be reserved in the configured pool.
@@ -64,6 +66,10 @@ func (a allocationCalls) InUse(ctx context.Context) (vmids.InUse, error) {
 
 func (a allocationCalls) IsFree(ctx context.Context, vmid int) (bool, error) {
 	return a.c.Cluster.VMIDAvailable(a.c.withQuorum(ctx), vmid)
+}
+
+func (a allocationCalls) MayForbid(ctx context.Context) (bool, error) {
+	return a.c.Cluster.mayEnforceNextID(ctx)
 }
 
 func (a allocationCalls) Pools(ctx context.Context) ([]string, error) {

@@ -61,7 +61,9 @@ func TestHiddenTemplateVMIDIsCheckedOnce(t *testing.T) {
 	t.Parallel()
 
 	const next = "GET /cluster/nextid?vmid="
-	pve := pvetest.Play(t, pvetest.On(next+"9000").Fail(400, "VM 9000 already exists"), pvetest.On(next+"9001").Data("9001"))
+	taken := pvetest.On(next+"9000").Fail(400, "Parameter verification failed.")
+	taken.Params = map[string]string{"vmid": "VM 9000 already exists"}
+	pve := pvetest.Play(t, taken, pvetest.On(next+"9001").Data("9001"))
 	c := fakeClient(t, pve, func(o *Options) { o.TemplateRange = VMIDRange{First: 9000, Last: 9002} }).Templates()
 	found := Inventory{inUse: vmids.InUse{Guests: []int{9002}}}
 	if got, err := c.IDs.Take(t.Context(), 0, &found, true); err != nil || got != 9001 {

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
@@ -244,29 +242,6 @@ func (s *ClusterService) Status(ctx context.Context) (ClusterStatus, error) {
 func (s *ClusterService) Identity(ctx context.Context) (string, error) {
 	status, err := s.Status(ctx)
 	return status.Identity(), err
-}
-
-// VMIDFree reports whether no guest in the cluster has the VMID. It needs no privilege, which makes
-// it the only proof that a guest does not exist: a 403 or a missing list entry proves nothing.
-func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
-	isTaken, err := s.c.FindToChange(ctx, func(ctx context.Context) (bool, error) { return s.isTaken(ctx, vmid) })
-	return !isTaken && err == nil, err
-}
-
-func (s *ClusterService) isTaken(ctx context.Context, vmid int) (bool, error) {
-	err := s.c.get(ctx, at("cluster", "nextid"), url.Values{"vmid": {strconv.Itoa(vmid)}}, nil)
-	if apierrors.IsExists(err) {
-		return true, nil
-	}
-	return false, err
-}
-
-// VMIDAvailable is [ClusterService.VMIDFree] for the VMID of a guest that is yet to be created. It is no
-// proof that a guest is gone, and needs none, because PVE rejects the creation if the VMID is taken or the
-// node has no quorum. So all calls within a few seconds share one check of the quorum.
-func (s *ClusterService) VMIDAvailable(ctx context.Context, vmid int) (bool, error) {
-	isTaken, err := s.isTaken(wire.RequireRecentQuorum(ctx), vmid)
-	return !isTaken && err == nil, err
 }
 
 // WithoutBackupJob lists the guests that no backup job covers, whether enabled or not. It needs

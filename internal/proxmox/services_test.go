@@ -61,6 +61,21 @@ func TestTagsKeepCase(t *testing.T) {
 	}
 }
 
+func TestVMIDFreeGoesByStatusAndParameter(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{
+		"VM 100 already exists":          false,
+		"guest ID 100 is already in use": false,
+		"words that no version has used": false,
+		"guest ID 100 was used before\n": true,
+	} {
+		pve := newRecordedPVE(t).on("GET /cluster/nextid", reply{status: 400, text: "Parameter verification failed.", params: map[string]string{"vmid": text}})
+		if free, err := pve.client(t).Cluster.VMIDFree(t.Context(), 100); free != want || err != nil {
+			t.Errorf("%q: got free %v (%v), want %v", text, free, err, want)
+		}
+	}
+}
+
 func TestVMIDFreeRejectsInvalidVMID(t *testing.T) {
 	t.Parallel()
 	pve := newRecordedPVE(t).on("GET /cluster/nextid",

@@ -195,7 +195,7 @@ func TestVolumeUsersThatMove(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			pve := newRecordedPVE(t).on(resourcesCall, list("pve1"), list("pve2")).on("GET /nodes/pve1/qemu/101/pending", away).
-				on("GET /nodes/pve2/qemu/101/pending", test.there).on("GET /cluster/nextid", failure(http.StatusBadRequest, "VM 101 already exists"))
+				on("GET /nodes/pve2/qemu/101/pending", test.there).on("GET /cluster/nextid", reply{status: http.StatusBadRequest, text: "Parameter verification failed.", params: map[string]string{"vmid": "VM 101 already exists"}})
 			users, err := pve.client(t).Storage.VolumeUsers(t.Context(), "pve1", true, volid)
 			if IsUncheckedVMs(err) != test.unasked || !test.unasked && err != nil || fmt.Sprint(users) != test.want {
 				t.Errorf("%v, %v", users, err)

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
@@ -112,7 +113,9 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if settings.IsNull(vmid) {
 		if err := c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)); err != nil {
 			f.Forecast(forecast.Cluster.FailsAgain(path.Empty(), fmt.Sprintf("allocate a VMID for the %s", c.Kind), err))
+			return
 		}
+		AllowedVMIDIsLeft(ctx, c, f, "the "+c.Kind.String())
 		return
 	}
 	if vmid.IsUnknown() {
@@ -126,6 +129,10 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		return
 	}
 	free, err := c.Client.Cluster.VMIDAvailable(ctx, id)
+	if why, isForbidden := apierrors.AsForbiddenVMID(err); isForbidden {
+		rejectForbiddenVMID(f, id, why.Reason)
+		return
+	}
 	if err != nil {
 		if f.Forecast(forecast.Cluster.CannotRead(settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)) {
 			return
@@ -134,8 +141,13 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 	if free {
 		checkRemains(ctx, c, f, id)
-	} else if id != c.Predecessor {
+		return
+	}
+	if id != c.Predecessor {
 		rejectTakenVMID(ctx, c, f, id)
+	}
+	if !f.HasError() {
+		VMIDIsReusable(ctx, c, f, settings.At("vmid"), id, otherVMIDRemedy)
 	}
 }
 

@@ -8,14 +8,18 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // Cluster is the part of the API that allocation needs.
 type Cluster interface {
 	// InUse may return a cached list.
 	InUse(ctx context.Context) (InUse, error)
-	// IsFree also knows the guests that the token cannot see.
+	// IsFree also knows the guests that the token cannot see. It returns PVE's error for a forbidden VMID.
 	IsFree(ctx context.Context, vmid int) (bool, error)
+	// MayForbid reports whether the cluster's version can forbid a VMID that no guest has.
+	MayForbid(ctx context.Context) (bool, error)
 	// Pools returns the names of the pools that the token can see.
 	Pools(ctx context.Context) ([]string, error)
 	CreatePool(ctx context.Context, name, comment string) error
@@ -31,6 +35,13 @@ type InUse struct {
 func (u InUse) has(vmid int) bool {
 	_, listed := slices.BinarySearch(u.Guests, vmid)
 	return listed
+}
+
+// with returns a copy that has one more guest.
+func (u InUse) with(vmid int) InUse {
+	i, _ := slices.BinarySearch(u.Guests, vmid)
+	u.Guests = slices.Insert(slices.Clone(u.Guests), i, vmid)
+	return u
 }
 
 // Options configures an [Allocator].
@@ -54,6 +65,10 @@ type Allocator struct {
 	options      Options
 	reservations *reservations
 
+	// checking is held by [Allocator.CheckAllowed], which sets isAllowed once it has found a VMID.
+	checking  sync.Mutex
+	isAllowed bool
+
 	mu sync.Mutex
 	// mark is the highest VMID allocated.
 	mark int
@@ -66,6 +81,7 @@ type Allocator struct {
 	kept map[int]bool
 	// isParallel is set once two guests have been created at the same time.
 	isParallel bool
+	forbidden  forbidden
 }
 
 // New returns an allocator without sending a request.
@@ -73,6 +89,7 @@ func New(cluster Cluster, o Options) *Allocator {
 	return &Allocator{
 		cluster: cluster, options: o, reservations: newReservations(cluster, o),
 		busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, kept: map[int]bool{},
+		forbidden: forbidden{vmids: map[int]bool{}},
 	}
 }
 
@@ -203,13 +220,25 @@ func (a *Allocator) usage(found InUse) (used, mark int) {
 	return used + len(unlisted), mark
 }
 
-// next reserves the next VMID above all that are in use, except those that are configured. A VMID
-// that only an earlier plan has noted is the last resort, since that plan may have been abandoned.
+// next reserves the next VMID above all that are in use.
 func (a *Allocator) next(found InUse) (int, error) {
 	used, mark := a.usage(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	mark = max(mark, a.mark)
+	if vmid := a.candidate(found, mark); vmid != 0 {
+		a.hold(vmid)
+		return vmid, nil
+	}
+	if err := a.forbiddenError(); err != nil {
+		return 0, err
+	}
+	return 0, a.exhausted(found, used, mark)
+}
+
+// candidate returns the next VMID after mark that is not configured, or 0. A VMID that only an earlier plan has
+// noted is the last resort, since that plan may have been abandoned. The caller holds the lock.
+func (a *Allocator) candidate(found InUse, mark int) int {
 	for _, configured := range []func(int) bool{a.isKeptOrNoted, a.isKept} {
 		vmid := a.firstAfter(mark, configured)
 		if vmid == 0 && a.options.Reuse {
@@ -218,18 +247,20 @@ func (a *Allocator) next(found InUse) (int, error) {
 			})
 		}
 		if vmid != 0 {
-			a.hold(vmid)
-			return vmid, nil
+			return vmid
 		}
 	}
-	return 0, a.exhausted(found, used, mark)
+	return 0
 }
 
-// firstAfter returns the lowest VMID above mark that is not skipped, or 0 if there is none.
+// firstAfter returns the lowest VMID above mark that is neither forbidden nor skipped, or 0 if there is none.
 func (a *Allocator) firstAfter(mark int, skipped func(vmid int) bool) int {
 	bounds := a.options.Range
-	for vmid := bounds.after(mark); vmid <= bounds.Last; vmid = bounds.after(vmid) {
-		if !skipped(vmid) {
+	for vmid := bounds.after(max(mark, a.forbidden.lower-1)); vmid <= bounds.Last; vmid = bounds.after(vmid) {
+		if a.forbidden.isTooHigh(vmid) {
+			break
+		}
+		if !a.forbidden.vmids[vmid] && !skipped(vmid) {
 			return vmid
 		}
 	}
@@ -244,14 +275,14 @@ func (a *Allocator) nextFree(ctx context.Context, found InUse) (int, error) {
 			return 0, err
 		}
 		free, err := a.cluster.IsFree(ctx, vmid)
-		if err != nil {
+		if err != nil && !apierrors.IsVMIDForbidden(err) {
 			a.Forget(vmid)
 			return 0, err
 		}
 		if free {
 			return vmid, nil
 		}
-		a.MarkTaken(vmid)
+		a.MarkRejected(vmid, err)
 	}
 }
 
@@ -297,10 +328,13 @@ func (a *Allocator) Forget(vmid int) {
 	delete(a.ours, vmid)
 }
 
-// MarkTaken ends the reservation of a VMID that belongs to an unmanaged guest. The VMID is not
-// allocated again.
-func (a *Allocator) MarkTaken(vmid int) {
+// MarkRejected ends the reservation of a VMID that belongs to an unmanaged guest, or that cause says is forbidden.
+// The VMID is not allocated again.
+func (a *Allocator) MarkRejected(vmid int, cause error) {
 	a.Forget(vmid)
+	if a.noteForbidden(vmid, cause) {
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.unavailable[vmid] = true

@@ -87,6 +87,9 @@ const (
 	maxVMID = 999_999_999
 )
 
+// IsValid reports whether a guest can have the VMID.
+func IsValid(vmid int) bool { return minVMID <= vmid && vmid <= maxVMID }
+
 // Check returns an error if a configured range is invalid or empty.
 func (r Range) Check() error {
 	switch {

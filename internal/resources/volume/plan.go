@@ -125,7 +125,8 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	where.Planned = run.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
 	r.Data.Volumes().Create(plan.Name.ValueString(), where)
 	r.Data.PlanVMID(ctx, 0, diags)
-	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), r.Data.Client.IDs.CheckAvailable(ctx))
+	ids := r.Data.Client.IDs
+	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), cmp.Or(ids.CheckAvailable(ctx), ids.CheckAllowed(ctx)))
 	if !placed && r.isStandIn(ctx, plan.Node.ValueString()) {
 		plan.Node = types.StringUnknown()
 	}

@@ -3,11 +3,13 @@ package manual_test
 import (
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/samples"
 )
@@ -41,6 +43,38 @@ func TestAccGuideRecoversABrokenGuest(t *testing.T) {
 		t.Errorf("removing restore_from causes a diff:\n%s", output)
 	}
 	restored, err := target.Hand.Config(t.Context(), vmid)
+	if acctest.Must(t, err); restored["tags"] != "working" {
+		t.Errorf("the VM has the tags %q, want those of the backup", restored["tags"])
+	}
+}
+
+// TestAccFixedVMIDWithTheBootstrapToken replaces the README's VM under its VMID, and restores it as the guide says.
+func TestAccFixedVMIDWithTheBootstrapToken(t *testing.T) {
+	t.Parallel()
+
+	lab := startPrintedLab(t, "-version", "9.3")
+	workspace, hand := lab.workspace(t), lab.hand(t)
+	lab.useLeastToken(t, workspace, "EXTRA_GUEST_PRIVS=VM.Backup")
+	readme := regexp.MustCompile("(?s)```hcl\n(.*?)}\n```").FindStringSubmatch(string(checkout.Read(t, "README.md")))[1]
+	apply := func(lines string, flags ...string) string {
+		acctest.Must(t, workspace.Write(readme+lines+"\n}\n"))
+		output := acctest.MustRun(t, workspace, append([]string{"apply", "-auto-approve"}, flags...)...)
+		unchanged(t, workspace)
+		return output
+	}
+	const fixed, replaced = "vmid = 20000\n", "1 added, 0 changed, 1 destroyed"
+
+	apply("")
+	acctest.OutputContains(t, apply(fixed, "-replace=proxmox_vm.first"), replaced)
+
+	var backups []struct{ VolID string }
+	acctest.Must(t, hand.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "images,backup"}, nil))
+	acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"tags": "working"}))
+	acctest.Must(t, hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 20000, "storage": "shared-nfs"}))
+	acctest.Must(t, hand.List(t.Context(), "/nodes/pve1/storage/shared-nfs/content", byhand.Params{"content": "backup"}, &backups))
+	acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"tags": "broken"}))
+	acctest.OutputContains(t, apply(fixed+"restore_from = "+strconv.Quote(backups[0].VolID)), replaced)
+	restored, err := hand.Config(t.Context(), 20000)
 	if acctest.Must(t, err); restored["tags"] != "working" {
 		t.Errorf("the VM has the tags %q, want those of the backup", restored["tags"])
 	}

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
@@ -46,6 +47,24 @@ func ownership(err error) (explanation, bool) {
 		message: Sentence(refusal.Error()),
 		remedy:  ownershipRemedy(refusal),
 	}, true
+}
+
+// NextIDRemedy is the way out of any VMID that the cluster forbids.
+const NextIDRemedy = "First turn off enforce in next-id: under Datacenter > Options, or with next_id.enforce of proxmox_cluster_options in a separate apply."
+
+// forbiddenVMID explains that the cluster option next-id rejects a new guest.
+func forbiddenVMID(err error) (explanation, bool) {
+	if all, ok := errors.AsType[*proxmox.ForbiddenRangeError](err); ok {
+		return explanation{
+			cause:   "the cluster option next-id allows none",
+			message: Sentence(all.Error()),
+			remedy:  NextIDRemedy + " Or widen the bounds of next-id, or the provider's vmid_range or template_range, until they share an unused VMID.",
+		}, true
+	}
+	if apierrors.IsVMIDForbidden(err) {
+		return explanation{cause: "the cluster option next-id forbids its VMID", message: Sentence(err.Error()), remedy: NextIDRemedy + " Then apply again."}, true
+	}
+	return explanation{}, false
 }
 
 // creation explains why a guest cannot be created.
@@ -96,7 +115,7 @@ func creation(err error) (explanation, bool) {
 	case errors.Is(err, proxmox.ErrNoRange):
 		return explanation{cause: "no VMID range is configured", remedy: RangeRemedy}, true
 	default:
-		return explanation{}, false
+		return forbiddenVMID(err)
 	}
 }
 

@@ -50,6 +50,7 @@ var checks = guestplan.Checks{
 		guestcheck.Pool,
 		checkMovedVolumes,
 		checkReinstall,
+		checkReinstallVMIDs,
 		checkStart,
 		guestcheck.RootOnlySettings,
 		guestcheck.SnapshottedRemovals,

@@ -178,6 +178,18 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	checkACL(ctx, c, f)
 }
 
+// checkReinstallVMIDs rejects a reinstall for which the cluster forbids the container's VMID, or has none for the holder.
+func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.RunsReinstall && !c.ResumesReinstall {
+		return
+	}
+	guestcheck.VMIDIsReusable(ctx, c, f, settings.At("reinstall"), c.State.VMID(), explain.NextIDRemedy+" Or revert the edit that causes the reinstall.")
+	needsHolder := !c.HasHolder && len(ctmodel.KeptSlots(c.Plan)) > 0
+	if needsHolder && !f.HasError() {
+		guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary container of the reinstall")
+	}
+}
+
 // checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
 func checkUnmanagedVolumes(c *guestplan.Change, config *guestconfig.Config, diags *diag.Diagnostics) {
 	if err := ctmodel.Kind.CheckUnknown(c.Plan, config, ctmodel.WithConfigured(c.Known, c.Config, c.Plan), ctmodel.KeptSlots(c.Plan)); err != nil {

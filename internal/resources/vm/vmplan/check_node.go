@@ -95,7 +95,7 @@ func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestp
 	if !c.Creates() || f.HasError() || c.After().CloudInitDrive() == "" {
 		return
 	}
-	for _, part := range []string{"user", "network", "meta", "vendor"} {
+	for _, part := range snippetParts {
 		volid := settings.TextOf(c.Predicted("cloud_init.custom." + part))
 		if inherited, _ := c.Before().Wanted.Get("cicustom").Property(part); volid == "" || volid != inherited {
 			continue

@@ -232,7 +232,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 		}
 	}
 	v.checkNewDisks(ctx, c, f, reject)
-	v.checkTemplateElsewhere(ctx, c, reject)
+	v.checkTemplateElsewhere(ctx, c, f, reject)
 	v.checkStillLinked(c, f)
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.

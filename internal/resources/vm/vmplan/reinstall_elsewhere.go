@@ -14,7 +14,7 @@ import (
 )
 
 // checkTemplateElsewhere checks that a template on another node can be brought to the VM's.
-func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Change, reject func(cause, remedy string)) {
+func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
 	template, node := v.reinstallFrom, c.Node
 	if template == nil || node == "" || template.Node == node {
 		return
@@ -23,6 +23,7 @@ func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Chang
 		reject(fmt.Sprintf("template %d cannot be copied from %s to %s", template.VMID, template.Node, node),
 			fmt.Sprintf("The cause: %s. Put the template on a shared storage, or use import_from with a disk image that the node can read.", err))
 	}
+	guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary clone of the reinstall")
 }
 
 // checkRoomForCopy rejects a reinstall whose temporary clone is migrated through a storage that has no room.

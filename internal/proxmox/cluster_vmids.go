@@ -1,0 +1,96 @@
+package proxmox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/vmids"
+	"terraform-provider-proxmox/internal/proxmox/wire"
+)
+
+// VMIDFree reports whether no guest in the cluster has the VMID. It needs no privilege, which makes
+// it the only proof that a guest does not exist: a 403 or a missing list entry proves nothing.
+func (s *ClusterService) VMIDFree(ctx context.Context, vmid int) (bool, error) {
+	isTaken, err := s.c.FindToChange(ctx, func(ctx context.Context) (bool, error) {
+		isTaken, err := s.isTaken(ctx, vmid)
+		if apierrors.IsVMIDForbidden(err) {
+			return false, nil // PVE checks next-id only for a VMID that no guest has.
+		}
+		return isTaken, err
+	})
+	return !isTaken && err == nil, err
+}
+
+// VMIDAvailable is [ClusterService.VMIDFree] for the VMID of a guest that is yet to be created. It is no
+// proof that a guest is gone, and needs none, because PVE rejects the creation if the VMID is taken or the
+// node has no quorum. So all calls within a few seconds share one check of the quorum. A VMID that the cluster
+// option next-id forbids is an error: see [apierrors.AsForbiddenVMID].
+func (s *ClusterService) VMIDAvailable(ctx context.Context, vmid int) (bool, error) {
+	isTaken, err := s.isTaken(wire.RequireRecentQuorum(ctx), vmid)
+	return !isTaken && err == nil, err
+}
+
+// isTaken counts any unknown objection to a valid VMID as taken, because PVE's versions word that differently.
+func (s *ClusterService) isTaken(ctx context.Context, vmid int) (bool, error) {
+	err := s.c.get(ctx, at("cluster", "nextid"), url.Values{"vmid": {strconv.Itoa(vmid)}}, nil)
+	isRejected := vmids.IsValid(vmid) && apierrors.RejectsParam(err, "vmid")
+	if isRejected && !apierrors.IsVMIDForbidden(err) {
+		return true, nil
+	}
+	return false, err
+}
+
+// mayEnforceNextID reports whether next-id can have the flag enforce, which came with an update after 9.2.11.
+func (s *ClusterService) mayEnforceNextID(ctx context.Context) (bool, error) {
+	version, err := s.Version(ctx)
+	isUpdated92 := version.AtLeast(9, 2) && version.Patch > 11
+	return isUpdated92 || version.AtLeast(9, 3), err
+}
+
+// nextID is the cluster option next-id.
+type nextID struct {
+	Lower   codec.Int  `json:"lower"`
+	Upper   codec.Int  `json:"upper"`
+	Unique  codec.Bool `json:"unique"`
+	Enforce codec.Bool `json:"enforce"`
+}
+
+// The defaults of the bounds of next-id. The upper bound is exclusive.
+const (
+	defaultNextIDLower = 100
+	defaultNextIDUpper = 1_000_000
+)
+
+func (s *ClusterService) nextID(ctx context.Context) (nextID, error) {
+	var options struct {
+		NextID nextID `json:"next-id"`
+	}
+	mayEnforce, err := s.mayEnforceNextID(ctx)
+	if mayEnforce {
+		err = s.c.get(ctx, at("cluster", "options"), nil, &options)
+	}
+	return options.NextID, err
+}
+
+// WhyVMIDIsNotReusable returns why no guest can get an existing guest's VMID after its destroy, or "". It also returns ""
+// for a token without Sys.Audit on /, from which PVE hides next-id.
+func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {
+	option, err := shared(ctx, v, viewKey[nextID]{viewID{what: objectsRead, id: "next-id"}}, v.c.Cluster.nextID)
+	if err != nil || !option.Enforce {
+		return "", err
+	}
+	lower := cmp.Or(int(option.Lower), defaultNextIDLower)
+	upper := cmp.Or(int(option.Upper), defaultNextIDUpper)
+	switch {
+	case vmid < lower || vmid >= upper:
+		return fmt.Sprintf("new guests can get only the VMIDs %d to %d", lower, upper-1), nil
+	case bool(option.Unique):
+		return "each VMID can be used only once", nil
+	}
+	return "", nil
+}

@@ -1,0 +1,45 @@
+package remedies
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/tfbase/forecast"
+)
+
+// withVMPrivilegesAnd switches to a token without Sys.Audit, which can create VMs but only read the storage local.
+func withVMPrivilegesAnd(more string) action {
+	return func(u *user) {
+		u.lab.Restrict(u.t, map[string]string{
+			"/": "VM.Allocate VM.Audit VM.Clone VM.PowerMgmt VM.Config.Options VM.Config.Disk VM.Config.Network VM.Config.HWType VM.Config.CDROM " +
+				"VM.GuestAgent.Audit SDN.Use Datastore.Audit " + more,
+			"/storage/shared-nfs": "Datastore.Audit Datastore.AllocateSpace",
+			"/storage/local-zfs":  "Datastore.Audit Datastore.AllocateSpace",
+		})
+	}
+}
+
+func TestSnippetsNeedAPrivilegeSince93(t *testing.T) {
+	t.Parallel()
+	const lack, vendor = "Datastore.AllocateSpace on /storage/local,", "local:snippets/vendor.yaml"
+	narrow := withVMPrivilegesAnd("VM.Config.Cloudinit")
+	created := do(narrow, applied("cloud_init.custom.vendor", vendor), upgradedTo93)
+	for _, s := range []subject{vm, template} {
+		story(t, s, created, applied("description", "Other edits pass."), taint, isForecast(forecast.Privileges, lack),
+			withVMPrivilegesAnd("VM.Config.Cloudinit Datastore.AllocateSpace"), apply, isSettled)
+	}
+	story(t, vm, created, noRefresh, applied("cloud_init.user", "ops"), taint, ignoresChecks(forecast.Privileges), narrow, failsInApply("/storage/local"))
+	story(t, vm, set("cloud_init.custom.user", "local:snippets/user.yaml"), created,
+		omit("cloud_init.custom.user"), isForecast(forecast.Privileges, lack), omit("cloud_init.custom"), apply, isSettled)
+
+	inherited := inPVE(http.MethodPut, "/nodes/pve1/qemu/9000/config", params{"cicustom": "vendor=" + vendor})
+	story(t, vm, upgradedTo93, inherited, narrow, apply, noRefresh, applied("cloud_init.custom.vendor", vendor), replace, apply, isSettled)
+}
+
+func TestCloudInitNeedsItsOwnPrivilegeSince93(t *testing.T) {
+	t.Parallel()
+	created := do(withVMPrivilegesAnd(""), applied("cloud_init.user", "ops"), upgradedTo93, taint)
+	story(t, vm, created, isForecast(forecast.Privileges, "VM.Config.Cloudinit"), withVMPrivilegesAnd("VM.Config.Cloudinit"), apply, isSettled)
+	story(t, vm, ignoresChecks(forecast.Privileges), created, failsInApply("VM.Config.Cloudinit"))
+	story(t, vm, created, applied("cloud_init", object{"dns": object{"domain": "example.com"}}), isSettled)
+}

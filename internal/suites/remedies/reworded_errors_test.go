@@ -1,0 +1,32 @@
+package remedies
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/pvelab"
+)
+
+const unknownText = "words that no version has used"
+
+func rewords(path string, times int) action {
+	return func(u *user) {
+		u.lab.InjectFault(u.t, pvelab.Fault{Path: path, Status: http.StatusInternalServerError, Text: unknownText, Times: times})
+	}
+}
+
+func TestWaitOutlastsUnknownErrors(t *testing.T) {
+	t.Parallel()
+	story(t, vm, rewords(".*/agent/ping", 2), applied("agent.enabled", true, "wait_for", "agent"), has("provisioned", "true"), isSettled)
+}
+
+func TestUnknownErrorHidesNoDeletedGuest(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, template, container} {
+		story(t, s, apply, rewords(s.path+"/pending", -1), cannotBeIgnored(unknownText), destroyedInPVE, refreshOnly, func(u *user) {
+			if u.managed.State != nil {
+				u.t.Errorf("the deleted guest stays in the state: %v", u.managed.State)
+			}
+		})
+	}
+}
