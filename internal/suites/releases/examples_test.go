@@ -25,7 +25,8 @@ const markedRelease = "7bb6825"
 var volatile = regexp.MustCompile(`^proxmox_certificate\.pve1\.fingerprint$`)
 
 // TestAccReleasedExamples plans each release's states with their unchanged configurations. They
-// must validate, lose no value when read and refreshed, and plan empty.
+// must validate, lose no value when read and refreshed, and plan empty. The lab of the last release's states
+// is first upgraded from 9.2 to 9.3.
 func TestAccReleasedExamples(t *testing.T) {
 	t.Parallel()
 
@@ -40,7 +41,10 @@ func TestAccReleasedExamples(t *testing.T) {
 					t.Skip("a short run plans only testdata/configurations of an older release")
 				}
 
-				_, workspace := e.open(t)
+				target, workspace := e.open(t)
+				if release == latest && e.Version == "" {
+					acctest.Must(t, target.Lab.Faults().UpgradeTo93())
+				}
 				problem := planUpgraded(t, workspace, release)
 				switch exception := exceptions[release+" "+e.Name]; {
 				case exception != "" && !strings.Contains(acctest.Unwrap(problem), exception):

@@ -21,6 +21,8 @@ var exceptions = map[string]string{
 	"92a7cd11 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	"cf7fba03 first-fleet/main.tf":                            "~ known_hosts =",
 	"cf7fba03 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
+	"06d6fcd5 first-fleet/main.tf":                            "~ known_hosts =",
+	"06d6fcd5 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	// One update guards a volume's holder against bulk start and bulk migrate.
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",

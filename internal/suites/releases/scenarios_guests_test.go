@@ -84,3 +84,21 @@ func revertWithRecord(t *testing.T, s *stage) {
 		t.Errorf("the VM has %s cores, want its former 2", config["cores"])
 	}
 }
+
+// failFirstWrite leaves a new VM whose settings were sent, but not written.
+func failFirstWrite(t *testing.T, s *stage) {
+	labtest.Inject(t, s.Lab, pvelab.Fault{Method: http.MethodPut, Path: ".*/20000/config", Times: -1, Status: http.StatusInternalServerError, Text: "cannot write"})
+	s.applyFails(t, "cannot write")
+}
+
+// finishWithoutCores finishes that VM in place, after one of its lines was deleted.
+func finishWithoutCores(t *testing.T, s *stage) {
+	acctest.MustRun(t, s.workspace, "untaint", "proxmox_vm.web")
+	s.set(t, "cores", "0")
+	acctest.OutputContains(t, s.apply(t), "0 added, 1 changed, 0 destroyed")
+	config, err := s.Hand.Config(t.Context(), oldVM)
+	acctest.Must(t, err)
+	if config["cores"] != "2" || config["memory"] != "4096" {
+		t.Errorf("the VM has %s cores and %s MiB, want the template's 2 and the configured 4096", config["cores"], config["memory"])
+	}
+}

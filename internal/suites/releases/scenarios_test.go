@@ -24,6 +24,7 @@ var scenarios = map[string]scenario{
 	"inherited hotplug":      {file: "hotplug.tf", holds: "hotplug_inputs=", begin: create, finish: addMemory},
 	"line without a record":  {file: "revert.tf", holds: "reverted.cpu.cores=", onlyIn: "92a7cd11", begin: revertCores, finish: revertWithoutRecord},
 	"line with a record":     {file: "revert.tf", holds: `inherited={"start":"copy"`, begin: create, finish: revertWithRecord},
+	"unconfigured guest":     {file: "revert.tf", holds: "2:sent:", begin: failFirstWrite, finish: finishWithoutCores},
 	"finished reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failReinstall, finish: endReinstall("2", oldDisk, otherDisk)},
 	"reverted reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failReinstall, finish: endReinstall("1", otherDisk, oldDisk)},
 	"unproven old disk":      {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failUnproven, finish: endReinstall("1", otherDisk, oldDisk)},
