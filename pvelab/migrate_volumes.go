@@ -209,7 +209,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 		return nil, err
 	}
 	made := s.put(m.to, name, v.size)
-	made.isInflated = m.inflates(v, s)
+	made.isInflated = v.inflates(s)
 	if err := made.receive(m.to, v.filled); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,5 @@
 package pvelab
 
-import "terraform-provider-proxmox/pvelab/internal/guestconf"
-
 // FillVolume sets how many bytes of a volume on a node are data, up to its size. The rest are zeros, which take no space
 // on a thin storage. It fails if there is no such volume, or the storage has no room.
 func (l *Lab) FillVolume(node, volid string, bytes int64) (err error) {
@@ -44,8 +42,7 @@ func (v *volume) receive(node string, bytes int64) error {
 }
 
 // inflates reports whether the migration allocates all of a volume on a storage. Unlike a clone or a move, its mirror
-// does not know that the target is empty. It writes the zeros, which a thin pool stores unless the drive discards them.
-func (m *migration) inflates(v localVolume, s *storage) bool {
-	g := m.lab.guests[m.vmid]
-	return v.mirrored && s.kind == typeThin && g != nil && guestconf.ParseDrive(g.conf[v.mirroredSlot])["discard"] != "on"
+// does not know that the target is empty. It writes the zeros, which a thin pool stores even if the drive has discard.
+func (v localVolume) inflates(s *storage) bool {
+	return v.mirrored && s.kind == typeThin
 }

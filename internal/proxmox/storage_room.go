@@ -25,8 +25,8 @@ type Arrival struct {
 	IsCloned bool
 	// SentFrom is the storage from which a migration sends the volume as a stream. It is "" for a mirror or a clone.
 	SentFrom string
-	// WritesZeros is set for the live migration of a disk without discard. All other copies skip zeros.
-	WritesZeros bool
+	// IsMirrored is set for a live migration, and WritesZeros if its disk has no discard. All other copies skip zeros.
+	IsMirrored, WritesZeros bool
 }
 
 // Gauge returns the least and the most space that an arrival takes on its storage.
@@ -52,6 +52,8 @@ func (v *View) Written(ctx context.Context) Gauge {
 		}
 		switch {
 		case reserves, bringsReservation, a.WritesZeros && !compresses(to):
+			return least, a.Size
+		case a.IsMirrored && to.Type == "lvmthin": // By the sources of QEMU and Linux, it stores the zeros despite discard.
 			return least, a.Size
 		case source.used > 0 && compresses(source.storage) && !compresses(to):
 			return least, min(a.Size, usualCompression*source.used)

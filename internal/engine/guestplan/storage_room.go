@@ -83,6 +83,7 @@ func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, ma
 		arrival := proxmox.Arrival{Slot: v.Slot, Storage: storage, Size: v.size, IsWanted: isWanted, Source: v.Volume, SourceNode: v.node, Kind: r.Kind.Kind}
 		if r.mirrors(v.StoredVolume) {
 			discard, _ := settings.Prop{Name: "discard"}.Get(r.Device(v.Slot))
+			arrival.IsMirrored = true
 			arrival.WritesZeros = discard != "on"
 		} else {
 			arrival.SentFrom = v.Storage()

@@ -130,12 +130,30 @@ func TestMigrationWithoutRoomNamesItsSteps(t *testing.T) {
 	}
 }
 
+func discarding(firstGiB int) layout {
+	return layout{"vm", func(first, second string) o {
+		return o{"name": "user", "disks": o{"scsi0": objecttest.With(sized(first, firstGiB), o{"discard": true}), "scsi1": volume(second)}}
+	}}
+}
+
+func TestLiveMigrationMayFillAThinPoolDespiteDiscard(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, guest := twoNodes(t), discarding(500)
+		managed := lab.Manage(t, "proxmox_vm")
+		settle(t, lab, managed, guest.at("pve1 local-lvm local-lvm"))
+		saved := managed.Save(t, guest.at("pve2 nvme local-lvm"))
+		if saved.Verb != protocol.Update {
+			t.Fatalf("the plan is %s: %s", saved.Verb, saved.Planning)
+		}
+		saved.Planning.Warnings().WantContains(t, "A copy may fill a storage", "scsi0 (500 GiB)")
+		wantNoSpace(t, lab, guest.onFirstNode().Path()+"/migrate", byhand.Params{"target": "pve2", "online": 1, "with-local-disks": 1})
+	})
+}
+
 func TestMigrationOfSparseVolumesFits(t *testing.T) {
 	t.Parallel()
-	discarding := layout{"vm", func(first, second string) o {
-		return o{"name": "user", "disks": o{"scsi0": objecttest.With(sized(first, 500), o{"discard": true}), "scsi1": volume(second)}}
-	}}
-	for name, guest := range map[string]layout{"VM": discarding, "container": mountsOf(500, 2)} {
+	for name, guest := range map[string]layout{"stopped VM": discarding(500).with(o{"power": "stopped"}), "small VM": discarding(200), "container": mountsOf(500, 2)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
