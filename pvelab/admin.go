@@ -355,10 +355,14 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 
 func (a *admin) setReplication(w http.ResponseWriter, r *http.Request) {
 	body := struct {
-		Fail *string  `json:"fail"`
-		Age  duration `json:"age"`
+		Fail *string   `json:"fail"`
+		Age  duration  `json:"age"`
+		Slow *duration `json:"slow"`
 	}{}
 	err := decodeStrict(r, &body)
+	if err == nil && body.Slow != nil {
+		a.lab.faults.SlowReplication(r.PathValue("id"), time.Duration(*body.Slow))
+	}
 	if err == nil && body.Fail != nil {
 		a.lab.faults.FailReplication(r.PathValue("id"), *body.Fail)
 	}

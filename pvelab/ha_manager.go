@@ -380,10 +380,20 @@ func (s *haService) nextMigrate(wanted string) {
 // stopped, and the target's agent starts it in a later round.
 func (l *Lab) moveWorker(g *guest, target string) func(*task) error {
 	m := migration{lab: l, vmid: g.vmid, from: g.node, to: target, online: g.run != nil && g.kind != kindLXC, withDisks: true}
-	if g.kind == kindLXC {
-		return (&ctMigration{migration: m, shutdownTimeout: migrateShutdown, leavesStopped: true}).work
+	if g.kind != kindLXC {
+		return m.work
 	}
-	return m.work
+	migrate := (&ctMigration{migration: m, shutdownTimeout: migrateShutdown, leavesStopped: true}).work
+	if g.run == nil || !l.hasSlowRun(g.vmid) {
+		return migrate
+	}
+	shutDown := stopWorker(g, migrateShutdown)
+	return func(t *task) error { // The agent shuts the container down before the migration waits for its lock.
+		if err := shutDown(t); err != nil {
+			return err
+		}
+		return migrate(t)
+	}
 }
 
 // migrateByHA handles a migration of an HA-managed guest. Its task only queues a request for the

@@ -60,6 +60,9 @@ const migrateShutdown = 180 * time.Second
 // work shuts the container down before it checks snapshots, owners and linked clones, and restarts
 // it if they prevent the migration.
 func (m *ctMigration) work(t *task) error {
+	if err := t.awaitMigrationLock(m.vmid); err != nil {
+		return err
+	}
 	m.began = t.lab.clock.Now()
 	return t.withLock(m.vmid, func() error {
 		running := false

@@ -144,6 +144,9 @@ func (m *migration) logf(t *task, format string, a ...any) {
 const switchTime = time.Second
 
 func (m *migration) work(t *task) error {
+	if err := t.awaitMigrationLock(m.vmid); err != nil {
+		return err
+	}
 	m.began = t.lab.clock.Now()
 	return t.withLock(m.vmid, func() error {
 		if err := t.step(m.prepare); err != nil {

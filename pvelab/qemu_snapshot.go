@@ -102,7 +102,18 @@ type snapshotStep func(g *guest) error
 // file, with time between them.
 func (c *call) snapshotTask(typ string, steps ...func(t *task) snapshotStep) string {
 	vmid, node, kind := c.params.integer("vmid"), c.node, c.kind()
+	isForced := c.params.boolean("force")
 	return c.lab.startTask(c, node, taskPrefix[kind]+typ, strconv.Itoa(vmid), func(t *task) error {
+		switch {
+		case typ == "rollback":
+			if err := t.awaitMigrationLock(vmid); err != nil {
+				return err
+			}
+		case typ == "delsnapshot" && !isForced:
+			if t.awaitMigrationLock(vmid) != nil {
+				return fail("Failed to obtain guest migration lock - replication running?")
+			}
+		}
 		for i, step := range steps {
 			if i > 0 {
 				if err := t.sleep(snapshotTime); err != nil {

@@ -3,6 +3,7 @@ package pvelab
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 	"terraform-provider-proxmox/pvelab/internal/sectiontypes"
@@ -13,6 +14,8 @@ type replicationState struct {
 	replications map[string]*replication
 	// replicationErrors are the injected error messages, by job ID.
 	replicationErrors map[string]string
+	// replicationTimes are the injected durations of runs, by job ID.
+	replicationTimes map[string]time.Duration
 }
 
 // replication is a job that copies a guest's volumes to another node. Its ID is the VMID and a job
@@ -31,10 +34,13 @@ type replication struct {
 	duration float64
 	busy     bool
 	log      []string
+	// takes is how long the latest run takes.
+	takes time.Duration
 }
 
 func (l *Lab) initReplication() {
 	l.replications, l.replicationErrors = map[string]*replication{}, map[string]string{}
+	l.replicationTimes = map[string]time.Duration{}
 }
 
 func (l *Lab) routeReplication() {

@@ -59,8 +59,9 @@ func (l *Lab) runReplications(ctx context.Context) {
 	ran := map[string]bool{}
 	for {
 		var id string
-		l.tick(func() { id = l.dueReplication(ran) })
-		if id == "" || l.clock.Sleep(ctx, replicationTime) != nil {
+		var takes time.Duration
+		l.tick(func() { id, takes = l.dueReplication(ran) })
+		if id == "" || l.clock.Sleep(ctx, takes) != nil {
 			return
 		}
 		ran[id] = true
@@ -68,9 +69,9 @@ func (l *Lab) runReplications(ctx context.Context) {
 	}
 }
 
-// dueReplication starts the next job that is due and has not run yet, and returns its ID, or "" if
-// there is none.
-func (l *Lab) dueReplication(ran map[string]bool) string {
+// dueReplication starts the next job that is due and has not run yet, and returns its ID and how long
+// the run takes. The ID is "" if there is none.
+func (l *Lab) dueReplication(ran map[string]bool) (string, time.Duration) {
 	now := l.clock.Now().Unix()
 	for _, id := range sortedKeys(l.replications) {
 		j := l.replications[id]
@@ -82,9 +83,10 @@ func (l *Lab) dueReplication(ran map[string]bool) string {
 			continue
 		}
 		j.lastTry, j.aged, j.busy = now, 0, true
-		return id
+		j.takes = max(replicationTime, l.replicationTimes[id])
+		return id, j.takes
 	}
-	return ""
+	return "", 0
 }
 
 // source returns the node that a job runs on, which is its guest's node. Only a migration takes the job's
@@ -143,7 +145,7 @@ func (l *Lab) endReplication(id string) {
 		j.busy = false
 		return
 	}
-	j.busy, j.duration = false, replicationTime.Seconds()
+	j.busy, j.duration = false, j.takes.Seconds()
 	if j.conf["remove_job"] == "local" || j.conf["remove_job"] != "" && l.reachesTarget(j) {
 		l.removeReplication(id, j)
 		return
@@ -279,6 +281,9 @@ func replicationNow(c *call) (any, error) {
 	}
 	j, err := c.job(noReplication)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.lab.awaitMigrationLock(guest, c.sleepUnlocked); err != nil {
 		return nil, err
 	}
 	j.lastTry, j.aged = 0, 0

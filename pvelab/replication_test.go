@@ -91,3 +91,18 @@ func TestReplicationRejectsInvalidJobs(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowReplicationHasTheMigrationLock(t *testing.T) {
+	const timeout = "can't lock file '/var/lock/pve-manager/pve-migrate-100' - got timeout"
+	a := newStorageAdmin(t, "9.2")
+	a.Faults().SlowReplication("100-0", 100_000*time.Hour)
+	a.must("POST qemu vmid=100&scsi0=local-zfs:1", "POST qemu vmid=101", "POST /cluster/replication id=100-0&type=local&target=pve2")
+	a.locked(func() { a.dueReplication(nil) })
+
+	a.must("POST qemu/100/snapshot snapname=before", "POST qemu/101/migrate target=pve2")
+	a.wantError("POST qemu/100/migrate target=pve2", timeout)
+	a.wantError("POST qemu/100/snapshot/before/rollback", timeout)
+	a.wantError("POST replication/100-0/schedule_now", timeout)
+	a.wantError("DELETE qemu/100/snapshot/before", "Failed to obtain guest migration lock - replication running?")
+	a.must("DELETE qemu/100/snapshot/before force=1")
+}

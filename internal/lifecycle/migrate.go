@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,29 @@ import (
 // storage receives the volumes that must be copied; "" means the storage of the same name on the
 // target. It returns the configuration from before the migration.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
+	var before *guestconfig.Config
+	err := c.Retry(ctx, func() (again bool, err error) {
+		before, err = migrate(ctx, c, guest, own, target, storage, o)
+		own = nil
+		return errors.Is(err, errReplicating), err
+	})
+	return before, err
+}
+
+// errReplicating postpones a migration for which HA would shut down a container, and then fail on the lock of a replication run.
+var errReplicating = errors.New("the migration has not begun, because a replication job of the container is still running")
+
+// isReplicating reports whether a replication job of one of the guests on a node is known to run.
+func isReplicating(ctx context.Context, c *proxmox.Client, node string, guests []proxmox.Guest) bool {
+	return slices.ContainsFunc(guests, func(guest proxmox.Guest) bool {
+		jobs, _ := c.Replication.OnNode(ctx, node, guest.VMID) // The migration reports the lock.
+		return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return job.PID != 0 })
+	})
+}
+
+func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
+	var notRetried error
 	var startedByHA []proxmox.Guest
 	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
@@ -46,6 +69,9 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			if startedByHA, err = move.runningContainers(ctx, c, guest, status.Running()); err != nil {
 				return err
 			}
+			if isReplicating(ctx, c, guest.Node, startedByHA) {
+				return errReplicating
+			}
 		}
 		var upid codec.UPID
 		if guest.GuestKind() == guestconfig.KindContainer {
@@ -59,16 +85,22 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		}
 		defer c.View.Drop(target)
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: o.Progress})
+		haStopsContainers := err == nil && len(startedByHA) > 0
 		for _, each := range append([]proxmox.Guest{guest}, move.Along...) {
 			if err == nil && upid.Type == taskHAMigrate {
 				err = awaitMove(ctx, c, each, target, upid)
 			}
+		}
+		if haStopsContainers && apierrors.IsLockTimeout(err) { // Each attempt would shut them down again.
+			notRetried = migrationError(ctx, c, own.Config(), target, err)
+			return nil
 		}
 		if err != nil {
 			return migrationError(ctx, c, own.Config(), target, err)
 		}
 		return nil
 	})
+	err = cmp.Or(err, notRetried)
 	if restarts {
 		ctx = proxmox.WhileDown(ctx, guest.Node, target)
 	}
@@ -106,7 +138,7 @@ func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig
 		return ""
 	}
 	if apierrors.LogsLockTimeout(failed) { // It is not retried, because each attempt copies the volumes and restarts a container.
-		return " while another task holds a lock (apply again when that task has ended)"
+		return " while another task, such as a replication run, holds a lock (apply again when that task has ended)"
 	}
 	refusals := slices.DeleteFunc(slices.Clone(failed.LogTail), func(line string) bool { return !strings.Contains(line, "can't migrate local") })
 	if len(refusals) == 0 {

@@ -144,7 +144,7 @@ func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestc
 	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. "+
 		"If the guest ran there when the node failed, they are its original volumes, and the only copy of what it wrote after the last replication. "+
 		"If the node returns, save what you need from them, and then delete each there with \"pvesm free\". "+
-		"Until then, a new replication job for VMID %d to that node fails.", node, absence, cmp.Or(volumes, "all volumes with its VMID"), config.VMID)
+		"Until then, a new replication job for VMID %d to that node deletes those whose names its guest lacks, and fails on the others.", node, absence, cmp.Or(volumes, "all volumes with its VMID"), config.VMID)
 }
 
 // ReplicatedVolumes returns the volumes that a guest's jobs copy, with their configured sizes. A storage that the

@@ -28,7 +28,7 @@ var (
 	textNoVolume    = lazyregexp.New(`Could not open '|No such file or directory`)
 	textNoCPUModel  = lazyregexp.New(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
 	textLocked      = lazyregexp.New(`\b(VM|CT)( \d+)? is locked\b`)
-	textLockTimeout = lazyregexp.New(`can't lock file '[^']*' - got timeout|got lock request timeout`)
+	textLockTimeout = lazyregexp.New(`can't lock file '[^']*' - got timeout|got lock request timeout|Failed to obtain guest migration lock`)
 	// A worker that writes the configuration for a VMID that is taken on another node fails with
 	// EEXIST from the cluster file system.
 	textExists = lazyregexp.New(`\balready exists\b|\balready defined\b|\bFile exists\b`)

@@ -62,7 +62,7 @@ func guestCases(kind string) map[string]secondNodeCase {
 		"create with a job":      {to: at("local-zfs", job), says: "pve3 is offline"},
 		"remove a job":           {from: at("local-zfs", job), to: at("local-zfs", nil), says: "replicas stay there"},
 		"move a job":             {from: at("local-zfs", job), to: at("local-zfs", o{"replication": o{"pve2": o{}}}), says: "replicas stay there"},
-		"destroy with a job":     {from: at("local-zfs", job), says: "replicas stay there"},
+		"destroy with a job":     {from: at("local-zfs", job), says: "deletes those whose names its guest lacks"},
 		"add a replicated disk":  {from: withVolumes(at("local-zfs", job), "1"), to: withVolumes(at("local-zfs", job), "1", "2"), says: "not replicated yet"},
 		"drop a replicated disk": {from: withVolumes(at("local-zfs", job), "1", "2"), to: withVolumes(at("local-zfs", job), "1"), says: "may still have the replica"},
 	}

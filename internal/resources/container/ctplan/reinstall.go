@@ -1,6 +1,7 @@
 package ctplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -175,6 +176,7 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	checkSnapshots(ctx, c, f, config)
 	checkRawLines(ctx, c, f)
 	checkUnmanagedHA(ctx, c, f)
+	checkReplicationTargets(ctx, c, f)
 	checkACL(ctx, c, f)
 }
 
@@ -241,6 +243,32 @@ func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	f.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
 		"A reinstall removes the HA resource and creates it again from the ha attribute. "+
 			"Configure ha and apply that first, with the old template and reinstall.trigger, or remove the container from HA.")
+}
+
+// checkReplicationTargets rejects a reinstall while the target of a replication job is absent. PVE would keep the job
+// marked for removal, and delete it with its replicas when the node returns, even after a revert.
+func checkReplicationTargets(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.Decided.ReplacesVolumes {
+		return // The repeated plan knows whether the container is reinstalled.
+	}
+	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
+	nodes, nodesErr := c.Client.View.Nodes(ctx)
+	if f.CouldNotCheck("whether the replication targets are online", cmp.Or(jobsErr, nodesErr)) {
+		return
+	}
+	for _, job := range jobs {
+		isAbandoned := job.Removing == "local"
+		if int(job.Guest) != c.State.VMID() || isAbandoned {
+			continue
+		}
+		target := job.TargetFrom(c.State.Node())
+		if absence := proxmox.AbsenceOf(nodes, target); absence != "" {
+			f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall container %d: its replication target %s %s", c.State.VMID(), target, absence),
+				fmt.Sprintf("A reinstall has to delete the replication job %s and its replicas on that node. Apply when the node is back. "+
+					"Or remove the job from the configuration and apply that first, with the old template and reinstall.trigger. "+
+					"If Terraform does not manage the job, remove it with `pvesr delete %[1]s --keep`.", job.ID))
+		}
+	}
 }
 
 // checkACL warns about ACL entries that the token may be unable to restore on the new container.
