@@ -139,6 +139,9 @@ func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Gu
 	return awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
 }
 
+// InHAError is the part of an error's text that is true only until [ClearHAError].
+const InHAError = `, and its HA state is now "error". ` + gueststate.HAErrorRemedy
+
 // awaitHAPower waits until HA has started or stopped a guest on any node, and no longer works against that. It fails
 // if HA reports an error or takes too long, and then quotes the task that has failed.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
@@ -176,7 +179,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	}
 	switch {
 	case errors.Is(err, gaveUp):
-		err = fmt.Errorf("the HA manager failed to bring %s to the state %s, and its HA state is now \"error\". %s", guest, want, gueststate.HAErrorRemedy)
+		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, InHAError)
 	case errors.Is(err, late) && state == proxmox.HAFreeze: // That is waited for, because an update of its node ends it soon.
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)

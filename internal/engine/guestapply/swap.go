@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // DiskSwap has the steps of a VM's reinstall that stop and start it.
@@ -174,7 +175,10 @@ func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack
 
 // report adds the error of an apply.
 func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagnostics) {
-	cause := describeFailure(e.Cause)
+	cause := describeFailure(e.Cause) + "." + explain.TaskLog(e.Cause)
+	if e.Err == nil {
+		cause = strings.ReplaceAll(cause, lifecycle.InHAError, "")
+	}
 	switch {
 	case e.Err != nil:
 		remedy := "Revert the configuration and apply, which goes on from here."
@@ -182,14 +186,14 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 			remedy = "Revert the configuration in the same apply that clears the HA error, or that apply reinstalls the VM again."
 		}
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
-			fmt.Sprintf("%s.\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.NotBack, e.Err), remedy))
+			fmt.Sprintf("%s\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.NotBack, e.Err), remedy))
 	case e.NotBack != nil:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
-			fmt.Sprintf("%s.\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
+			fmt.Sprintf("%s\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
 				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.NotBack))+quorumRemedy)
 	default:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
-			cause+".\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
+			cause+"\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
 	}
 }
 

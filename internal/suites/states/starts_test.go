@@ -18,7 +18,7 @@ func (w *world) failStarts(times int) (cause string) {
 	if w.kind == container {
 		cause = fmt.Sprintf("startup for container '%d' failed", vmid)
 	}
-	labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{Type: "qmstart|vzstart", Exit: cause, Times: times})
+	labtest.InjectTask(w.t, w.Lab.Lab, pvelab.TaskFault{Type: "qmstart|vzstart", Exit: cause, Log: []string{"a line of the log"}, Times: times})
 	return cause
 }
 
@@ -93,7 +93,12 @@ func TestReinstallThatHACannotStartIsRolledBack(t *testing.T) {
 		config, disk := w.config, w.current("scsi0")
 		cause := w.failStarts(4)
 		w.set(o{"reinstall": o{"trigger": "2", "rollback": true}})
-		if w.try().Single(w.t, "and was rolled back", cause); !w.isUp() || w.current("scsi0") != disk {
+		said := w.try()
+		said.Single(w.t, "and was rolled back", cause, "a line of the log")
+		if said.Contains(`"disabled"`) || said.Contains(`is now "error"`) {
+			w.t.Errorf("the error describes an HA error that the rollback has cleared: %s", said)
+		}
+		if !w.isUp() || w.current("scsi0") != disk {
 			w.t.Fatalf("the VM is down, or has the disk %s instead of %s", w.current("scsi0"), disk)
 		}
 		w.config = config

@@ -58,6 +58,15 @@ func (e explanation) withTextOf(err error) explanation {
 	return e
 }
 
+// TaskLog returns a paragraph to append to a message, with the end of the log of an error's failed task, or "".
+func TaskLog(err error) string {
+	var task *apierrors.TaskError
+	if !errors.As(err, &task) || len(task.LogTail) == 0 {
+		return ""
+	}
+	return "\n\n" + logOf(task, err.Error())
+}
+
 // logOf returns the end of a task's log, without the lines that are shown already.
 func logOf(task *apierrors.TaskError, shown string) string {
 	lines := slices.DeleteFunc(slices.Clone(task.LogTail), func(line string) bool {
