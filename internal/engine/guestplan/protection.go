@@ -22,8 +22,9 @@ func (d *Draft) planBlockedDrives() {
 			blocked = append(blocked, r.Slot)
 		}
 	}
-	addMount := func(s *settings.Setting, at path.Path, _, _ attr.Value) {
-		isWritten := s.Source == settings.Configured || s.Source == settings.Required
+	addMount := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
+		isRewritten := s.Rewritable != nil && IsChanged(s, planned, prior) && s.IsRewritten(settings.TextOf(prior), planned)
+		isWritten := s.Source == settings.Configured || s.Source == settings.Required || isRewritten
 		if slot := d.Kind.SlotAt(at); isWritten && guestconfig.IsMount(slot) {
 			blocked = append(blocked, slot)
 		}

@@ -42,6 +42,8 @@ type Setting struct {
 	Imported attr.Value
 	// Source is where the value comes from.
 	Source source
+	// Rewritable marks the values of a Structural setting, in PVE's syntax, between which a configuration write changes it.
+	Rewritable func(value string) bool
 	// Live is when a change takes effect in a running guest.
 	Live Live
 	// Kept settings keep their value when they are no longer configured, because PVE has no default
@@ -93,6 +95,14 @@ func (s *Setting) SupportedIn(version proxmox.Version) bool {
 	}
 	since, err := proxmox.ParseVersion(s.Since)
 	return err == nil && version.AtLeast(since.Major, since.Minor)
+}
+
+// IsRewritten reports whether a configuration write takes a Structural setting from its text to a planned value, or may.
+func (s *Setting) IsRewritten(text string, planned attr.Value) bool {
+	if s.Rewritable == nil || IsNull(planned) || !s.Rewritable(text) {
+		return false
+	}
+	return IsUnknown(planned) || s.Rewritable(s.Form.Print(planned))
 }
 
 // Always is the [Setting.Root] of settings whose every value requires root@pam.

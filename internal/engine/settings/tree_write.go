@@ -157,7 +157,9 @@ func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned 
 
 func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, planned attr.Value) {
 	isIrreversible := IsNull(config) && s.Kept && !w.Baseline.Returning.Has(at)
-	if s.Source != Configured && s.Source != Required || isIrreversible {
+	isRewritten := s.Rewritable != nil && !IsNull(config) && s.IsRewritten(s.textIn(w.Desired[slotKey]), planned)
+	isWritten := s.Source == Configured || s.Source == Required || isRewritten
+	if !isWritten || isIrreversible {
 		return
 	}
 	to := target{row: s, at: at, key: s.keyIn(slotKey), isOnARMNode: w.IsOnARMNode}

@@ -104,3 +104,24 @@ func TestContainer(t *testing.T) {
 		},
 	})
 }
+
+func TestBindMountGetsAnotherDirectory(t *testing.T) {
+	t.Parallel()
+	const volume = "mount_points.mp0.volume"
+	bind := do(asRoot, set("mount_points.mp0", object{"volume": "/srv/media", "path": "/media", "read_only": true}))
+	edit := do(apply, later, set(volume, "/srv/films"))
+	isMounted := do(stores("mp0", "/srv/films,mp=/media,ro=1"), waitsFor())
+	for name, steps := range map[string]action{
+		"restart":   do(set("reboot", "auto"), edit, announces(restarted), planSays("mp0"), appliesQuietly, isMounted),
+		"unknown":   do(set("reboot", "auto"), edit, withUnknown(volume, "may be restarted"), unknown(volume), apply, isMounted),
+		"stopped":   do(stopped, edit, announces(), appliesQuietly, isMounted),
+		"pending":   do(edit, planSays("pending"), apply, waitsFor("mp0"), isSettled, applied("reboot", "auto"), isMounted),
+		"reverted":  do(edit, apply, applied(volume, "/srv/media"), waitsFor()),
+		"protected": do(stopped, set("protection", true), edit, planSays("Set protection = false"), applied("protection", false), isMounted),
+		"reinstall": do(set("reinstall.trigger", "1"), edit, applied("reinstall.trigger", "2"), isMounted),
+		"a storage volume stays": do(stopped, applied("mount_points.mp0", object{"storage": "local-zfs", "size_gib": 1, "path": "/media"}),
+			bind, cannotBeIgnored("already has another volume"), omit(volume), apply),
+	} {
+		t.Run(name, func(t *testing.T) { story(t, container, bind, steps, isSettled) })
+	}
+}

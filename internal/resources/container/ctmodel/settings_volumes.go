@@ -53,10 +53,10 @@ var MountGroup = &settings.Group{
 			Doc:  "The path at which the mount point appears inside the container, such as `/data`.",
 		},
 		{
-			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Live: settings.Immediate, Filled: true,
-			Form: settings.Text{Stored: RawLine}, Root: IsHostPath,
+			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Filled: true,
+			Form: settings.Text{Stored: RawLine}, Root: IsHostPath, Rewritable: IsHostPath,
 			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. Configuring a path requires root@pam logged in " +
-				"with a password, and omitting `volume` creates a new volume. A volume of another guest is never resized, moved or deleted.",
+				"with a password, and omitting `volume` creates a new volume. A path can change to another path. A volume of another guest is never resized, moved or deleted.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

@@ -61,8 +61,10 @@ func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
 		actual, given := codec.ParseMount(deviceOf(c, slot)), volumes[slot]
 		here := ctmodel.VolumeAt(slot)
+		staysHostPath := ctmodel.IsHostPath(actual.Volume) && ctmodel.IsHostPath(settings.TextOf(given))
 		switch {
 		case ctmodel.IsElsewhere(actual, storage) && keepsVolume(c, slot) && guestcheck.RejectForeign(c, f, here.AtName("storage"), slot, "move"), c.RunsReinstall:
+		case staysHostPath:
 		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != ctmodel.RawLine.Decode(actual.Volume):
 			f.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
 				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
