@@ -24,6 +24,9 @@ import (
 // or on a local storage of another node than the clone's. vmid is the value of the attribute source.
 // vmid is 0 and node is "" if they are unknown.
 func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, source string, vmid int, node string, diags *diag.Diagnostics) {
+	if handover.PlanOf(ctx).IsTemplateOfOtherAlias(source) {
+		return
+	}
 	isCertain := vmid != 0 || handover.PlanOf(ctx).IsNewTemplate(source)
 	templates := slices.DeleteFunc(slices.Clone(run.Of(client.Facts).Guest(vmid).Created), func(g run.Layout) bool { return !g.Template || g.Kind != kind })
 	volume := lackingVolume(ctx, client, templates, func(s proxmox.NodeStorage, format string) bool { return s.LacksLinkedClones(kind, format) })

@@ -61,6 +61,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The configuration may leave the node to the plan.
 	}
 	d.recordNewTemplate(ctx)
+	d.warnOfUncheckedTemplate(ctx)
 	d.withholdFormerTemplate(ctx)
 	replaces := d.Replaces
 	if d.IsGone() { // It has left something behind, which the destroy of a replacement cleans up.

@@ -235,3 +235,39 @@ func TestUnrelatedNewTemplateDoesNotBlockALinkedClone(t *testing.T) {
 		}
 	})
 }
+
+func TestLinkedCloneOfANewTemplateOfAnotherAlias(t *testing.T) {
+	t.Parallel()
+	const unchecked = "cannot check its new template"
+	eachMovable(t, "local-lvm", func(t *testing.T, m movable) {
+		clone := m.lab.Manage(t, m.cloneType)
+		linked := m.clone.With(t, "linked_clone", true).With(t, "node", "pve1")
+		settleWith(t, clone, linked, protocol.Create)
+
+		fresh := m.config.With(t, "vmid", nil)
+		alias := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{"template_range": protocol.Object{"first": 9200, "last": 9299}})
+		others := alias.Manage(t, m.templateType).Save(t, protocol.Step{Config: fresh.With(t, "node", "pve2")})
+		own := m.lab.Manage(t, m.templateType).Save(t, protocol.Step{Config: fresh})
+		from := func(template *protocol.Saved, config protocol.Object) protocol.Step {
+			return protocol.Step{Config: config, Unknown: []string{m.source}, Refined: map[string]protocol.Refined{m.source: template.Refined(t, "vmid")}}
+		}
+		elsewhere := linked.With(t, "node", "pve2")
+
+		clone.Save(t, from(own, elsewhere)).Planning.Errors().WantContains(t, "has to be on the new template's node")
+		for name, test := range map[string]struct {
+			guest *protocol.Resource
+			step  protocol.Step
+			verb  protocol.Verb
+			warns bool
+		}{
+			"a new guest":      {m.lab.Manage(t, m.cloneType), from(others, elsewhere), protocol.Create, false},
+			"a replacement":    {clone, from(others, elsewhere), protocol.Replace, true},
+			"a full clone":     {clone, from(others, elsewhere.With(t, "linked_clone", false)), protocol.Replace, false},
+			"its own template": {clone, from(own, linked), protocol.Replace, false},
+		} {
+			if saved := test.guest.Save(t, test.step); saved.Verb != test.verb || saved.Planning.Contains(unchecked) != test.warns {
+				t.Errorf("%s: the plan is %s: %s", name, saved.Verb, saved.Planning)
+			}
+		}
+	})
+}

@@ -12,6 +12,7 @@ package replan
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -29,10 +30,14 @@ type server struct {
 	refreshes atomic.Int64
 	// openTofu is set if the CLI may be OpenTofu.
 	openTofu atomic.Bool
+	// ownBound is the upper bound of the VMIDs of this provider block's new templates.
+	ownBound int64
 }
 
 // Wrap returns a server that fills the context as package handover describes.
-func Wrap(inner rawvalue.Server) rawvalue.Server { return &server{Server: inner} }
+func Wrap(inner rawvalue.Server) rawvalue.Server {
+	return &server{Server: inner, ownBound: mostVMID + rand.Int64N(maxRaise)} //nolint:gosec // It is no secret.
+}
 
 // ConfigureProvider starts a plan or an apply.
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
@@ -80,8 +85,10 @@ func (s *server) ImportResourceState(ctx context.Context, req *tfprotov6.ImportR
 
 // PlanResourceChange plans a resource, and adds to the response what the framework cannot.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
+	boundOf := func(attribute string) int64 { return templateBound(rawvalue.Of(req.Config).At(attribute)) }
 	plan := &handover.Plan{
-		IsNewTemplate: func(attribute string) bool { return isNewTemplate(rawvalue.Of(req.Config).At(attribute)) },
+		IsNewTemplate: func(attribute string) bool { return boundOf(attribute) != 0 },
+		IsOwnTemplate: func(attribute string) bool { return boundOf(attribute) == s.ownBound },
 		Refreshed:     s.refreshes.Load() > 0,
 		IsSecond:      IsSecond(req),
 
@@ -94,7 +101,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	}
 	resp.UnsafeToUseLegacyTypeSystem = plan.HasOtherKeys //nolint:staticcheck // Nothing else makes the CLI accept other keys.
 	if rawvalue.Of(req.PriorState).IsNull() && plan.NewTemplate {
-		markNewTemplate(resp.PlannedState, "vmid")
+		markNewTemplate(resp.PlannedState, "vmid", s.ownBound)
 	}
 	return resp, nil
 }

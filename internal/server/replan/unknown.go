@@ -28,8 +28,10 @@ const (
 	keyLowerBound  = 3
 	keyUpperBound  = 4
 
-	// The bounds of a new template's VMID are those of all VMIDs. No other value has them.
+	// The bounds of a new template's VMID include all VMIDs. No other value has them. Each provider block raises
+	// the upper one by a random amount below maxRaise, to tell its templates from those of another alias.
 	leastVMID, mostVMID = 100, 999_999_999
+	maxRaise            = 1 << 30
 )
 
 // bound is a limit of an unknown number.
@@ -40,7 +42,7 @@ type bound struct {
 }
 
 // markNewTemplate gives an unknown attribute of a planned state the bounds of a new template's VMID.
-func markNewTemplate(planned *tfprotov6.DynamicValue, attribute string) {
+func markNewTemplate(planned *tfprotov6.DynamicValue, attribute string, upper int64) {
 	attributes := rawvalue.Of(planned).Members()
 	i := slices.IndexFunc(attributes, func(each rawvalue.Member) bool { return each.Key == attribute })
 	if i < 0 || !attributes[i].Value.IsUnknown() {
@@ -50,21 +52,25 @@ func markNewTemplate(planned *tfprotov6.DynamicValue, attribute string) {
 	e := msgpack.NewEncoder(&refinements)
 	// Writing to a buffer never fails.
 	_ = e.EncodeMapLen(3)
-	_ = e.EncodeMulti(keyIsNull, false, keyLowerBound, bound{Limit: leastVMID, Inclusive: true}, keyUpperBound, bound{Limit: mostVMID, Inclusive: true})
+	_ = e.EncodeMulti(keyIsNull, false, keyLowerBound, bound{Limit: leastVMID, Inclusive: true}, keyUpperBound, bound{Limit: upper, Inclusive: true})
 	_ = msgpack.NewEncoder(&value).EncodeExtHeader(refinedUnknown, refinements.Len())
 	attributes[i].Value = slices.Concat(value.Bytes(), refinements.Bytes())
 	planned.MsgPack = rawvalue.Join(attributes, false)
 }
 
-// isNewTemplate reports whether an encoded value is unknown, with the bounds of a new template's VMID.
-func isNewTemplate(value rawvalue.Value) bool {
+// templateBound returns the upper bound of an encoded value that is the unknown VMID of a new template, or else 0.
+func templateBound(value rawvalue.Value) int64 {
 	d := msgpack.NewDecoder(bytes.NewReader(value))
 	if extension, _, err := d.DecodeExtHeader(); err != nil || extension != refinedUnknown {
-		return false
+		return 0
 	}
 	var refinements map[int]msgpack.RawMessage
 	var lower, upper bound
-	return d.Decode(&refinements) == nil &&
-		msgpack.Unmarshal(refinements[keyLowerBound], &lower) == nil && lower.Limit == leastVMID &&
-		msgpack.Unmarshal(refinements[keyUpperBound], &upper) == nil && upper.Limit == mostVMID
+	isBounded := d.Decode(&refinements) == nil &&
+		msgpack.Unmarshal(refinements[keyLowerBound], &lower) == nil &&
+		msgpack.Unmarshal(refinements[keyUpperBound], &upper) == nil
+	if !isBounded || lower.Limit != leastVMID || upper.Limit < mostVMID {
+		return 0
+	}
+	return upper.Limit
 }

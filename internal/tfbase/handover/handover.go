@@ -63,8 +63,8 @@ func EditPrivate(private []byte, edit func(PrivateKeys)) []byte {
 // the top level.
 type Plan struct {
 	// IsNewTemplate reports whether a configured value is the unknown VMID of a template that this
-	// run creates.
-	IsNewTemplate func(attribute string) bool
+	// run creates, and IsOwnTemplate whether this provider block creates it.
+	IsNewTemplate, IsOwnTemplate func(attribute string) bool
 	// Refreshed is set if the run has refreshed a resource, which an apply never does.
 	Refreshed bool
 	// InState reports whether one of the states that the CLI has loaded so far manages a thing.
@@ -84,6 +84,12 @@ type Plan struct {
 	HasOtherKeys bool
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
+}
+
+// IsTemplateOfOtherAlias reports whether a configured value is the unknown VMID of a template that another provider
+// block creates. That block has its own process, so nothing else is known of the template.
+func (p *Plan) IsTemplateOfOtherAlias(attribute string) bool {
+	return p.IsNewTemplate(attribute) && !p.IsOwnTemplate(attribute)
 }
 
 // Recreates reports whether a thing that exists may be planned as new, because the run may destroy it first. The thing
@@ -107,6 +113,6 @@ func PlanOf(ctx context.Context) *Plan {
 	}
 	return &Plan{
 		IsNewTemplate: func(string) bool { return false }, InState: func(claim.Thing) bool { return false },
-		MayDestroy: func(claim.Thing) bool { return false },
+		IsOwnTemplate: func(string) bool { return false }, MayDestroy: func(claim.Thing) bool { return false },
 	}
 }
