@@ -2,6 +2,7 @@ package guestplan
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,10 +101,27 @@ func (c *Change) removedVolumes() []Removal {
 func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
 	for _, r := range c.removedVolumes() {
 		if r.Destroys && guestconfig.IsMount(r.Slot) && c.Outgoing()[r.Slot] == "" && c.mayReboot() {
-			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot")))
+			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot") || len(c.blockingSnapshots) > 0))
 		}
 	}
 	return deletes
+}
+
+// FindBlockingSnapshots lets a reboot detach the removed mount points if PVE cannot delete one, because a snapshot refers
+// to it. Their deletion stays possible, because the same apply may delete the snapshot first.
+func (d *Draft) FindBlockingSnapshots(ctx context.Context) {
+	if d.Client == nil || !d.UpdatesInPlace() || d.DeletesMountPoint() != predict.Yes {
+		return
+	}
+	snapshots, _ := d.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), d.State.VMID()) // The check of the deletion reports an error.
+	var names []string
+	for _, r := range d.removedVolumes() {
+		if r.Destroys {
+			names = append(names, snapshots[d.OwnVolume(r.Slot)]...)
+		}
+	}
+	slices.Sort(names)
+	d.blockingSnapshots = slices.Compact(names)
 }
 
 // planRemovals decides which volumes of removed devices are deleted.
@@ -121,6 +139,8 @@ func (d *Draft) planRemovals() {
 		case r.Destroys && !unmountsLater:
 			d.PlanDeletion(r.Slot, "")
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
+		case r.Destroys && len(d.blockingSnapshots) > 0:
+			d.PlanDeletion(r.Slot, "if these snapshots are deleted first: "+strings.Join(d.blockingSnapshots, ", "))
 		case r.Destroys && d.MayStopToMove:
 			d.PlanDeletion(r.Slot, "if a value that is unknown until apply has the container stopped")
 		}
@@ -135,6 +155,8 @@ func (c *Change) describeKeptVolumes() string {
 	for _, r := range c.removedVolumes() {
 		volid := c.OwnVolume(r.Slot)
 		switch {
+		case r.Destroys && len(c.blockingSnapshots) > 0 && !slices.Contains(c.Decided.DeletedSlots, r.Slot):
+			remedy = `For on_removal = "destroy" to take effect, delete these snapshots first: ` + strings.Join(c.blockingSnapshots, ", ") + "."
 		case r.undecided, r.Destroys && c.Decided.Deletes.Has(volid), codec.RequestsVolume(volid) && c.staysAttached(c.Outgoing()[r.Slot]):
 			continue
 		case r.Destroys:

@@ -53,6 +53,30 @@ func TestARestartDeletesARemovedMountPoint(t *testing.T) {
 		do(applied("mount_points.mp0", mount.With(t, "on_removal", "detach")), omit("mount_points")),
 	} {
 		story(t, container, applied("reboot", "auto", "mount_points.mp0", mount), inPVE(http.MethodPost, "snapshot", params{"snapname": "before"}), later,
-			omit("mount_points"), cannotBeIgnored("a snapshot refers to the volume"), remedy, apply, has("status", "running"), isSettled)
+			stopped, omit("mount_points"), cannotBeIgnored("a snapshot refers to the volume"), remedy, apply, isSettled)
+	}
+}
+
+func TestARestartDetachesARemovedMountPointThatASnapshotHas(t *testing.T) {
+	t.Parallel()
+	mounted := applied("reboot", "auto", "mount_points.mp0", object{"storage": "local-zfs", "size_gib": 1, "path": "/data", "backup": true, "on_removal": "destroy"})
+	snapshot := post("snapshot", params{"snapname": "before"})
+	removed := do(later, omit("mount_points"))
+	isDetached := do(stores("unused0", ".*subvol-20000-disk.*"), has("status", "running"), isSettled)
+	isDeleted := do(has("status", "running"), isSettled, destroy)
+	afterPlan := func(event action) action {
+		return func(u *user) {
+			saved := u.plan()
+			event(u)
+			u.must(u.finish(saved))
+		}
+	}
+	for name, steps := range map[string]action{
+		"the snapshot stays":           do(mounted, snapshot, removed, planSays(restarted, "as an unused disk", "delete these snapshots first: before"), appliesQuietly, isDetached),
+		"it is deleted after the plan": do(mounted, snapshot, removed, planSays("may delete volumes"), afterPlan(inPVE(http.MethodDelete, "snapshot/before", nil)), isDeleted),
+		"it is taken after the plan":   do(mounted, removed, afterPlan(snapshot), isDetached),
+		"it lacks the volume":          do(apply, snapshot, mounted, removed, isNotTold("as an unused disk"), appliesQuietly, isDeleted),
+	} {
+		t.Run(name, func(t *testing.T) { story(t, container, steps) })
 	}
 }
