@@ -8,8 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-// TestVMIDReuseWarnsOnce checks that a plan of twenty guests warns once if VMIDs may be reused, and
-// not at all if they are reserved.
+// TestVMIDReuseWarnsOnce checks that a plan of twenty guests warns once if defaults.pool cannot record
+// their VMIDs, and not at all otherwise.
 func TestVMIDReuseWarnsOnce(t *testing.T) {
 	t.Parallel()
 
@@ -20,7 +20,7 @@ func TestVMIDReuseWarnsOnce(t *testing.T) {
 		own      any
 		warnings int
 	}{
-		"without a pool":                              {protocol.Object{}, "full", false, nil, 1},
+		"without a pool":                              {protocol.Object{}, "full", false, nil, 0},
 		"with a pool on each guest":                   {protocol.Object{}, "full", false, "terraform", 0},
 		"with a default pool":                         {protocol.Object{"pool": "terraform"}, "least", false, "terraform", 0},
 		"with a default pool without privileges":      {protocol.Object{"pool": "elsewhere"}, "least", false, "terraform", 1},

@@ -103,7 +103,9 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 					"Environment: `PROXMOX_PASSWORD_FILE`.",
 			},
 			"vmid_range": rangeAttribute("The VMIDs of the guests that the provider manages. The provider creates, changes and destroys VMs and containers only inside this range. " +
-				"Required by every resource that creates guests. Templates must be outside the range, or listed in `except`. Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
+				"Required by every resource that creates guests. Templates must be outside the range, or listed in `except`. " +
+				"Set `defaults.pool` to record the used VMIDs. Without it, a new guest can get the VMID of a destroyed one, and a backup job or monitor that still names that VMID affects the new guest. " +
+				"Environment: `PROXMOX_VMID_RANGE`, such as `20000-20999`."),
 			"template_range": rangeAttribute("The VMIDs of the templates that the provider manages. The provider creates, changes and destroys templates only inside this range, which must not overlap `vmid_range`. " +
 				"Required by `proxmox_template`. Environment: `PROXMOX_TEMPLATE_RANGE`, such as `9000-9099`."),
 			"defaults":    defaultsAttribute(),

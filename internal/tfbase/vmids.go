@@ -48,25 +48,15 @@ func (d *ProviderData) PlanVMID(ctx context.Context, vmid int, diags *diag.Diagn
 	}
 }
 
-// WarnReuse warns, once per run, if the VMID of a destroyed guest may be reused. Call it when
-// planning to create a guest without an explicit VMID. If the guest sets its own pool and
-// defaults.pool is unset, that is treated as a deliberate choice and there is no warning.
-func (d *ProviderData) WarnReuse(ctx context.Context, ownPool bool, diags *diag.Diagnostics) {
+// WarnReuse warns, once per run, if defaults.pool is set but cannot record the used VMIDs. Call it when
+// planning to create a guest without an explicit VMID.
+func (d *ProviderData) WarnReuse(ctx context.Context, diags *diag.Diagnostics) {
 	if d.ForTemplates {
 		return // Template VMIDs are meant to be reused.
 	}
-	if d.Client == nil || ownPool && d.Defaults.Pool == "" {
-		return
+	if d.Client != nil && d.Defaults.Pool != "" {
+		d.Facts.WarnOnce("VMID reuse", func() { d.warnCannotReserve(ctx, diags) })
 	}
-	d.Facts.WarnOnce("VMID reuse", func() {
-		if d.Defaults.Pool == "" {
-			diags.AddWarning("VMIDs of destroyed guests may be reused",
-				"Set defaults.pool to a pool, which proxmox_connection can create, so that used VMIDs are recorded in it. Otherwise the next guest gets the "+
-					"highest VMID again once its guest is destroyed, and a backup job or a monitor that still names the old guest affects the new one.")
-			return
-		}
-		d.warnCannotReserve(ctx, diags)
-	})
 }
 
 func (d *ProviderData) warnCannotReserve(ctx context.Context, diags *diag.Diagnostics) {

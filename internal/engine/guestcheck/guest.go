@@ -48,7 +48,7 @@ func NewGuest(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	if settings.IsNull(c.Config.Values["vmid"]) {
-		c.Data.WarnReuse(ctx, !settings.IsNull(c.Config.Values["pool"]), &f.Diagnostics)
+		c.Data.WarnReuse(ctx, &f.Diagnostics)
 	}
 	checkVMID(ctx, c, f)
 	checkPool(ctx, c, f)

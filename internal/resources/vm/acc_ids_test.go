@@ -77,9 +77,8 @@ func TestAccVM_idsAreNotReused(t *testing.T) {
 				workspace := target.Workspace(t)
 				acctest.Must(t, workspace.Write(withPool(target, test.pool)+vmBlock("test", target, "acc-reuse", `power = "stopped"`)))
 				output := acctest.MustRun(t, workspace, "apply", "-auto-approve")
-				warned := strings.Contains(output, "destroyed guests may be reused")
-				if warned != test.again {
-					t.Errorf("VMID reuse warning shown: %t, want it only without a pool\n%s", warned, output)
+				if strings.Contains(output, "destroyed guests may be reused") {
+					t.Errorf("a needless warning of reused VMIDs:\n%s", output)
 				}
 				vm := acctest.Resource(t, workspace, "proxmox_vm.test")
 				if pool, err := target.Hand.Pool(t.Context(), vmidOf(vm)); err != nil || pool != test.pool {

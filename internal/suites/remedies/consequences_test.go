@@ -20,7 +20,7 @@ const (
 func announces(want ...string) action {
 	return func(u *user) {
 		u.t.Helper()
-		said := u.plan().Planning.Without("VMIDs of destroyed guests")
+		said := u.plan().Planning
 		u.must(said)
 		for i, each := range said {
 			if len(said) != len(want) || !strings.HasSuffix(each.Summary, want[i]) {

@@ -112,7 +112,7 @@ func TestANewKeyIsWarnedOfOnceInAnyOrder(t *testing.T) {
 				}
 				said = append(said, more...)
 			}
-			said.Without("VMIDs of destroyed guests").Single(u.t, "has the same name", "create_before_destroy does not keep it")
+			said.Single(u.t, "has the same name", "create_before_destroy does not keep it")
 		})
 	}
 }
