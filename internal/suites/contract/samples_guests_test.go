@@ -209,7 +209,7 @@ var containerSamples = map[string]sample{
 	"features.mount":                of("nfs", "cifs"),
 	"mount_points":                  {keys: []string{"mp0", "mp1"}, content: o{"size_gib": 1, "storage": "local-zfs"}, vary: "path"},
 	"mount_points.path":             of("/srv/one", "/srv/two"),
-	"mount_points.volume":           of("/mnt/one").and(o{"size_gib": nil, "storage": nil}),
+	"mount_points.volume":           of("/mnt/one", "/mnt/two").and(o{"size_gib": nil, "storage": nil}),
 	"id_map":                        of("passthrough", "u:0:100000:65536"),
 	"quota":                         needs(o{"/unprivileged": false, "storage": "local-lvm"}),
 	"network.name":                  of("lan", "wan"),

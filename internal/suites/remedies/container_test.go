@@ -112,7 +112,7 @@ func TestBindMountGetsAnotherDirectory(t *testing.T) {
 	edit := do(apply, later, set(volume, "/srv/films"))
 	isMounted := do(stores("mp0", "/srv/films,mp=/media,ro=1"), waitsFor())
 	for name, steps := range map[string]action{
-		"restart":   do(set("reboot", "auto"), edit, announces(restarted), planSays("mp0"), appliesQuietly, isMounted),
+		"restart":   do(set("reboot", "auto"), edit, announces(restarted), planSays("change of mount_points"), appliesQuietly, isMounted),
 		"unknown":   do(set("reboot", "auto"), edit, withUnknown(volume, "may be restarted"), unknown(volume), apply, isMounted),
 		"stopped":   do(stopped, edit, announces(), appliesQuietly, isMounted),
 		"pending":   do(edit, planSays("pending"), apply, waitsFor("mp0"), isSettled, applied("reboot", "auto"), isMounted),

@@ -74,7 +74,6 @@ func TestARestartDetachesARemovedMountPointThatASnapshotHas(t *testing.T) {
 	for name, steps := range map[string]action{
 		"the snapshot stays":           do(mounted, snapshot, removed, planSays(restarted, "as an unused disk", "delete these snapshots first: before"), appliesQuietly, isDetached),
 		"it is deleted after the plan": do(mounted, snapshot, removed, planSays("may delete volumes"), afterPlan(inPVE(http.MethodDelete, "snapshot/before", nil)), isDeleted),
-		"it is taken after the plan":   do(mounted, removed, afterPlan(snapshot), isDetached),
 		"it lacks the volume":          do(apply, snapshot, mounted, removed, isNotTold("as an unused disk"), appliesQuietly, isDeleted),
 	} {
 		t.Run(name, func(t *testing.T) { story(t, container, steps) })

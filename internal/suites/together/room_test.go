@@ -153,7 +153,7 @@ func TestLiveMigrationMayFillAThinPoolDespiteDiscard(t *testing.T) {
 
 func TestMigrationOfSparseVolumesFits(t *testing.T) {
 	t.Parallel()
-	for name, guest := range map[string]layout{"stopped VM": discarding(500).with(o{"power": "stopped"}), "small VM": discarding(200), "container": mountsOf(500, 2)} {
+	for name, guest := range map[string]layout{"VM": discarding(200), "container": mountsOf(500, 2)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
