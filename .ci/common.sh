@@ -2,7 +2,7 @@
 # What .ci/run and .ci/full share.
 
 # CI runs on the lab, also in a shell that is set up for a real cluster.
-unset "${!PROXMOX_@}" TF_ACC
+unset "${!PROXMOX_@}" TF_ACC PVE_TEST_VERSION
 
 # Compiler, tests and CLIs are short-lived, so less garbage collection saves CPU time.
 export GOGC=${GOGC:-400}

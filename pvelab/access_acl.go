@@ -214,6 +214,12 @@ var aclPathRE = regexp.MustCompile(`^(/|/access|/access/groups(/[\w.-]+)?|/acces
 	`|/pool(/[A-Za-z0-9.\-_]+){0,3}|/sdn|/sdn/(controllers|dns|ipams|fabrics|prefix-lists|route-maps)(/[\w-]+)?` +
 	`|/sdn/zones(/[\w.-]+){0,2}|/sdn/zones/[\w.-]+/[\w.-]+/[1-9][0-9]{0,3}|/storage(/[\w.-]+)?|/vms(/[1-9][0-9]{2,})?|/mapping(/[\w.-]+){0,2})$`)
 
+var certificatesPathRE = regexp.MustCompile(`^/nodes/[\w.-]+/certificates$`)
+
+func (l *Lab) isACLPath(path string) bool {
+	return aclPathRE.MatchString(path) || l.has(certificatesPath) && certificatesPathRE.MatchString(path)
+}
+
 func aclUpdate(c *call) (any, error) {
 	p := c.params
 	if p.str("users") == "" && p.str("groups") == "" && p.str("tokens") == "" {
@@ -221,7 +227,7 @@ func aclUpdate(c *call) (any, error) {
 		return nil, badParams(map[string]string{"users": text, "groups": text, "tokens": text})
 	}
 	path, ok := normalizePath(p.str("path"))
-	if !ok || !p.boolean("delete") && !aclPathRE.MatchString(path) {
+	if !ok || !p.boolean("delete") && !c.lab.isACLPath(path) {
 		return nil, badParams(map[string]string{"path": "invalid ACL path '" + p.str("path") + "'"})
 	}
 	entries, err := c.aclEntries(path)

@@ -73,10 +73,18 @@ func (l *Lab) routeRealms() {
 // realmType returns the type of a realm, or "" if the realm does not exist.
 func (l *Lab) realmType(realm string) string { return l.objectFile(realmFile).byID[realm].str("type") }
 
-// showRealm fills in PVE's default comment for a built-in realm that has none.
-func showRealm(_ *call, id string, shown map[string]any) {
+// showRealm fills in PVE's default comment for a built-in realm that has none, and hides the keys from auditors.
+func showRealm(c *call, id string, shown map[string]any) {
 	if builtin := builtinComments[id]; builtin != "" && shown["comment"] == nil {
 		shown["comment"] = builtin
+	}
+	if !c.lab.has(hiddenRealmKeys) || c.can("/access/realm", "Realm.Allocate") {
+		return
+	}
+	delete(shown, "client-key")
+	if tfa, ok := shown["tfa"].(string); ok {
+		isKey := func(pair string) bool { return strings.HasPrefix(pair, "key=") }
+		shown["tfa"] = strings.Join(slices.DeleteFunc(strings.Split(tfa, ","), isKey), ",")
 	}
 }
 

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,10 @@ type clusterState struct {
 	clusterName string
 	// newCA has replaced the CA of the nodes' certificates, or is nil.
 	newCA *clusterca.Authority
+	// id identifies the cluster, or the standalone node.
+	id string
+	// nodesOn92 are the nodes that the upgrade to 9.3 has left out.
+	nodesOn92 []string
 	// usedVMIDs are the VMIDs that PVE has recorded as used.
 	usedVMIDs map[int]bool
 	// options is the content of datacenter.cfg.
@@ -29,6 +34,7 @@ type clusterState struct {
 func (l *Lab) initCluster() {
 	l.nodes = map[string]*node{}
 	l.clusterState.options = map[string]string{}
+	l.clusterState.id = newUID()
 	l.usedVMIDs = map[int]bool{}
 	l.status = map[string]broadcast{}
 	if !l.opts.Standalone {
@@ -56,6 +62,9 @@ func (l *Lab) routeCluster() {
 
 func versionRead(c *call) (any, error) {
 	r := c.lab.release
+	if slices.Contains(c.lab.nodesOn92, cmp.Or(c.params.str("node"), c.via)) {
+		r = releases["9.2"]
+	}
 	return map[string]any{"version": r.number, "release": r.name, "repoid": r.repoid}, nil
 }
 
@@ -86,6 +95,9 @@ func clusterStatus(c *call) (any, error) {
 			"type": "node", "id": "node/" + name, "name": name, "nodeid": id, "ip": n.ip,
 			"local": boolInt(name == c.via), "online": boolInt(n.online), "level": "",
 		})
+	}
+	if l.has(clusterID) {
+		out[0]["cluster-id"] = l.clusterState.id
 	}
 	return out, nil
 }

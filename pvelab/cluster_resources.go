@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strconv"
 	"time"
 )
 
@@ -246,6 +247,10 @@ func (c *call) listedGuest(g *guest) map[string]any {
 		if v, ok := g.conf[k]; ok {
 			out[k] = v
 		}
+	}
+	g.addUID(out)
+	if rtime := parsePairs(g.conf["meta"])["rtime"]; rtime != "" {
+		out["rtime"], _ = strconv.ParseInt(rtime, 10, 64) // The lab wrote it.
 	}
 	c.lab.addHAState(g, out)
 	if p := c.lab.poolOf(g.vmid); p != nil && c.can("/pool/"+p.id, "Pool.Audit") {

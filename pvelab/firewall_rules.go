@@ -97,7 +97,7 @@ func (r *ruleList) position(c *call) (int, error) {
 func (r *ruleList) insert(c *call) (any, error) {
 	rule := firewallEntry{"enable": "0"}
 	rule.set(c.params)
-	if err := r.scope.verify(rule); err != nil {
+	if err := r.scope.verify(c.lab, rule); err != nil {
 		return nil, err
 	}
 	*r.rules = slices.Insert(*r.rules, 0, r.scope.stored(rule))
@@ -120,7 +120,7 @@ func (r *ruleList) update(c *call) (any, error) {
 	if err := rule.deleteKeys(c.params.list("delete")); err != nil {
 		return nil, err
 	}
-	if err := r.scope.verify(rule); err != nil {
+	if err := r.scope.verify(c.lab, rule); err != nil {
 		return nil, err
 	}
 	(*r.rules)[pos] = r.scope.stored(rule)

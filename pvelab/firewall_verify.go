@@ -3,6 +3,7 @@ package pvelab
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"terraform-provider-proxmox/pvelab/internal/formats"
@@ -27,8 +28,8 @@ const mixedIPVersions = "detected mixed ipv4/ipv6 addresses in rule"
 
 // verify validates and normalizes a rule before it is stored. Like PVE, it returns only the first
 // error.
-func (s *firewallScope) verify(rule firewallEntry) error {
-	v := ruleCheck{scope: s, rule: rule}
+func (s *firewallScope) verify(l *Lab, rule firewallEntry) error {
+	v := ruleCheck{scope: s, rule: rule, singleICMPTypes: l.has(singleICMPTypes)}
 	v.run()
 	if v.fatal != "" {
 		return fail("%s", v.fatal)
@@ -57,6 +58,8 @@ type ruleCheck struct {
 	version  string
 	// fatal is an error that belongs to no property.
 	fatal string
+	// singleICMPTypes is set if that feature applies.
+	singleICMPTypes bool
 }
 
 func (v *ruleCheck) add(key, text string) {
@@ -153,6 +156,9 @@ func (v *ruleCheck) ports() {
 		if err := formats.CheckPorts(v.rule[key], key == "dport" && icmp); err != nil {
 			v.add(key, err.Error())
 		}
+		if key == "dport" && icmp && v.singleICMPTypes && !isICMPType(v.rule[key]) {
+			v.add(key, "invalid icmp-type '"+v.rule[key]+"'")
+		}
 		if proto == "" {
 			v.add("proto", "missing property - '"+key+"' requires this property")
 		}
@@ -160,6 +166,14 @@ func (v *ruleCheck) ports() {
 			v.add(key, "protocol '"+proto+"' does not support ports")
 		}
 	}
+}
+
+// isICMPType reports whether a text is the name of an ICMP type, or its number without leading zeros.
+func isICMPType(text string) bool {
+	if n, err := strconv.ParseUint(text, 10, 8); err == nil {
+		return strconv.FormatUint(n, 10) == text
+	}
+	return slices.Contains(formats.ICMPTypes, text) || slices.Contains(formats.ICMPv6Types, text)
 }
 
 func (v *ruleCheck) icmpType(proto string, icmp bool) {

@@ -128,7 +128,7 @@ func (l *Lab) addDefaultTemplate(t defaultTemplate) error {
 		return err
 	}
 	g := newGuest("qemu", t.vmid, node)
-	g.conf = guestConfig{
+	l.writeConfig(g, guestConfig{
 		"name": t.name, "template": "1", "memory": "2048", "cores": "2", "cpu": "x86-64-v2-AES", "ostype": "l26",
 		"scsihw": "virtio-scsi-single", "boot": "order=" + t.boot, "agent": "enabled=1", "serial0": "socket", "vga": "serial0",
 		t.boot:    disk.volid + ",size=3G",
@@ -137,7 +137,7 @@ func (l *Lab) addDefaultTemplate(t defaultTemplate) error {
 		"meta":    fmt.Sprintf("creation-qemu=10.0.13,ctime=%d", l.clock.Now().Unix()),
 		"smbios1": "uuid=" + newUUID(),
 		"vmgenid": newUUID(),
-	}
+	})
 	l.guests[t.vmid] = g
 	if l.hostArch(node) == archARM {
 		return l.makeARMTemplate(g, s)

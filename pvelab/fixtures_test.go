@@ -49,7 +49,7 @@ func do(t *testing.T, c *client, method, path, form string) any {
 // versions.
 func TestLeastTokenCanManageAVM(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		for template, disk := range map[int]string{9000: "scsi0", 9001: "virtio0"} {
 			t.Run(fmt.Sprintf("%s/%d", version, template), func(t *testing.T) {
 				t.Parallel()

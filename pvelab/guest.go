@@ -184,6 +184,9 @@ func (g *guest) hasPending() bool { return len(g.pending)+len(g.pendingDelete) >
 func (g *guest) merged() guestConfig {
 	conf := maps.Clone(g.conf)
 	for key, value := range g.pending {
+		if key == "meta" { // The pending uid of a restore is never applied.
+			continue
+		}
 		if g.kind == kindLXC {
 			conf[key] = value
 			continue

@@ -41,7 +41,7 @@ func (c *client) service(sid string) map[string]any {
 
 func TestHAStopOnlyRequestsState(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			_, c := haLab(t, version)
@@ -216,7 +216,7 @@ func TestDestroyOfGuestsWithHAOrReplication(t *testing.T) {
 // it running.
 func TestHAMigrates(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			l, c := vmLab(t, Options{Version: version, Speed: 500})

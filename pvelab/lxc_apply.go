@@ -100,10 +100,20 @@ func (ch *ctChange) plug(key string) (string, error) {
 		return value, ch.plugNIC(key, value)
 	case mountRE.MatchString(key) && g.conf[key] == "":
 		return ch.resolveMount(key, value)
+	case mountRE.MatchString(key) && ch.c.lab.has(mountFlagHotplug) && withoutFlags(value) == withoutFlags(g.conf[key]):
+		return value, nil
 	case deviceRE.MatchString(key) && g.conf[key] == "" && ch.c.lab.has(deviceHotplug):
 		return value, nil
 	}
 	return "", errSkip
+}
+
+// withoutFlags returns a mount point without the options that a running container does not depend on.
+func withoutFlags(value string) string {
+	m := guestconf.ParseMount(value)
+	delete(m, "backup")
+	delete(m, "replicate")
+	return m.Print()
 }
 
 // apply applies all changes to a container that is stopped or starting.

@@ -40,7 +40,7 @@ func cloneCT(c *call) (any, error) {
 		return nil, err
 	}
 	g := newGuest(kindLXC, cl.newid, c.node)
-	g.conf = maps.Clone(cl.conf)
+	c.lab.writeConfig(g, maps.Clone(cl.conf))
 	c.lab.guests[cl.newid] = g
 	c.lab.copyFirewall(cl.vmid, cl.newid)
 	return c.lab.startPreparedTask(c, c.node, "vzclone", strconv.Itoa(cl.vmid),
@@ -54,6 +54,9 @@ func (cl *ctCloning) begin() (*guest, error) {
 	}
 	if cl.target != "" && !l.isMember(cl.target) {
 		return nil, fail("no such cluster node '%s'", cl.target)
+	}
+	if err := cl.c.checkKeepsIdentities(cl.target); err != nil {
+		return nil, err
 	}
 	if cl.storage != "" {
 		if _, err := l.storage(cl.c.node, cl.storage); err != nil {

@@ -47,6 +47,7 @@ func updateCT(c *call) (any, error) {
 			return err
 		}
 		draft := g.draft()
+		c.lab.noteChange(draft)
 		ch.g = draft
 		return c.withoutTask(func() error {
 			if err := ch.run(g); err != nil {

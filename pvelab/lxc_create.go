@@ -28,8 +28,9 @@ type ctCreation struct {
 	// set are the options without volumes, mounts the volumes.
 	set, mounts guestConfig
 	created     []*volume
-	// overwritten is the container that a restore replaces, or nil.
+	// overwritten is the container that a restore is yet to replace, or nil.
 	overwritten *guest
+	identity    restoredIdentity
 }
 
 func createCT(c *call) (any, error) {
@@ -38,6 +39,7 @@ func createCT(c *call) (any, error) {
 		storage: orDefault(c.params.str("storage"), "local"), start: c.params.boolean("start"),
 		unprivileged: !c.params.has("unprivileged") || c.params.boolean("unprivileged"),
 		isRestore:    c.params.boolean("restore"), unique: c.params.boolean("unique"), privilegeGiven: c.params.has("unprivileged"),
+		identity: c.restoredIdentity(),
 	}
 	force, keys := c.params.boolean("force"), c.params.str("ssh-public-keys")
 	for _, name := range ctCreateControl {
@@ -51,14 +53,17 @@ func createCT(c *call) (any, error) {
 		return nil, fail("unable to %s CT %d - %s", cr.verb(), cr.vmid, err)
 	}
 	g := newGuest(kindLXC, cr.vmid, c.node)
-	g.conf["lock"] = "create"
+	if old := c.lab.guests[cr.vmid]; old != nil {
+		g.conf = old.conf // For its identity.
+	}
+	c.lab.writeConfig(g, guestConfig{"lock": "create"})
 	cr.overwritten, c.lab.guests[cr.vmid] = c.lab.guests[cr.vmid], g
-	return c.lab.startPreparedTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work, func(t *task) { t.do(cr.undo) }), nil
+	return c.lab.startPreparedTask(c, c.node, "vz"+cr.verb(), strconv.Itoa(cr.vmid), cr.work, cr.undo), nil
 }
 
 // ctCreateControl are the parameters that control a creation and are not config options.
 var ctCreateControl = []string{
-	"bwlimit", "force", "ha-managed", "ignore-unpack-errors", "node", "ostemplate", "password", "pool", "restore",
+	"allow-identity-mismatch", "bwlimit", "force", "ha-managed", "ignore-unpack-errors", "node", "ostemplate", "password", "pool", "restore",
 	"ssh-public-keys", "start", "storage", "unique", "unprivileged", "vmid",
 }
 
@@ -163,7 +168,7 @@ func (cr *ctCreation) work(t *task) error {
 		return err
 	}
 	if err != nil {
-		t.do(cr.undo)
+		cr.undo(t)
 		return fmt.Errorf("unable to %s CT %d - %w", cr.verb(), cr.vmid, err)
 	}
 	if cr.start {
@@ -174,11 +179,24 @@ func (cr *ctCreation) work(t *task) error {
 	return nil
 }
 
-func (cr *ctCreation) undo() {
-	for _, v := range cr.created {
-		cr.c.lab.freeOrLog(cr.c.node, v.volid)
-	}
-	delete(cr.c.lab.guests, cr.vmid)
+// undo frees the new volumes, and removes the container. One that a restore has not overwritten yet is kept.
+func (cr *ctCreation) undo(t *task) {
+	t.do(func() {
+		var left []string
+		for _, v := range cr.created {
+			if !t.lab.freeOrLog(cr.c.node, v.volid) {
+				left = append(left, "volume '"+v.volid+"'")
+			}
+		}
+		switch {
+		case cr.overwritten != nil:
+			t.lab.guests[cr.vmid] = cr.overwritten
+		case len(left) > 0 && t.lab.has(lockedRemainders):
+			t.warnf("keeping CT %d locked, the cleanup left behind %s", cr.vmid, strings.Join(left, ", "))
+		default:
+			delete(t.lab.guests, cr.vmid)
+		}
+	})
 }
 
 // unpackTime is how long unpacking a template takes.
@@ -304,7 +322,10 @@ func (cr *ctCreation) write(conf guestConfig) {
 	if cr.unprivileged {
 		conf["unprivileged"] = "1"
 	}
-	g.conf = maps.Clone(conf)
+	if l := cr.c.lab; l.keepsIdentities(g.node) && !cr.isRestore {
+		conf["meta"] = fmt.Sprintf("ctime=%d", l.clock.Now().Unix())
+	}
+	cr.c.lab.writeConfig(g, maps.Clone(conf))
 }
 
 // finish fills in the defaults.
@@ -318,7 +339,7 @@ func (cr *ctCreation) finish(conf guestConfig) {
 		}
 	}
 	g := l.guests[cr.vmid]
-	g.conf = conf
+	l.writeConfig(g, conf)
 	g.roundTripTexts()
 	if root, err := l.volume(g.node, guestconf.ParseMount(conf["rootfs"]).Volume()); err == nil {
 		root.unpacked = cr.template

@@ -42,6 +42,9 @@ func (d *ctDestruction) check() (*guest, error) {
 	if err := d.c.lab.checkUnbound(g, d.purge); err != nil {
 		return nil, err
 	}
+	if err := d.c.lab.recordVMID(d.vmid); err != nil {
+		return nil, fail("unable to destroy CT %d - %s", d.vmid, err)
+	}
 	if g.run != nil && !d.force {
 		return nil, fail("unable to destroy CT %d - container is running", d.vmid)
 	}
@@ -96,7 +99,7 @@ func (d *ctDestruction) free(log logger) error {
 	if d.unreferenced {
 		l.freeUnreferenced(g, log)
 	}
-	g.conf = guestConfig{"lock": "destroyed"}
+	l.writeConfig(g, guestConfig{"lock": "destroyed"})
 	g.pending, g.pendingDelete, g.snapshots = guestConfig{}, map[string]bool{}, map[string]guestConfig{}
 	return nil
 }

@@ -24,6 +24,9 @@ func migrateCT(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkIdentityFollows(g, target); err != nil {
+		return nil, err
+	}
 	if g.run != nil && !c.params.boolean("online") && !c.params.boolean("restart") {
 		return nil, fail("can't migrate running container without --online or --restart")
 	}
@@ -198,6 +201,13 @@ func migrateCTPreconditions(c *call) (any, error) {
 	if err := g.checkLock(); err != nil {
 		return nil, err
 	}
-	others := slices.DeleteFunc(c.lab.configuredNodes(), func(name string) bool { return name == c.node })
-	return map[string]any{"running": boolInt(g.run != nil), "allowed-nodes": others, "not-allowed-nodes": map[string]any{}}, nil
+	allowed, refused := []string{}, map[string]any{}
+	for _, name := range c.lab.configuredNodes() {
+		if against := c.identityObstacles(g, name); len(against) > 0 {
+			refused[name] = against
+		} else if name != c.node {
+			allowed = append(allowed, name)
+		}
+	}
+	return map[string]any{"running": boolInt(g.run != nil), "allowed-nodes": allowed, "not-allowed-nodes": refused}, nil
 }

@@ -85,6 +85,7 @@ func ctCurrent(c *call) (any, error) {
 	}
 	s := c.lab.ctStatus(g)
 	s["ha"] = c.lab.haStatus(g)
+	g.addUID(s)
 	return s, nil
 }
 

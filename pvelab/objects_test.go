@@ -14,13 +14,13 @@ type callCase struct {
 }
 
 // callText sends a call such as "POST /cluster/backup id=a all=1" and returns its error, or its data as
-// JSON.
+// JSON. In a value, "_" stands for a space, and "__" for an underscore.
 func callText(l *Lab, what string) string {
 	fields := strings.Fields(what)
 	given := map[string]string{}
 	for _, f := range fields[2:] {
 		k, v, _ := strings.Cut(f, "=")
-		given[k] = strings.ReplaceAll(v, "_", " ")
+		given[k] = strings.NewReplacer("__", "_", "_", " ").Replace(v)
 	}
 	data, err := l.Do(fields[0], fields[1], given)
 	if err != nil {

@@ -110,6 +110,9 @@ func (cl *cloning) checkTargets() error {
 	if cl.target != "" && !l.isMember(cl.target) {
 		return fail("no such cluster node '%s'", cl.target)
 	}
+	if err := cl.c.checkKeepsIdentities(cl.target); err != nil {
+		return err
+	}
 	if cl.storage == "" {
 		return nil
 	}
@@ -254,8 +257,8 @@ func interrupted(err error) error {
 	return err
 }
 
-// writeStub creates the clone's configuration file, which at first contains only the lock and a
-// comment that reads as a description.
+// writeStub creates the clone's configuration file, which at first contains only the lock and
+// either the identity or a comment that reads as a description.
 func (cl *cloning) writeStub() {
 	uuid := newUUID()
 	smbios := guestconf.ParseProps(cl.conf["smbios1"], "")
@@ -270,7 +273,10 @@ func (cl *cloning) writeStub() {
 		cl.conf.set("description", cl.description)
 	}
 	g := newGuest("qemu", cl.newid, cl.c.node)
-	g.conf = guestConfig{"description": " qmclone temporary file", "lock": "clone"}
+	cl.c.lab.writeConfig(g, guestConfig{"lock": "clone"})
+	if g.conf.uid() == "" {
+		g.conf["description"] = " qmclone temporary file"
+	}
 	cl.c.lab.guests[cl.newid] = g
 	cl.c.lab.copyFirewall(cl.vmid, cl.newid)
 }
@@ -294,7 +300,7 @@ func (cl *cloning) write() {
 	for key, value := range cl.conf {
 		conf.set(key, value)
 	}
-	cl.c.lab.guests[cl.newid].conf = conf
+	cl.c.lab.writeConfig(cl.c.lab.guests[cl.newid], conf)
 }
 
 func (cl *cloning) copyDrive(t *task, key string, d guestconf.Drive) error {

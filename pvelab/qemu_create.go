@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -23,11 +24,14 @@ type creation struct {
 	unique  bool
 	// overwrites is set if the backup is restored over a VM of the node.
 	overwrites bool
+	identity   restoredIdentity
+	// leavesVolumes is set if a failed restore could not free all its volumes.
+	leavesVolumes bool
 }
 
 // createControl are the parameters that control a creation and are not config options.
 var createControl = []string{
-	"archive", "bwlimit", "force", "ha-managed", "live-restore", "node",
+	"allow-identity-mismatch", "archive", "bwlimit", "force", "ha-managed", "live-restore", "node",
 	"pool", "start", "storage", "unique", "vmid",
 }
 
@@ -35,6 +39,7 @@ func createVM(c *call) (any, error) {
 	cr := &creation{
 		c: c, vmid: c.params.integer("vmid"), pool: c.params.str("pool"),
 		storage: c.params.str("storage"), start: c.params.boolean("start"), unique: c.params.boolean("unique"),
+		identity: c.restoredIdentity(),
 	}
 	archive := c.params.str("archive")
 	if old := c.lab.guests[cr.vmid]; old != nil && archive != "" && c.params.boolean("force") {
@@ -76,9 +81,8 @@ func (cr *creation) check(archive string) error {
 			return err
 		}
 	}
-	mayOverwrite := cr.overwrites && c.can(guestPath(cr.vmid), "VM.Backup")
-	if !mayOverwrite && !c.can(guestPath(cr.vmid), "VM.Allocate") && (cr.pool == "" || !c.can("/pool/"+cr.pool, "VM.Allocate")) {
-		return deniedText("")
+	if err := cr.checkVMID(); err != nil {
+		return err
 	}
 	if archive != "" {
 		if err := cr.findArchive(archive); err != nil {
@@ -107,6 +111,22 @@ func (cr *creation) check(archive string) error {
 		if guestconf.IsNet(key) {
 			cr.set[key] = guestconf.ParseNIC(value).WithMAC().Print()
 		}
+	}
+	return nil
+}
+
+// checkVMID checks that the caller may create a VM with the VMID, or overwrite it.
+func (cr *creation) checkVMID() error {
+	c, isEarly := cr.c, cr.c.lab.has(earlyVMIDCheck)
+	mayOverwrite := cr.overwrites && c.can(guestPath(cr.vmid), "VM.Backup")
+	_, missing := c.lab.vmOn(c.node, cr.vmid)
+	poolCounts := cr.pool != "" && (missing != nil || !isEarly)
+	isAllowed := mayOverwrite || c.can(guestPath(cr.vmid), "VM.Allocate") || poolCounts && c.can("/pool/"+cr.pool, "VM.Allocate")
+	if !isAllowed {
+		return deniedText("")
+	}
+	if isEarly && !cr.overwrites {
+		return c.lab.checkUnused(cr.vmid)
 	}
 	return nil
 }
@@ -156,7 +176,7 @@ func (cr *creation) reserve() error {
 		return fail("unable to %s VM %d - %s", verb, cr.vmid, err)
 	}
 	g := newGuest("qemu", cr.vmid, cr.c.node)
-	g.conf["lock"] = "create"
+	l.writeConfig(g, guestConfig{"lock": "create"})
 	l.guests[cr.vmid] = g
 	return nil
 }
@@ -181,8 +201,27 @@ func (cr *creation) work(t *task) error {
 		cr.undo(t)
 		return fmt.Errorf("unable to create VM %d - %w", cr.vmid, err)
 	}
+	t.lab.locked(func() { cr.warnOfVirtioDrivers(t) })
 	cr.autostart(t)
 	return nil
+}
+
+var virtioWinRE = regexp.MustCompile(`(?i)virtio-win[_-]0\.1\.(\d+)`)
+
+// warnOfVirtioDrivers warns of the images of Windows drivers that have known issues.
+func (cr *creation) warnOfVirtioDrivers(t *task) {
+	if !t.lab.has(virtioWinWarning) || !strings.HasPrefix(cr.set["ostype"], "w") {
+		return
+	}
+	for _, key := range cr.set.drives() {
+		found := virtioWinRE.FindStringSubmatch(cr.set[key])
+		if found == nil {
+			continue
+		}
+		if build := number(found[1]); build >= 215 && build <= 262 || build == 285 {
+			t.warnf("%s: version 0.1.%d of the VirtIO drivers for Windows is known to cause issues", key, build)
+		}
+	}
 }
 
 // autostart starts a created or restored VM, if the call asked for that.
@@ -231,7 +270,7 @@ func (cr *creation) build(log logger) error {
 		conf.set(key, value)
 	}
 	l.fillNew(conf, cr.c.node)
-	g.conf = conf
+	l.writeConfig(g, conf)
 	g.roundTripTexts()
 	if cr.pool != "" {
 		l.addToPool(cr.pool, cr.vmid)

@@ -345,6 +345,7 @@ func (p *hotplugPass) changeDrive(key string, d guestconf.Drive) error {
 
 // applyPending applies all pending changes to a stopped VM.
 func (l *Lab) applyPending(c *call, g *guest, failed map[string]string, log logger) {
+	delete(g.pending, "meta")
 	note := func(key string, err error) {
 		text := fmt.Sprintf("unable to apply pending change %s : %s\n", key, err)
 		failed[key] = text

@@ -48,7 +48,7 @@ func migratePreconditions(c *call) (any, error) {
 			continue
 		}
 		// PVE also lists the allowed nodes here, with no objections.
-		against := map[string]any{}
+		against := c.identityObstacles(g, name)
 		if missing := c.lab.unusableStorages(g.conf, name); len(missing) > 0 {
 			against["unavailable_storages"] = missing
 		}
@@ -101,6 +101,9 @@ func migrateVM(c *call) (any, error) {
 		return nil, err
 	}
 	if err := g.checkLock(); err != nil {
+		return nil, err
+	}
+	if err := c.checkIdentityFollows(g, target); err != nil {
 		return nil, err
 	}
 	if g.run != nil && !c.params.boolean("online") {

@@ -94,6 +94,9 @@ func (c *call) checkOption(vmid int, pool, key string) error {
 	case guestconf.IsNet(key):
 		return c.requireVM(vmid, pool, "VM.Config.Network")
 	case isCloudInitOption[key] || ipconfigRE.MatchString(key):
+		if isDNS := key == "nameserver" || key == "searchdomain"; !isDNS && c.lab.has(cloudInitPrivilege) {
+			return c.requireVM(vmid, pool, "VM.Config.Cloudinit")
+		}
 		return c.requireAnyVM(vmid, pool, "VM.Config.Cloudinit", "VM.Config.Network")
 	case key == "vmstate":
 		return c.requireVM(vmid, pool, "VM.Config.Disk", "VM.PowerMgmt")

@@ -352,7 +352,8 @@ func (l *Lab) rollBack(g *guest, name string) error {
 		}
 	}
 	l.rollBackVolumes(g, name)
-	g.conf, g.pending, g.pendingDelete = conf, guestConfig{}, map[string]bool{}
+	l.writeConfig(g, conf)
+	g.pending, g.pendingDelete = guestConfig{}, map[string]bool{}
 	g.dropUsed()
 	return nil
 }

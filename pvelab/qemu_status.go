@@ -225,6 +225,7 @@ func vmCurrent(c *call) (any, error) {
 	}
 	s := c.lab.vmStatus(g, true)
 	s["ha"] = c.lab.haStatus(g)
+	g.addUID(s)
 	if vga, ok := g.conf["vga"]; ok {
 		p := guestconf.ParseProps(vga, "type")
 		s["clipboard"] = nil

@@ -420,7 +420,7 @@ func TestLockFileIsWaitedFor(t *testing.T) {
 // CPU weights are clamped to the maximum of cgroup v2.
 func TestWeightsAreClamped(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		_, c := vmLab(t, Options{Version: version})
 		c.create("vmid=100", "memory=64", "cpuunits=20000")
 		for _, units := range []struct {

@@ -20,6 +20,7 @@ func (ch *configChange) apply(log logger) error {
 	if err != nil {
 		return err
 	}
+	ch.c.lab.noteChange(g)
 	ch.takeReverts(g)
 	g.blankPending = false
 	modified := map[string]bool{}

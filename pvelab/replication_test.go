@@ -23,7 +23,7 @@ func (c *client) run(id string) map[string]any {
 
 func TestReplicationRuns(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			l, c := replicated(t, version)

@@ -19,7 +19,7 @@ func TestEveryEndpointIsInASchema(t *testing.T) {
 
 func TestEveryFormatIsKnown(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		s := schemaOf(t, version)
 		for _, e := range endpoints() {
 			m := s.Methods[e]

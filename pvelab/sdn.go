@@ -84,6 +84,9 @@ func (l *Lab) sdnZones() *objectKind {
 	if !l.has(sdnFabrics) {
 		k.types["vxlan"] = sectiontypes.Properties{Required: words("peers"), Optional: words(anyZone + "vxlan-port")}
 	}
+	for method := range k.missing {
+		k.missing[method] = l.missingZone(method)
+	}
 	k.check = checkZone
 	k.checkNotInUse = func(c *call, id string) error {
 		return c.sdnUse(vnetsFile, "zone", id, "zone %s is used by vnet %s", "Network/SDN/Zones/Plugin.pm", lineZoneUsed)
@@ -163,6 +166,9 @@ func checkZoneServices(c *call, id string, conf params) error {
 }
 
 func checkZone(c *call, id string, conf params) error {
+	if err := c.checkZoneReferences(); err != nil {
+		return err
+	}
 	if err := checkZoneServices(c, id, conf); err != nil {
 		return err
 	}
@@ -261,6 +267,9 @@ func pendingObject(running, configured params) params {
 func sdnApply(c *call) (any, error) {
 	l := c.lab
 	if err := c.checkSDNLock("could not commit SDN config"); err != nil {
+		return nil, err
+	}
+	if err := l.pruneSDNAccess(); err != nil {
 		return nil, err
 	}
 	if !c.params.has("release-lock") || c.params.boolean("release-lock") {

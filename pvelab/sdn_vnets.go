@@ -39,6 +39,9 @@ func sdnVnets() *objectKind {
 func (c *call) mayUseVnet() error {
 	id := c.params.str("vnet")
 	vnet := c.lab.objectFile(vnetsFile).byID[id]
+	if c.lab.has(sdnHidesObjects) && (vnet == nil || !c.canAny("/sdn/zones/"+vnet.str("zone")+"/"+id, sdnPrivileges...)) {
+		return sdnNotFound("vnet", id)
+	}
 	if vnet == nil {
 		return fail("sdn vnet '%s' does not exist", id)
 	}
@@ -126,7 +129,7 @@ func sdnSubnets() *objectKind {
 	k.missing = map[string]idErrorFunc{
 		http.MethodGet: idError("sdn subnet '%s' does not exist"), http.MethodPut: idError("sdn subnet '%s' does not exist"),
 	}
-	k.guard = (*call).mayUseVnet
+	k.guard = (*call).mayUseSubnet
 	k.newID = func(c *call) string {
 		zone := c.lab.objectFile(vnetsFile).byID[c.params.str("vnet")].str("zone")
 		return zone + "-" + strings.ReplaceAll(c.params.str("subnet"), "/", "-")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -82,6 +83,9 @@ func storageCreate(c *call) (any, error) {
 	given := givenStorage(c.params)
 	if k.Mounted && !given.has("path") {
 		given["path"] = "/mnt/pve/" + id
+	}
+	if err := c.checkStorageSchema(k, given); err != nil {
+		return nil, err
 	}
 	if err := checkStorageProperties(k, given, true); err != nil {
 		return nil, err
@@ -167,6 +171,22 @@ func (s *storage) changed(madeUp map[string]any) map[string]any {
 }
 
 var storagePathRE = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
+
+// checkStorageSchema rejects the parameters that the schema of a storage's type lacks.
+func (c *call) checkStorageSchema(k sectiontypes.Storage, given params) error {
+	if !c.lab.has(storageSchemas) {
+		return nil
+	}
+	old := c.lab.storages[c.params.str("storage")]
+	updatesESXi := c.method == http.MethodPut && old.kind == "esxi"
+	for _, name := range sortedKeys(given) {
+		isOfType := slices.Contains(k.Required, name) || slices.Contains(k.Optional, name)
+		if !isOfType || updatesESXi && name == "server" {
+			return badParams(map[string]string{name: "property is not defined in schema and the schema does not allow additional properties"})
+		}
+	}
+	return nil
+}
 
 // checkStorageProperties validates properties on create or update, as the plugin does.
 func checkStorageProperties(k sectiontypes.Storage, given params, create bool) error {
@@ -262,6 +282,9 @@ func (l *Lab) changeStorage(c *call) (*storage, map[string]any, error) {
 		return nil, nil, err
 	}
 	k, given, remove := sectiontypes.Storages[s.kind], givenStorage(c.params), c.params.list("delete")
+	if err := c.checkStorageSchema(k, given); err != nil {
+		return nil, nil, err
+	}
 	if err := checkStorageProperties(k, given, false); err != nil {
 		return nil, nil, err
 	}

@@ -18,10 +18,8 @@ func (f *Faults) Upgrade(except ...string) error {
 	l := f.lab
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, name := range except {
-		if l.nodes[name] == nil {
-			return fmt.Errorf("the lab has no node %q", name)
-		}
+	if err := l.checkNodeNames(except); err != nil {
+		return err
 	}
 	if l.has(haRules) && len(l.ha.notUpgraded) == 0 {
 		return errors.New("the lab runs PVE 9 already: start it with version 8.4")
@@ -41,14 +39,31 @@ func (f *Faults) Upgrade(except ...string) error {
 
 // UpgradeTo93 upgrades a running lab from 9.2 to 9.3, without stopping a guest. No request may be in progress during
 // the call.
-func (f *Faults) UpgradeTo93() error {
+//
+// The nodes in except count as not upgraded until a later call omits them. They report version 9.2 and give their guests
+// no uid, and the other nodes refuse to clone or migrate to them. Otherwise they respond like the others.
+func (f *Faults) UpgradeTo93(except ...string) error {
 	l := f.lab
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.release.version != pve92 || len(l.ha.notUpgraded) > 0 {
-		return errors.New("not all nodes of the lab run PVE 9.2: start it with that version")
+	if err := l.checkNodeNames(except); err != nil {
+		return err
 	}
+	allRun92 := l.release.version == pve92 && len(l.ha.notUpgraded) == 0
+	if !allRun92 && len(l.nodesOn92) == 0 {
+		return errors.New("the lab does not run PVE 9.2: start it with that version")
+	}
+	l.nodesOn92 = slices.Clone(except)
 	return l.install("9.3")
+}
+
+func (l *Lab) checkNodeNames(names []string) error {
+	for _, name := range names {
+		if l.nodes[name] == nil {
+			return fmt.Errorf("the lab has no node %q", name)
+		}
+	}
+	return nil
 }
 
 // install switches the lab to another version.

@@ -46,6 +46,27 @@ const (
 	snippetPrivilege = feature(pve93)
 	// recordedVMIDs: PVE records the VMIDs that guests have had, for the option next-id.
 	recordedVMIDs = feature(pve93)
+	// guestIdentities are the uid and rtime in the option meta of each guest.
+	guestIdentities = feature(pve93)
+	// lockedRemainders: a failed restore, or the failed creation of a container, removes the guest, but keeps it locked if
+	// a volume remains.
+	lockedRemainders = feature(pve93)
+	// earlyVMIDCheck: the creation of a VM checks its VMID first, and a pool's privileges do not count for a VM of the node.
+	earlyVMIDCheck = feature(pve93)
+	// certificatesPath is the ACL path /nodes/{node}/certificates.
+	certificatesPath = feature(pve93)
+	// cloudInitPrivilege: VM.Config.Network covers only the DNS settings of cloud-init.
+	cloudInitPrivilege = feature(pve93)
+	// mountFlagHotplug: backup and replicate of a mount point change at once in a running container.
+	mountFlagHotplug = feature(pve93)
+	// sdnHidesObjects: a missing SDN object is a parameter error, and so is a VNet or a zone's reference that the caller may not use.
+	sdnHidesObjects = feature(pve93)
+	// sdnPrunesACL: applying the SDN configuration deletes and moves the ACL entries of its objects.
+	sdnPrunesACL = feature(pve93)
+	// storageSchemas: each type of storage has its own schema, and the server of an ESXi storage is fixed.
+	storageSchemas = feature(pve93)
+	// singleICMPTypes: the destination port of an ICMP rule must be one ICMP type.
+	singleICMPTypes = feature(pve93)
 	// bulkActions are the endpoints under /cluster/bulk-action.
 	bulkActions = feature(pve91)
 	// sdnFabrics are networks between nodes.
@@ -113,6 +134,10 @@ const (
 	nodeTimeZone = feature(pve92)
 	// approximateSizes are listed for inactive qcow2 volumes on LVM, instead of their sizes.
 	approximateSizes = feature(pve92)
+	// clusterID is reported in /cluster/status.
+	clusterID = feature(pve93)
+	// hiddenRealmKeys: a realm's OpenID and Yubico keys are shown only with Realm.Allocate.
+	hiddenRealmKeys = feature(pve93)
 	// missingLogs are returned as lists, like other logs. Older versions return a single line.
 	missingLogs = feature(pve92)
 	// chunkedRefusal: a chunked body is rejected. Older versions drop the connection.
@@ -131,6 +156,8 @@ const (
 	lateEFIWarning = feature(pve92)
 	// certificateWarning is logged when a VM starts without Microsoft's 2023 certificates.
 	certificateWarning = feature(pve92)
+	// virtioWinWarning is logged when a Windows VM is created with drivers that have known issues.
+	virtioWinWarning = feature(pve93)
 	// agentChannel is called qga. Older versions call it qmp.
 	agentChannel = feature(pve92)
 	// guestIDText is the message of /cluster/nextid for a VMID that a guest has.

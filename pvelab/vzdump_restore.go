@@ -24,12 +24,17 @@ func (cr *creation) findArchive(volid string) (err error) {
 }
 
 // restore is the worker that restores a VM. During extraction, the VM's configuration contains only
-// its memory: no lock, name or description. After a failure, the VM remains in that state.
+// its memory: no lock, name or description. After a failure, the VM remains in that state. With
+// lockedRemainders, it has a lock, and remains only if it existed before or a volume remains.
 func (cr *creation) restore(t *task) error {
 	err := t.withLockFor(cr.vmid, false, createTimeout, func() error {
 		err := cr.unpack(t)
 		if err == nil || errors.Is(err, errTaskLost) {
 			return err
+		}
+		if t.lab.has(lockedRemainders) && !cr.overwrites {
+			cr.removeFailed(t)
+			return interrupted(err)
 		}
 		t.logf("error before or during data restore, some or all disks were not completely restored. VM %d state is NOT cleaned up.", cr.vmid)
 		t.lab.locked(func() { delete(cr.c.lab.guests[cr.vmid].conf, "lock") })
@@ -41,6 +46,15 @@ func (cr *creation) restore(t *task) error {
 	return err
 }
 
+// removeFailed removes the VM of a failed restore, unless a volume remains.
+func (cr *creation) removeFailed(t *task) {
+	if cr.leavesVolumes {
+		t.warnf("keeping VM %d locked, the cleanup left behind volumes of the restore", cr.vmid)
+		return
+	}
+	cr.undo(t)
+}
+
 func (cr *creation) unpack(t *task) error {
 	held := cr.archive.saved
 	if held == nil || held.kind != kindQemu {
@@ -49,6 +63,9 @@ func (cr *creation) unpack(t *task) error {
 	merged := maps.Clone(held.conf)
 	maps.Copy(merged, cr.set)
 	if err := t.step(func() error { return cr.checkRestore(merged) }); err != nil {
+		return err
+	}
+	if err := t.step(func() error { return cr.identity.prepare(t.lab.guests[cr.vmid], held.conf) }); err != nil {
 		return err
 	}
 	if cr.archive.storage.kind == kindPBS {
@@ -75,6 +92,7 @@ func (cr *creation) unpack(t *task) error {
 				volid := made[key].volid
 				if err := t.lab.freeVolume(cr.c.node, volid); err != nil {
 					t.logf("unable to cleanup '%s' - %s", volid, err)
+					cr.leavesVolumes = true
 					continue
 				}
 				t.logf("temporary volume '%s' successfully removed", volid)
@@ -85,6 +103,7 @@ func (cr *creation) unpack(t *task) error {
 	return t.step(func() error {
 		cr.writeRestored(held, made)
 		cr.rescan(t)
+		t.lab.adoptPendingUID(t.lab.guests[cr.vmid], cr.unique)
 		return nil
 	})
 }
@@ -157,8 +176,11 @@ func (cr *creation) discardOld(t *task, held *backupContent) {
 			t.logf("%s", err)
 		}
 	}
-	g.conf = guestConfig{"memory": "128"}
-	clear(g.pending)
+	t.lab.writeConfig(g, guestConfig{"memory": "128"})
+	if t.lab.has(lockedRemainders) {
+		g.conf["lock"] = "create"
+	}
+	maps.DeleteFunc(g.pending, func(key, _ string) bool { return key != "meta" })
 	clear(g.snapshots)
 }
 
@@ -257,7 +279,7 @@ func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) 
 		conf.set(key, value)
 	}
 	l := cr.c.lab
-	l.guests[cr.vmid].conf = conf
+	l.writeConfig(l.guests[cr.vmid], conf)
 	l.restoreFirewall(held, cr.vmid)
 	if cr.pool != "" {
 		l.addToPool(cr.pool, cr.vmid)

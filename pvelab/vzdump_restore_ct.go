@@ -15,6 +15,9 @@ func (cr *ctCreation) restore(t *task) error {
 		if held, err = cr.findBackup(); err != nil {
 			return err
 		}
+		if err := cr.identity.prepare(t.lab.guests[cr.vmid], held.conf); err != nil {
+			return err
+		}
 		if !cr.unprivileged {
 			if err := cr.c.require("/", "Sys.Modify"); err != nil {
 				return err
@@ -54,6 +57,7 @@ func (cr *ctCreation) freeOverwritten() {
 			cr.c.lab.freeOrLog(cr.overwritten.node, volid)
 		}
 	}
+	cr.overwritten = nil
 }
 
 func (cr *ctCreation) findBackup() (*backupContent, error) {
@@ -122,6 +126,7 @@ func (cr *ctCreation) merge(held *backupContent, conf guestConfig) error {
 			v.contentID, v.unpacked, v.contents = data.contentID, data.unpacked, data.contents
 		}
 	}
+	l.adoptPendingUID(l.guests[cr.vmid], cr.unique)
 	l.restoreFirewall(held, cr.vmid)
 	return nil
 }

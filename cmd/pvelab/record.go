@@ -149,10 +149,13 @@ func (s subject) version(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("cannot read the node's version: HTTP status %d", found.Status)
 	}
 	data, _ := found.Data.(map[string]any)
-	if release, _ := data["release"].(string); strings.HasPrefix(release, "8.") {
+	switch release, _ := data["release"].(string); {
+	case strings.HasPrefix(release, "8."):
 		return "8.4", nil
+	case release == "9.0", release == "9.1", release == "9.2":
+		return "9.2", nil
 	}
-	return "9.2", nil
+	return "9.3", nil
 }
 
 // run requests every path from both sides.

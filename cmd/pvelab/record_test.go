@@ -20,7 +20,7 @@ import (
 // TestRecord compares the lab with a second lab, which is a cluster and has the template elsewhere.
 func TestRecord(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			node, err := pvelab.New(pvelab.Options{Version: version})

@@ -157,7 +157,7 @@ func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 		return 0, err
 	case k.responseLost, k.started:
 		return k.resolve(ctx, err)
-	case k.isConflict(err):
+	case k.isConflict(err), k.isDeniedAsTaken(ctx, err):
 		k.conflict = err
 		return outcomeTaken, nil
 	case apierrors.IsLocked(err), apierrors.IsLockTimeout(err), apierrors.CanResendChange(err):
@@ -175,6 +175,16 @@ func (k *creator) isConflict(err error) bool {
 	return apierrors.IsExists(err)
 }
 
+// isDeniedAsTaken reports whether a creation was denied because another guest took the VMID first. Since PVE 9.3,
+// the privileges of a pool do not count for such a VMID, and are checked before it.
+func (k *creator) isDeniedAsTaken(ctx context.Context, cause error) bool {
+	if k.pool == "" || !apierrors.IsPermission(cause) {
+		return false
+	}
+	isFree, err := k.c.Cluster.VMIDFree(ctx, k.candidate)
+	return err == nil && !isFree
+}
+
 // resolve reads the guest after an attempt that started, or may have. PVE rolls back a failed
 // clone. If nothing exists, the request is repeated unless the error is permanent. This is safe: if
 // a lost request arrives late, it has the same VMID and marker, and only one of the two creates a
@@ -185,6 +195,10 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	s, err := AwaitSettled(ctx, k.c, guest, k.taskNode)
 	if err != nil {
 		return 0, errors.Join(cause, err)
+	}
+	if left := apierrors.LeftByCreation(cause); left != "" && IsUnsettled(s) && !s.Ownership().Owned() {
+		k.responseLost, k.started = false, false // No token can remove it, so it stays out of the state.
+		return 0, fmt.Errorf("%w\n\n%s", cause, k.remainderRemedy(left))
 	}
 	s = k.removeFailedRestore(ctx, s, cause)
 	passing := apierrors.CanRetryChange(cause) || k.isConflict(cause)
@@ -245,6 +259,12 @@ func (k *creator) stubWarning(s proxmox.Observation) string {
 	tool := map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "pct"}[k.kind]
 	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d and left an empty, locked entry behind: to remove it, run \"%[3]s unlock "+
 		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.candidate, tool, s.Node())
+}
+
+// remainderRemedy explains how to remove the empty, locked guest by which PVE reserves the VMID of leftover volumes.
+func (k *creator) remainderRemedy(left string) string {
+	return fmt.Sprintf("Proxmox VE could not delete %[1]s, and keeps %[2]s %[3]d as an empty, locked entry. On node %[4]s, delete the volumes that the task's log "+
+		"names with \"pvesm free\", run \"%[5]s unlock %[3]d && %[5]s destroy %[3]d\", and apply again", left, k.kind, k.candidate, k.taskNode, k.kind.Tool())
 }
 
 // failed returns the error, together with the guest if one exists or may exist.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -88,7 +89,7 @@ func TestCreateVMAfterAKill(t *testing.T) {
 func TestCreateVMFailureLeavesNothing(t *testing.T) {
 	t.Parallel()
 
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range labtest.Versions {
 		lab := clienttest.StartLab(t, version)
 		c := clienttest.OnLab(t, lab)
 		spec := emptySpec()

@@ -98,7 +98,7 @@ func entries(t *testing.T, c *proxmox.Client) []int {
 func TestVMIDIsNotReusedAcrossProcesses(t *testing.T) {
 	t.Parallel()
 
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range labtest.Versions {
 		b := newIDs(t, version)
 		var got []int
 		for range 3 {

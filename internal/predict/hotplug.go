@@ -88,11 +88,21 @@ func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	case name == "net":
 		return Known(value.Exists() == No && !isUnpluggable(key))
 	case name == "mp":
-		return current.Exists()
+		return r.mountWaits(current, value)
 	case name == "dev":
 		return max(current.Exists(), Known(r.steps.Major < plugsDevicesSince).Unless(r.steps.Major == 0))
 	}
 	return Yes
+}
+
+// mountWaits tells whether a change of a mount point stays pending. Since PVE 9.3, backup and replicate change at once.
+func (r *run) mountWaits(current, value Value) Fact {
+	if current.Exists() != Yes || value.Exists() != Yes {
+		return current.Exists()
+	}
+	isBefore93 := r.steps.Major < 9 || r.steps.Major == 9 && r.steps.Minor < 3
+	remounts := current.differsIn(value, func(property string) bool { return property != "backup" && property != "replicate" })
+	return max(remounts, Known(isBefore93).Unless(r.steps.Major == 0))
 }
 
 // waitsInVM follows vmconfig_hotplug_pending of qemu-server.

@@ -48,8 +48,8 @@ type Steps struct {
 	StopsLast Fact
 	// IsARM is set if a VM runs as an ARM VM.
 	IsARM bool
-	// Major is the major version of Proxmox VE, or 0 if it is unknown.
-	Major int
+	// Major and Minor are the version of Proxmox VE. Major is 0 if it is unknown.
+	Major, Minor int
 }
 
 // Copy is a clone or a restore.

@@ -26,7 +26,7 @@ func (c *Copy) of(source Guest) (g Guest, copied []string) {
 			g.set(key, value.Without("macaddr", "hwaddr"))
 		case key == "smbios1":
 			g.set(key, value.Without("uuid"))
-		case key == "vmgenid":
+		case key == "vmgenid", key == "meta":
 			g.set(key, Unknown)
 		case !guestconfig.IsDrive(key):
 		case value.IsCloudInit():

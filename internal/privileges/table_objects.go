@@ -44,7 +44,7 @@ var objects = []Capability{
 	{
 		Name: "certificate", Doc: "Upload, order and delete certificates of nodes: `proxmox_certificate`",
 		Needs: []Need{
-			{Path: nodePath, Privilege: "Sys.Modify", OnlyFor: "uploaded", Why: "change the node's certificate"},
+			{Path: nodePath + "/certificates", Privilege: "Sys.Modify", Path8: nodePath, Privilege8: "Sys.Modify", SinceMinor: 3, OnlyFor: "uploaded", Why: "change the node's certificate"},
 			{Path: rootPath, Privilege: "Sys.Modify", OnlyFor: "acme", Why: "configure the node's domains, and order a certificate for them"},
 			{Path: rootPath, Privilege: "Sys.Audit", OnlyFor: "acme", Why: "see the node's domains"},
 		},
@@ -174,6 +174,15 @@ var objects = []Capability{
 	{
 		Name: "sdn_zone", Doc: "Create, change and delete SDN zones: `proxmox_sdn_zone`",
 		Needs: []Need{{Path: "/sdn/zones", Privilege: "SDN.Allocate", Why: "create, change and delete zones"}},
+	},
+	{
+		Name: "sdn_zone.references", Doc: "Give a `proxmox_sdn_zone` an IPAM (also the default one), a DNS plugin, a controller or a fabric, since Proxmox VE 9.3",
+		Needs: []Need{
+			{Path: "/sdn/ipams/{ipam}", Privilege: "SDN.Use", Alternative: "SDN.Allocate", Why: "use the IPAM"},
+			{Path: "/sdn/dns/{dns}", Privilege: "SDN.Use", Alternative: "SDN.Allocate", Why: "use the DNS plugin"},
+			{Path: "/sdn/controllers/{controller}", Privilege: "SDN.Use", Alternative: "SDN.Allocate", Why: "use the controller"},
+			{Path: "/sdn/fabrics/{fabric}", Privilege: "SDN.Use", Alternative: "SDN.Allocate", Why: "use the fabric"},
+		},
 	},
 	{
 		Name: "storage", Doc: "Create, change and delete storages: `proxmox_storage`",

@@ -205,9 +205,7 @@ func (s *FirewallService) CreateAlias(ctx context.Context, p FirewallPermission,
 
 // UpdateAlias changes an alias's address or comment.
 func (s *FirewallService) UpdateAlias(ctx context.Context, p FirewallPermission, scope FirewallScope, alias FirewallAlias, digest string) error {
-	params := alias.params()
-	params.Del("name")
-	params.Set("digest", digest)
+	params := url.Values{"cidr": {alias.CIDR}, "comment": {alias.Comment}, "digest": {digest}}
 	return s.change(ctx, p, scope, http.MethodPut, []string{"aliases", alias.Name}, params)
 }
 

@@ -175,7 +175,7 @@ func (s *GuestService) Pending(ctx context.Context, node string, vmid int) (*gue
 		if item.Value != nil {
 			config.Set(item.Key, string(*item.Value))
 		}
-		if item.Pending != nil {
+		if item.Pending != nil && item.Key != "meta" { // An unfinished restore leaves meta pending, and PVE never applies it.
 			config.Pending[item.Key] = string(*item.Pending)
 		}
 		if item.Delete != 0 {

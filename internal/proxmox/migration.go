@@ -25,6 +25,8 @@ type Migration struct {
 		UnavailableStorages []string `json:"unavailable_storages"`
 		// UnavailableResources are devices whose resource mappings do not include the node.
 		UnavailableResources []string `json:"unavailable-resources"`
+		// Outdated is set during an upgrade of the cluster.
+		Outdated *OutdatedNodeError `json:"guest-identity-unsupported"`
 	} `json:"not_allowed_nodes"`
 	LocalDisks []LocalDisk `json:"local_disks"`
 	// LocalResources are the VM's node-local devices, including mapped ones. MappedResources
@@ -82,7 +84,8 @@ func (m Migration) Without(target string, isStorage, isSlot func(string) bool) M
 }
 
 func (m Migration) lacksNothing(target string) bool {
-	return len(m.Refused[target].UnavailableResources)+len(m.Refused[target].UnavailableStorages) == 0
+	lacks := m.Refused[target]
+	return len(lacks.UnavailableResources)+len(lacks.UnavailableStorages) == 0 && lacks.Outdated == nil
 }
 
 // plansStorageOn reports whether the plan enables a storage on a node.
@@ -119,6 +122,8 @@ func (m Migration) Refusal(target, storage string) string {
 		return ""
 	}
 	switch refused, known := m.Refused[target]; {
+	case refused.Outdated != nil:
+		return refused.Outdated.Error()
 	case len(refused.UnavailableStorages) > 0 && storage != "":
 		return ""
 	case len(refused.UnavailableStorages) > 0:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
@@ -55,9 +57,26 @@ func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[str
 	maps.Copy(params, query)
 	var response json.RawMessage
 	if err := s.c.get(ctx, route, params, &response); err != nil {
-		return nil, err
+		return nil, s.unlessHidden(ctx, err)
 	}
 	return objects(response)
+}
+
+// unlessHidden returns a read's error, or another one if it does not prove that a VNet is missing: since 9.3, PVE
+// responds in the same way for a VNet that the token may not see.
+func (s *ObjectService) unlessHidden(ctx context.Context, cause error) error {
+	response, ok := apierrors.AsResponse(cause)
+	if !ok || response.Params["vnet"] == "" || !apierrors.IsNotFound(cause) {
+		return cause
+	}
+	granted, err := s.c.View.Permissions(ctx)
+	if err != nil {
+		return err
+	}
+	if granted.Holds("/sdn/zones", "SDN.Audit") || granted.Holds("/sdn/zones", "SDN.Allocate") {
+		return cause
+	}
+	return errors.New("the VNet does not exist, or the API token may not see it: grant SDN.Audit or SDN.Allocate on /sdn/zones")
 }
 
 // Change creates, updates or deletes an object, and waits if PVE runs the change as a task. It

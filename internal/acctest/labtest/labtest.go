@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,12 @@ import (
 
 // agent is the prefix of the provider's User-Agent. A test's direct API calls are not checked.
 const agent = "terraform-provider-proxmox"
+
+// Versions are the PVE versions that the lab simulates.
+var Versions = []string{"9.3", "9.2", "8.4"}
+
+// Version returns the PVE version of the tests that name none. PVE_TEST_VERSION selects it.
+func Version() string { return cmp.Or(os.Getenv("PVE_TEST_VERSION"), "9.2") }
 
 // Start starts a lab and closes it when the test ends. It defaults to TLS 1.2: most calls need a new
 // connection, and the key exchanges of TLS 1.3 would take a fifth of the tests' CPU time.
@@ -41,6 +48,9 @@ func StartInProcess(t testing.TB, options pvelab.Options) (*pvelab.Lab, http.Rou
 func newLab(t testing.TB, options pvelab.Options) *pvelab.Lab {
 	t.Helper()
 
+	if !options.EarlyHA { // Only 9.2 has that.
+		options.Version = cmp.Or(options.Version, Version())
+	}
 	lab, err := pvelab.New(options)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +68,7 @@ func newLab(t testing.TB, options pvelab.Options) *pvelab.Lab {
 func EachVersion(t *testing.T, test func(t *testing.T, version string)) {
 	t.Helper()
 
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range Versions {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			test(t, version)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/provider"
@@ -22,7 +23,7 @@ import (
 type Course struct {
 	// Kind is the resource type, and ID the object's import ID.
 	Kind, ID string
-	// Versions lists the PVE versions that support the kind; nil means both. version is the one
+	// Versions lists the PVE versions that support the kind; nil means all. version is the one
 	// under test.
 	Versions []string
 	version  proxmox.Version
@@ -99,7 +100,7 @@ var Courses = []Course{
 func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *protocol.Lab)) {
 	t.Helper()
 	for _, c := range chosen {
-		for _, version := range []string{"9.2", "8.4"} {
+		for _, version := range labtest.Versions {
 			if c.Versions != nil && !slices.Contains(c.Versions, version) {
 				continue
 			}

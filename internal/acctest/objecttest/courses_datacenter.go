@@ -17,7 +17,7 @@ var (
 		drift: Call{http.MethodPut, "/cluster/metrics/server/influx", byhand.Params{"server": "192.0.2.6", "port": 8086}}, driftAttribute: "server",
 	}
 	targetCourse = Course{
-		Kind: "proxmox_notification_target", ID: "ops", Versions: []string{"9.2", "8.4"},
+		Kind: "proxmox_notification_target", ID: "ops", Versions: []string{"9.2", "9.3", "8.4"},
 		Config: protocol.Object{"name": "ops", "smtp": protocol.Object{"server": "mail.example.com", "from": "pve@example.com", "to": []any{"a@example.com", "b@example.com"}, "username": "pve", "password_wo": "secret"}},
 		changes: []protocol.Object{
 			{"comment": "Operators", "enabled": false},
@@ -45,7 +45,7 @@ var optionsCourse = Course{
 
 // CPUModelCourse is the course of a custom CPU model.
 var CPUModelCourse = Course{
-	Kind: "proxmox_cpu_model", ID: "fleet", Versions: []string{"9.2"},
+	Kind: "proxmox_cpu_model", ID: "fleet", Versions: []string{"9.2", "9.3"},
 	Config: protocol.Object{"name": "fleet", "reported_model": "EPYC-Rome", "flags": []any{"+avx2", "-hle"}},
 	changes: []protocol.Object{
 		{"reported_model": "host", "hidden": true, "hv_vendor_id": "fleet", "phys_bits": "host", "guest_phys_bits": 40, "level": 30}, {"flags": nil, "level": 0},

@@ -16,7 +16,7 @@ var UnderHA = []Call{
 
 // RuleCourse is the course of an HA rule.
 var RuleCourse = Course{
-	Kind: "proxmox_ha_rule", ID: "near-storage", Versions: []string{"9.2"}, Before: UnderHA,
+	Kind: "proxmox_ha_rule", ID: "near-storage", Versions: []string{"9.2", "9.3"}, Before: UnderHA,
 	scope:  privileges.Scope{"vmid": {"9000", "9001"}},
 	Config: protocol.Object{"name": "near-storage", "guests": []any{9000, 9001}, "nodes": protocol.Object{"pve1": 2, "pve2": 0}},
 	changes: []protocol.Object{
@@ -27,7 +27,7 @@ var RuleCourse = Course{
 
 // AffinityRuleCourse is the course of an HA affinity rule.
 var AffinityRuleCourse = Course{
-	Kind: "proxmox_ha_rule", ID: "apart", Versions: []string{"9.2"}, Before: UnderHA,
+	Kind: "proxmox_ha_rule", ID: "apart", Versions: []string{"9.2", "9.3"}, Before: UnderHA,
 	scope:   privileges.Scope{"vmid": {"9000", "9001"}},
 	Config:  protocol.Object{"name": "apart", "guests": []any{9000, 9001}, "affinity": "negative"},
 	changes: []protocol.Object{{"affinity": "positive"}},

@@ -50,7 +50,7 @@ const FabricsPath = "/cluster/sdn/fabrics/fabric"
 
 // FabricCourse is the course of an SDN fabric.
 var FabricCourse = Course{
-	Kind: "proxmox_sdn_fabric", ID: "mesh", Versions: []string{"9.2"},
+	Kind: "proxmox_sdn_fabric", ID: "mesh", Versions: []string{"9.2", "9.3"},
 	Config: protocol.Object{"name": "mesh", "ipv4_prefix": "10.255.0.0/24", "openfabric": protocol.Object{"hello_interval_seconds": 2, "csnp_interval_seconds": 5}},
 	changes: []protocol.Object{
 		{"ipv4_prefix": "10.255.0.0/23"}, {"openfabric": protocol.Object{}}, {"openfabric": protocol.Object{"hello_interval_seconds": 1}},
@@ -60,7 +60,7 @@ var FabricCourse = Course{
 
 // FabricNodeCourse is the course of a node of an SDN fabric.
 var FabricNodeCourse = Course{
-	Kind: "proxmox_sdn_fabric_node", ID: "mesh/pve1", Versions: []string{"9.2"}, scope: privileges.Scope{"node": {"pve1"}},
+	Kind: "proxmox_sdn_fabric_node", ID: "mesh/pve1", Versions: []string{"9.2", "9.3"}, scope: privileges.Scope{"node": {"pve1"}},
 	Before: []Call{Creating(FabricsPath, byhand.Params{"id": "mesh", "protocol": "openfabric", "ip_prefix": "10.255.0.0/24"})},
 	Config: protocol.Object{"fabric": "mesh", "node": "pve1", "ipv4_address": "10.255.0.1", "interfaces": []any{protocol.Object{"name": "eth1"}}},
 	changes: []protocol.Object{

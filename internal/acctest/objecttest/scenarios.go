@@ -147,7 +147,7 @@ func checkLostResponses(t *testing.T, chosen []Course) {
 		if len(c.changes) > 0 {
 			steps = []protocol.Object{c.Config, With(c.Config, c.changes[0]), nil}
 		}
-		isBrief := testing.Short() || c.version.Major < 9
+		isBrief := testing.Short() || c.version.Release != labtest.Version()
 		for _, loss := range labtest.Losses() {
 			if isBrief && loss.Status != 0 && loss != (labtest.Loss{Status: http.StatusNotFound}) {
 				continue
@@ -222,6 +222,9 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 				for _, path := range need.For(c.version).Paths(c.scope) {
 					rights[path] += " " + need.In(c.version)
 				}
+			}
+			if c.Kind == "proxmox_sdn_zone" && c.version.AtLeast(9, 3) {
+				rights["/sdn"] = "SDN.Use" // For the capability sdn_zone.references.
 			}
 			lab.Restrict(t, rights)
 			object := lab.Manage(t, c.Kind)

@@ -35,7 +35,7 @@ func main() {
 func playCommand(name string, args []string) error {
 	switch name {
 	case "pveversion":
-		version := map[string]string{"8.4": "8.4.21", "9.2": "9.2.11"}[os.Getenv(envVersion)]
+		version := map[string]string{"8.4": "8.4.21", "9.2": "9.2.11", "9.3": "9.3.1"}[os.Getenv(envVersion)]
 		_, err := fmt.Fprintf(os.Stdout, "pve-manager/%s/14a22df35955d97d (running kernel: 6.17.0-1-pve)\n", version)
 		return err
 	case "pvesh":

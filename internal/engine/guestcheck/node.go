@@ -38,6 +38,14 @@ func NodeOfNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return c.Node != ""
 }
 
+// CloneTarget rejects a clone from an upgraded node to the guest's node, if that is not upgraded yet.
+func CloneTarget(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config) {
+	if outdated := c.Client.View.OutdatedTarget(ctx, source.Node, c.Node); outdated != nil {
+		f.Forecast(forecast.Migration.Finds(settings.At("node"), fmt.Sprintf("Cannot clone %s %d from %s to %s", source.Kind, source.VMID, source.Node, c.Node),
+			"Proxmox VE would reject the clone: "+outdated.Error()+"."))
+	}
+}
+
 // canMigrate rejects a migration if the target node does not exist or the token lacks the
 // privileges.
 func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {

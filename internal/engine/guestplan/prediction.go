@@ -238,7 +238,7 @@ func (c course) result(isFromState bool) predict.Result {
 	steps := c.steps()
 	if c.Client != nil && !isFromState { // The plan that the apply repeats may not have read it.
 		version, _ := c.Client.View.CachedVersion()
-		steps.Major = version.Major
+		steps.Major, steps.Minor = version.Major, version.Minor
 	}
 	result := predict.Apply(c.start, steps)
 	if c.prediction.observe != nil {

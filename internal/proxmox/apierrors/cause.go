@@ -17,7 +17,8 @@ var (
 		`|parent '[^']*' of pool '[^']*' does not exist` +
 		`|interface does not exist` +
 		`|fabric '[^']*' does not exist in configuration|node '[^']*' does not exist in fabric` +
-		`|(sdn|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)` +
+		`|could not find (zone|vnet|subnet) '[^']*'` +
+		`|(sdn|sdn zone|sdn controller|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)` +
 		`|ha groups have been migrated to rules` +
 		`|\b[Nn]o such (ha rule|ha group|task|storage|resource|user|token|job|replication job|alias|IPSet|security group|cluster node)\b`)
 	// textNoConfig captures the VMID of the guest whose configuration is missing.
@@ -97,6 +98,8 @@ var (
 	textDirectoryMissing = lazyregexp.New(`import failed: cp: cannot create regular file '[^']*': No such file or directory` +
 		`|download failed: /\S+: No such file or directory`)
 	textHAError = lazyregexp.New(`service '([^']*)' in error state`)
+	// textKeptLocked captures what a failed creation could not delete.
+	textKeptLocked = lazyregexp.New(`keeping (?:VM|CT) \d+ locked, the cleanup left behind (.+)`)
 	// textCopyLeft captures a volume that a migration has copied, and failed to delete on the source node.
 	textCopyLeft = lazyregexp.New(`removing local copy of '([^']+)' failed`)
 	// PVE's HTTP server rejects a request before it becomes an API call.
@@ -144,7 +147,13 @@ func matchesAny(texts []string, pattern *lazyregexp.Regexp) bool {
 // IsNotFound reports whether PVE said that something does not exist. That may be the object itself
 // or another one named in the call, but never an unrelated guest: see [IsAboutOtherGuest].
 func IsNotFound(err error) bool {
-	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err) || isMissingCPUModel(err)
+	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err) || isMissingCPUModel(err) || isMissingController(err)
+}
+
+// isMissingController counts only the calls for an SDN controller. A zone that refers to a missing one fails with the same text, but exists.
+func isMissingController(err error) bool {
+	e, ok := AsResponse(err)
+	return ok && strings.Contains(e.Path, "/cluster/sdn/controllers/") && strings.HasPrefix(e.Params["controller"], "could not find ")
 }
 
 // isMissingCPUModel counts only the calls for a model. A VM that refers to a missing one fails with the same text, but exists.
@@ -190,6 +199,17 @@ func LeftByMigration(err error) (volids []string) {
 		}
 	}
 	return volids
+}
+
+// LeftByCreation returns PVE's words for what a failed restore or creation could not delete, if PVE keeps the guest
+// locked for that reason, or else "".
+func LeftByCreation(err error) string {
+	for _, text := range texts(err) {
+		if found := textKeptLocked.FindStringSubmatch(text); found != nil {
+			return found[1]
+		}
+	}
+	return ""
 }
 
 // IsPermission reports whether PVE rejected a call because a privilege is missing or only root may

@@ -161,11 +161,16 @@ func (c *Config) Name() string {
 // Lock returns the operation that has locked the guest ("clone", "backup"), or "".
 func (c *Config) Lock() string { return c.Current["lock"] }
 
-// IsBlank reports whether a VM's configuration has nothing but a memory setting. PVE writes such a
+// IsBlank reports whether a VM's configuration has nothing but a memory setting and meta. PVE writes such a
 // configuration, without a lock, while it restores a backup, and leaves it behind if the restore
 // fails.
 func (c *Config) IsBlank() bool {
-	return c.Kind == KindVM && (len(c.Current) == 0 || len(c.Current) == 1 && c.Get("memory") == "128")
+	for key, value := range c.Current {
+		if isPlaceholder := key == "meta" || key == "memory" && value == "128"; !isPlaceholder {
+			return false
+		}
+	}
+	return c.Kind == KindVM
 }
 
 // Template reports whether the guest is a template.

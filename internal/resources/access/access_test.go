@@ -150,7 +150,7 @@ func TestTokenComment(t *testing.T) {
 		token := lab.Manage(t, "proxmox_user_token")
 		config := protocol.Object{"user_id": "ann@pve", "name": "ci"}
 		objecttest.Settle(t, lab, token, objecttest.With(config, protocol.Object{"comment": "CI"}))
-		if version == "9.2" {
+		if version != "8.4" {
 			objecttest.Settle(t, lab, token, config)
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -57,7 +58,7 @@ func TestAccContainer_privileged(t *testing.T) {
 func TestAccContainer_version(t *testing.T) {
 	t.Parallel()
 	acctest.NeedLab(t, "it compares two versions of PVE")
-	for version, refused := range map[string]bool{"8.4": true, "9.2": false} {
+	for version, refused := range map[string]bool{"8.4": true, labtest.Version(): false} {
 		target := newTarget(t, pvelab.Options{Version: version})
 		workspace := target.Workspace(t)
 		acctest.Must(t, workspace.Write(block(target, oldTemplate, "entrypoint = \"/sbin/init\"\n  environment = [\"A=1\", \"B=two words\"]")))

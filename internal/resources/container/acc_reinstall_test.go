@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -100,7 +101,7 @@ func versions() []string {
 	if os.Getenv("PROXMOX_ENDPOINT") != "" {
 		return []string{"here"}
 	}
-	return []string{"9.2", "8.4"}
+	return []string{labtest.Version(), "8.4"}
 }
 
 // contents returns the contents of a container's volumes, by slot. It is nil on a real node, which

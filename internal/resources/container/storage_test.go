@@ -253,8 +253,8 @@ func TestRestoringAPrivilegedContainerNeedsSysModify(t *testing.T) {
 			"/": "VM.Allocate VM.Audit VM.Backup VM.PowerMgmt VM.Config.Options VM.Config.Network VM.Config.Disk Datastore.Audit Datastore.AllocateSpace SDN.Use",
 		})
 		_, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, object{"hostname": "db", "node": "pve1", "restore_from": backup["volid"]})
-		if refused := diagnostics.Errors().Contains("Sys.Modify"); refused != (version == "9.2") || len(diagnostics.Errors()) > 0 != refused {
-			t.Errorf("want an error about Sys.Modify on 9.2 and none on other versions, got: %s", diagnostics)
+		if refused := diagnostics.Errors().Contains("Sys.Modify"); refused != (version != "8.4") || len(diagnostics.Errors()) > 0 != refused {
+			t.Errorf("want an error about Sys.Modify on PVE 9 and none on other versions, got: %s", diagnostics)
 		}
 	})
 }

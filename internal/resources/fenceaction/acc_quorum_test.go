@@ -17,7 +17,7 @@ func TestAccWithoutQuorum(t *testing.T) {
 	t.Parallel()
 
 	ctx := context.Background()
-	target := acctest.OnlyLab(t, "a node has to be cut off", pvelab.Options{Version: "9.2", Speed: 200})
+	target := acctest.OnlyLab(t, "a node has to be cut off", pvelab.Options{Speed: 200})
 	faults, quorate, cut := target.Lab.Faults(), target.Endpoint, target.Lab.NodeURL("pve3")
 	acctest.Must(t, target.Hand.CreateVM(ctx, "pve3", unmanagedVMID, nil))
 	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "start"))

@@ -19,7 +19,7 @@ const standIn = 20001
 func TestAccFence_twoSites(t *testing.T) {
 	t.Parallel()
 
-	dc1, dc2 := labSite(t, "it takes two clusters", "8.4").Target, acctest.New(t, pvelab.Options{Version: "9.2", Speed: 200})
+	dc1, dc2 := labSite(t, "it takes two clusters", "8.4").Target, acctest.New(t, pvelab.Options{Speed: 200})
 	example, err := os.ReadFile("../../../examples/two-sites/main.tf")
 	acctest.Must(t, err)
 	workspace := dc1.Workspace(t)

@@ -217,7 +217,7 @@ func TestAccFence_node(t *testing.T) {
 func TestAccFence_rejectionLeavesVMRunning(t *testing.T) {
 	t.Parallel()
 
-	target := labSite(t, "a missed rejection would stop all guests of a node", "9.2")
+	target := labSite(t, "a missed rejection would stop all guests of a node", labtest.Version())
 	step := func(config, want string) resource.TestStep {
 		return resource.TestStep{Config: config, ExpectError: regexp.MustCompile(want)}
 	}

@@ -143,7 +143,7 @@ var acmePlugin = objects.Kind{
 					{
 						Name: "api", Key: "api", Place: settings.Whole{}, Source: settings.Required,
 						Form: rows.Formatted(settings.OneLine, settings.Matching(`[a-z0-9_]+`, `the name of a DNS API of acme.sh, such as "cf"`)),
-						Doc:  "The DNS provider's API, by its name in acme.sh: `cf` for Cloudflare, `aws`, `hetzner` …",
+						Doc:  "The DNS provider's API, by its name in acme.sh: `cf` for Cloudflare, `aws`, `ovh` …",
 					},
 					{
 						Name: "data_wo", Key: "data", Place: settings.Whole{}, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{validators.Assignments()}},

@@ -98,6 +98,7 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
 		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
+	checkReferences(ctx, c)
 	dropped := inuse.RemovedNodes(c)
 	if dropped == nil {
 		return
@@ -159,7 +160,7 @@ var zoneDeletion = objects.Deletion{
 }
 
 var controllerDeletion = objects.Deletion{
-	Options: objects.Keys("bgp-multipath-as-path-relax ebgp-multihop loopback"),
+	Options: objects.Keys("bgp-mode bgp-multipath-as-path-relax ebgp-multihop loopback nodes peer-group-name route-map-in route-map-out"),
 	Users:   []objects.Use{objects.GuardedByPVE(zonesOfController)},
 	Remedy:  "A cluster can have one EVPN controller only, so create_before_destroy cannot help. Replace its zones, with their VNets and subnets, in the same run (replace_triggered_by).",
 }

@@ -16,7 +16,7 @@ const fixedSeeds, inheritingSeeds, failingSeeds = 630, 30, 100
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history")
 	histories = flag.Int("histories", fixedSeeds, "the number of histories")
-	version   = flag.String("pve", "", "the version of PVE; by default every third history has 8.4, and the others 9.2")
+	version   = flag.String("pve", "", "the version of PVE; by default the histories take turns with 8.4, 9.2 and 9.3")
 	examples  = flag.Int("examples", 1, "how many failures of each kind are shrunk")
 )
 
@@ -26,6 +26,8 @@ func versionOf(seed uint64) string {
 		return *version
 	case seed%3 == 0:
 		return "8.4"
+	case seed%3 == 2:
+		return "9.3"
 	}
 	return "9.2"
 }

@@ -45,7 +45,7 @@ func runDemo(ctx context.Context, options cli.Options, out io.Writer) error {
 	if err := cli.UnsetEnvPrefix("PROXMOX_"); err != nil {
 		return err
 	}
-	lab, err := pvelab.New(pvelab.Options{Speed: speed})
+	lab, err := pvelab.New(pvelab.Options{Version: "9.3", Speed: speed})
 	if err != nil {
 		return err
 	}

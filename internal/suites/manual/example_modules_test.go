@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/child"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 )
 
 // exampleModules returns the directories of the whole modules, relative to the root.
@@ -98,7 +99,7 @@ func twoSites(t *testing.T, dc2 printedLab) string {
 	command.Stderr = t.Output()
 	sites, err := command.Output()
 	acctest.Must(t, err)
-	return dc1.withSiteToken(t, "dc1", "8.4", dc2.withSiteToken(t, "dc2", "9.2", string(sites)))
+	return dc1.withSiteToken(t, "dc1", "8.4", dc2.withSiteToken(t, "dc2", labtest.Version(), string(sites)))
 }
 
 // withSiteToken runs the bootstrap script as the comment of examples/two-sites shows it for a site,

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
@@ -29,7 +30,7 @@ func TestAccFirstVM(t *testing.T) {
 	shown, seed := blocks[0][1], blocks[1][1]
 	cloudInit := regexp.MustCompile(`(?s)  cloud_init = \{.*?\n  \}\n`)
 
-	n := newNode(t, "9.2")
+	n := newNode(t, labtest.Version())
 	n.run(t, []string{"STORAGES=local-lvm", "BRIDGE=vmbr0", "READ_STORAGES=local"}, "all")
 	workspace := target.Workspace(t)
 	for name, file := range map[string][]byte{

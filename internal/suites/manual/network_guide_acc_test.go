@@ -54,7 +54,7 @@ func TestAccNetworkGuide_existingBridge(t *testing.T) {
 		Ports         string `json:"bridge_ports"`
 		VLANAware     int    `json:"bridge_vlan_aware"`
 	}
-	r := newTokenReader(t, "9.2", blockWith(t, tokenGuide, "sh", "pveum user add")+blockWith(t, networkGuide, "sh", "pveum"))
+	r := newTokenReader(t, labtest.Version(), blockWith(t, tokenGuide, "sh", "pveum user add")+blockWith(t, networkGuide, "sh", "pveum"))
 	samples.Replay(t, r.target, append(samples.FixtureOf(t, "guides/networks.md").Requests,
 		samples.Request{Method: http.MethodPut, Path: "/nodes/pve1/network/vmbr0", Form: "type=bridge&bridge_ports=eno2&cidr=10.99.0.1/24&gateway=10.99.0.254"},
 		samples.Request{Method: http.MethodPut, Path: "/nodes/pve1/network"}))
@@ -94,7 +94,7 @@ resource "proxmox_network_interface" "bridge" {
   allow_lockout = true
 }
 `
-	r := newTokenReader(t, "9.2", blockWith(t, tokenGuide, "sh", "pveum user add")+blockWith(t, networkGuide, "sh", "pveum"))
+	r := newTokenReader(t, labtest.Version(), blockWith(t, tokenGuide, "sh", "pveum user add")+blockWith(t, networkGuide, "sh", "pveum"))
 	shown := strings.NewReplacer("192.168.1.10", "10.99.0.1", "192.168.1.1", "10.99.0.254").Replace(blockWith(t, networkGuide, "hcl", "vmbr0.10"))
 	_, withoutImport, _ := strings.Cut(shown, "\n\n")
 	r.write(t, tokenGuideProvider(t)+bridge+withoutImport)

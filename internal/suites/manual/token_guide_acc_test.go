@@ -39,7 +39,7 @@ func TestAccTokenByHand(t *testing.T) {
 func TestAccTokenByHand_additions(t *testing.T) {
 	t.Parallel()
 
-	r := newTokenReader(t, "9.2", blockWith(t, tokenGuide, "sh", "pveum user add")+
+	r := newTokenReader(t, labtest.Version(), blockWith(t, tokenGuide, "sh", "pveum user add")+
 		blockWith(t, tokenGuide, "sh", "--privs VM.Migrate")+blockWith(t, tokenGuide, "sh", "terraform-images"))
 	r.apply(t, tokenGuideProvider(t)+`
 resource "proxmox_connection" "node" {
@@ -56,12 +56,12 @@ func TestAccTokenByHand_omissions(t *testing.T) {
 
 	recipe, withVM := blockWith(t, tokenGuide, "sh", "pveum user add"), blockWith(t, tokenGuide, "terraform", "proxmox_vm")
 	t.Run("defaults.pool", func(t *testing.T) {
-		r := newTokenReader(t, "9.2", recipe)
+		r := newTokenReader(t, labtest.Version(), recipe)
 		r.write(t, regexp.MustCompile(`pool += .*`).ReplaceAllString(withVM, ""))
 		acctest.OutputContains(t, r.fails(t, "plan"), "VM.Allocate", "defaults.pool")
 	})
 	t.Run("VM.Audit", func(t *testing.T) {
-		r := newTokenReader(t, "9.2", strings.Replace(recipe, " VM.Audit", "", 1))
+		r := newTokenReader(t, labtest.Version(), strings.Replace(recipe, " VM.Audit", "", 1))
 		r.write(t, withVM)
 		acctest.OutputContains(t, r.fails(t, "plan"), "VM.Audit", "/pool/terraform")
 		r.write(t, tokenGuideProvider(t)+blockWith(t, tokenGuide, "terraform", "proxmox_connection"))

@@ -25,7 +25,13 @@ type (
 // newLab starts a cluster of three nodes. The token "least" is that of the bootstrap script.
 func newLab(t *testing.T, token string) *protocol.Lab {
 	t.Helper()
-	return protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), token, object{
+	return newLabOn(t, "", token)
+}
+
+// newLabOn is newLab for a version of PVE.
+func newLabOn(t *testing.T, version, token string) *protocol.Lab {
+	t.Helper()
+	return protocol.NewLabOf(t, pvelab.Options{Version: version, Speed: 1000}, provider.New("test")(), token, object{
 		"vmid_range": object{"first": 20000, "last": 20999}, "template_range": object{"first": 21000, "last": 21099},
 		"defaults": object{"node": "pve1", "pool": "terraform"},
 	})

@@ -13,7 +13,7 @@ import (
 // excused lists the patterns that are not watched, by the reason.
 var excused = map[string][]string{
 	"it only chooses advice, or what a message shows": {
-		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textNoBridge", "textNoLogicalVolume",
+		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textKeptLocked", "textNoBridge", "textNoLogicalVolume",
 		"textNoSnapshots", "textNoSpace", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead",
 	},
 	"its text comes from QEMU, LVM or the C library": {"textCloneVolume", "textCreatedName", "textNoVolume"},

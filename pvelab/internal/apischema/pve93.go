@@ -13,7 +13,22 @@ func (s *Schema) Add93() {
 	s.setKey("next-id", "unique", optionalBoolean, "PUT /cluster/options")
 	s.setKey("next-id", "enforce", optionalBoolean, "PUT /cluster/options")
 
+	s.setParameter("allow-identity-mismatch", `{"type":"boolean","optional":1,"requires":"archive"}`, "POST /nodes/{node}/qemu")
+	s.setParameter("allow-identity-mismatch", optionalBoolean, "POST /nodes/{node}/lxc")
 	s.setParameter("skip-config-check", optionalBoolean, "POST /nodes/{node}/qemu/{vmid}/migrate")
+
+	s.setKey("watchdog", "model", `{"type":"string","default_key":1,"enum":["i6300esb"],"optional":1}`,
+		"POST /nodes/{node}/qemu", "POST /nodes/{node}/qemu/{vmid}/config", "PUT /nodes/{node}/qemu/{vmid}/config")
+
+	s.setParameter("tag", `{"type":"integer","minimum":2,"maximum":4094,"optional":1}`, "POST /cluster/sdn/zones", "PUT /cluster/sdn/zones/{zone}")
+	s.setParameter("bridge", `{"type":"string","format":"pve-iface","maxLength":15,"optional":1}`, "POST /cluster/sdn/zones", "PUT /cluster/sdn/zones/{zone}")
+	s.setParameter("alias", `{"type":"string","pattern":"[\\pL\\w (-@\\[\\]^]{0,256}","optional":1}`, "POST /cluster/sdn/vnets", "PUT /cluster/sdn/vnets/{vnet}")
+	s.setParameter("isis-domain", `{"type":"string","pattern":"[a-zA-Z0-9][a-zA-Z0-9_.-]*","optional":1}`,
+		"POST /cluster/sdn/controllers", "PUT /cluster/sdn/controllers/{controller}")
+
+	for _, name := range []string{"protection_synflood_burst", "protection_synflood_rate"} {
+		s.Methods["PUT /nodes/{node}/firewall/options"].Parameters.Properties[name].Maximum = "1000000"
+	}
 
 	s.setPermissions(`{"check":["perm","/nodes/{node}/certificates",["Sys.Modify"]]}`,
 		"POST /nodes/{node}/certificates/custom", "DELETE /nodes/{node}/certificates/custom",

@@ -193,6 +193,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		}
 		return
 	}
+	guestcheck.CloneTarget(ctx, c, f, c.Source)
 	beside, err := c.Client.View.Storages(ctx, c.Source.Node)
 	switch {
 	case err != nil:

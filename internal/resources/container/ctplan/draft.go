@@ -66,6 +66,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		}
 		return
 	}
+	d.readVersion(ctx)
 	d.planTemplateVolumes()
 	d.PlanReverts(ctx, predict.No)
 	d.planStandardBridges(ctx)
@@ -77,6 +78,13 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.checkResumedKeep()
 	d.FindBlockingSnapshots(ctx)
 	d.PlanMoves(ctx, needsStop)
+}
+
+// readVersion reads the version of PVE for the prediction, which needs it to tell whether a mount point's change is pending.
+func (d *containerDraft) readVersion(ctx context.Context) {
+	if d.Client != nil && !settings.IsSame(d.Plan.Values["mount_points"], d.State.Values["mount_points"]) {
+		_, _ = d.Client.Cluster.Version(ctx) // Without it, the plan says that the change may be pending.
+	}
 }
 
 // Report plans the default of unprivileged.

@@ -23,6 +23,9 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (guestcheck.Rou
 	if err != nil {
 		return guestcheck.Route{}, err
 	}
+	if outdated := c.Client.View.OutdatedTarget(ctx, c.State.Node(), target); outdated != nil {
+		return guestcheck.Route{Obstacle: outdated.Error()}, nil
+	}
 	mounts := maps.Collect(volumesOf(c))
 	maps.DeleteFunc(mounts, func(_ string, mount codec.Mount) bool { return isSharedBind(mount) })
 	if refusal := firstBindMount(mounts); refusal != "" {

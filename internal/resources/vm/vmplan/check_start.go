@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // changesRunning reports whether the update is certain to write to a running VM.
@@ -50,11 +51,24 @@ func majorVersion(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		if c.Node == "" {
 			return 0
 		}
-		version, err := proxmox.Remember(ctx, c.Client.View, "version of "+c.Node, func(ctx context.Context) (proxmox.Version, error) {
-			return c.Client.Nodes.Version(ctx, c.Node)
-		})
+		version, err := c.Client.View.NodeVersion(ctx, c.Node)
 		f.CouldNotCheck("the rules of the node's version", err)
 		return version.Major
+	}
+}
+
+// checkWatchdog rejects a change to a watchdog of the model that PVE 9.3 has removed.
+func checkWatchdog(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	watchdog := c.Plan.Values["watchdog"]
+	isWritten := c.Creates() || !settings.IsSame(watchdog, c.State.Values["watchdog"])
+	if !isWritten || settings.TextOf(settings.Field(watchdog, "model")) != "ib700" || c.Node == "" {
+		return
+	}
+	version, err := c.Client.View.NodeVersion(ctx, c.Node)
+	f.CouldNotCheck("the rules of the node's version", err)
+	if version.AtLeast(9, 3) {
+		f.Forecast(forecast.Settings.Finds(settings.At("watchdog").AtName("model"), "PVE "+version.Release+" does not support the watchdog ib700",
+			`Set watchdog.model = "i6300esb".`))
 	}
 }
 

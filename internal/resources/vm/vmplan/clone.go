@@ -60,6 +60,7 @@ func checkLinked(c *guestplan.Change, f *guestplan.Findings, template *guestconf
 // checkCrossNodeClone rejects an impossible clone to a node other than the template's. Without a shared
 // storage, the VM is cloned beside its template and then migrated.
 func checkCrossNodeClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
+	guestcheck.CloneTarget(ctx, c, f, template)
 	here := settings.At("node")
 	way, err := vmmodel.FindCloneRoute(ctx, c.Client, template, c.Node, targetStorage(c))
 	switch {

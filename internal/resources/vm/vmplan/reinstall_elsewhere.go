@@ -19,6 +19,7 @@ func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Chang
 	if template == nil || node == "" || template.Node == node {
 		return
 	}
+	guestcheck.CloneTarget(ctx, c, f, template)
 	if _, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err != nil {
 		reject(fmt.Sprintf("template %d cannot be copied from %s to %s", template.VMID, template.Node, node),
 			fmt.Sprintf("The cause: %s. Put the template on a shared storage, or use import_from with a disk image that the node can read.", err))

@@ -191,7 +191,7 @@ var watchdogGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "model", Key: "watchdog", Place: settings.Prop{Name: "model", Bare: true}, Form: settings.Choice("i6300esb", "ib700"),
-			Doc: "The model: `i6300esb` or `ib700`. PVE uses `i6300esb` if only the action is set.",
+			Doc: "The model: `i6300esb`, or `ib700` before PVE 9.3. PVE uses `i6300esb` if only the action is set.",
 		},
 		{
 			Name: "action", Key: "watchdog", Place: settings.Prop{Name: "action"}, Form: settings.Choice("reset", "shutdown", "poweroff", "pause", "debug", "none"),
