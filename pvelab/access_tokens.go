@@ -61,6 +61,11 @@ func tokenRead(c *call) (any, error) {
 }
 
 func tokenCreate(c *call) (any, error) {
+	t := &token{privsep: true, secret: newUUID()}
+	t.change(c)
+	if err := c.requireForToken(t); err != nil {
+		return nil, err
+	}
 	u, err := c.lab.userByID(c.params.str("userid"))
 	if err != nil {
 		return nil, err
@@ -69,11 +74,12 @@ func tokenCreate(c *call) (any, error) {
 	if u.tokens[name] != nil {
 		return nil, badParams(map[string]string{"tokenid": "Token already exists."})
 	}
-	t := &token{privsep: true, secret: newUUID()}
+	if err := c.lab.tokenPolicy().admit(t); err != nil {
+		return nil, prefixed("generating token failed", err)
+	}
 	u.tokens[name] = t
-	t.change(c)
 	info := t.changeResponse(c.params)
-	if !c.params.has("expire") {
+	if !c.params.has("expire") && t.expire == 0 {
 		delete(info, "expire")
 	}
 	return map[string]any{"info": info, "value": t.secret, "full-tokenid": u.id + "!" + name}, nil
@@ -84,12 +90,20 @@ func tokenUpdate(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	next := *t
+	next.change(c)
+	if err := c.requireForToken(&next); err != nil {
+		return nil, err
+	}
+	if err := c.lab.tokenPolicy().checkUpdate(t, &next, c.params.boolean("regenerate")); err != nil {
+		return nil, prefixed("updating token info failed", err)
+	}
 	for _, k := range c.params.list("delete") {
 		if k != "comment" {
 			return nil, fail("updating token info failed: 400 Parameter verification failed.\ndelete: unknown option '%s'\n", k)
 		}
 	}
-	t.change(c)
+	*t = next
 	if len(c.params.list("delete")) > 0 {
 		t.comment = ""
 	}

@@ -65,7 +65,7 @@ func checkBackupJob(c *call, _ string, conf params) error {
 	if err := normalizeSchedule(c.params, conf); err != nil {
 		return err
 	}
-	if err := checkNotesTemplate(c.params.str("notes-template")); err != nil {
+	if err := c.lab.checkNotesTemplate(c.params.str("notes-template")); err != nil {
 		return fail("400 Parameter verification failed.\nnotes-template: %s\n\n", err)
 	}
 	if fleecing := guestconf.ParseProps(c.params.str("fleecing"), "enabled"); fleecing["enabled"] == "1" && fleecing["storage"] == "" {
@@ -91,7 +91,7 @@ var (
 )
 
 // checkNotesTemplate rejects a template that PVE could not expand.
-func checkNotesTemplate(template string) error {
+func (l *Lab) checkNotesTemplate(template string) error {
 	if strings.Contains(template, "\n") {
 		return errors.New("contains a line feed")
 	}
@@ -101,8 +101,9 @@ func checkNotesTemplate(template string) error {
 			unknown = append(unknown, fmt.Sprintf("escape sequence '%s' at char %d", escape, at[0]))
 		}
 	}
+	variables := l.index(words("cluster guestname node uid vmid"), uidInNotes, "uid")
 	for _, at := range notesVariable.FindAllStringSubmatchIndex(template, -1) {
-		if name := template[at[2]:at[3]]; !slices.Contains(words("cluster guestname node vmid"), name) {
+		if name := template[at[2]:at[3]]; !slices.Contains(variables, name) {
 			unknown = append(unknown, fmt.Sprintf("variable '%s' at char %d", name, at[1]-len(name)))
 		}
 	}

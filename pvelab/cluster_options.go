@@ -23,7 +23,7 @@ func optionsRead(c *call) (any, error) {
 	}
 	if !c.can("/", "Sys.Audit") {
 		for name := range out {
-			if name != "console" && name != "tag-style" {
+			if name != "console" && name != "tag-style" && name != "token-policy" {
 				delete(out, name)
 			}
 		}

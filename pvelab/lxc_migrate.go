@@ -152,7 +152,7 @@ func (m *ctMigration) checkVolume(volid string) error {
 	switch {
 	case !target.enabled(m.to):
 		return fail("storage '%s' is not available on node '%s'", target.id, m.to)
-	case !slices.Contains(target.contents, "rootdir"):
+	case !target.allows("rootdir"):
 		return fail("%s: content type 'rootdir' is not available on storage '%s'", volid, target.id)
 	}
 	return nil

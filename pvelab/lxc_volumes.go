@@ -159,9 +159,13 @@ func (m *volumeMove) checkMove() (*guest, error) {
 	if err := g.checkLock(); err != nil {
 		return nil, err
 	}
-	switch {
-	case g.run != nil:
+	if g.run != nil {
 		return nil, fail("cannot move volumes of a running container")
+	}
+	if err := m.checkProtection(g, protectedSource); err != nil {
+		return nil, err
+	}
+	switch {
 	case guestconf.UnusedRE.MatchString(m.key):
 		return nil, fail("cannot move volume '%s', only configured volumes can be moved to another storage", m.key)
 	case g.conf[m.key] == "":
@@ -171,6 +175,15 @@ func (m *volumeMove) checkMove() (*guest, error) {
 		return nil, fail("you can't move a volume with snapshots and delete the source")
 	}
 	return g, g.checkModified(m.digest)
+}
+
+const protectedSource = "cannot move volumes of a protected container"
+
+func (m *volumeMove) checkProtection(g *guest, what string) error {
+	if !m.c.lab.has(protectedMoves) {
+		return nil
+	}
+	return g.checkProtection(what)
 }
 
 func (g *guest) snapshotMounts(volid string) bool {
@@ -280,6 +293,9 @@ func (m *volumeMove) checkHandOver() (from, to *guest, mp guestconf.Mount, err e
 	if from, to, err = m.c.unlockedPair(l.ctOn, m.target); err != nil {
 		return nil, nil, nil, err
 	}
+	if err := m.checkProtection(from, protectedSource); err != nil {
+		return nil, nil, nil, err
+	}
 	if from.isTemplate() || to.isTemplate() {
 		return nil, nil, nil, fail("Can't move volumes from or to template CT")
 	}
@@ -311,7 +327,7 @@ func (m *volumeMove) checkSlots(from, to *guest) (guestconf.Mount, error) {
 	case from.run != nil && !guestconf.UnusedRE.MatchString(m.key):
 		return nil, fail("Cannot move in-use volume while the source CT is running - detach or shutdown first")
 	}
-	return mp, nil
+	return mp, m.checkProtection(to, fmt.Sprintf("cannot assign a volume to target CT %d", m.target))
 }
 
 func (m *volumeMove) reassign(t *task) error {

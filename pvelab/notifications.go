@@ -33,7 +33,7 @@ func (l *Lab) routeNotifications() {
 	}}
 	l.serve(mail)
 	matcher := notificationKind("matchers", "matcher", sectiontypes.Properties{
-		Optional: words("target match-severity match-field match-calendar mode invert-match comment disable"),
+		Optional: words("target match-severity match-field match-calendar mode invert-match expression comment disable"),
 	})
 	matcher.builtins = map[string]params{"default-matcher": {
 		"type": "matcher", "origin": "builtin", "comment": "Route all notifications to mail-to-root", "mode": "all", "target": []string{"mail-to-root"},
@@ -80,6 +80,9 @@ func checkNotification(c *call, id string, conf params) error {
 		conf["origin"] = "user-created"
 	case "builtin":
 		conf["origin"] = "modified-builtin"
+	}
+	if err := normalizeExpression(conf); err != nil {
+		return err
 	}
 	if err := checkNotificationTexts(id, conf); err != nil {
 		return err

@@ -1,7 +1,9 @@
 package pvelab
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"net/http"
 	"regexp"
 	"slices"
@@ -87,6 +89,24 @@ func normalizeDirectives(conf params) error {
 		conf[name] = value
 	}
 	return refusal
+}
+
+// normalizeExpression puts a matcher's expression on one line, and rejects one beside the older conditions.
+// Unlike PVE, it accepts any JSON.
+func normalizeExpression(conf params) error {
+	if !conf.has("expression") {
+		return nil
+	}
+	conflicts := slices.DeleteFunc(words("invert-match mode match-field match-severity match-calendar"), func(name string) bool { return !conf.has(name) })
+	if len(conflicts) > 0 {
+		return httpError(http.StatusBadRequest, "'expression' property is mutually exclusive with: "+strings.Join(conflicts, ", "))
+	}
+	var line bytes.Buffer
+	if err := json.Compact(&line, []byte(conf.str("expression"))); err != nil {
+		return httpError(http.StatusBadRequest, "'expression' is not valid: "+err.Error())
+	}
+	conf["expression"] = line.String()
+	return nil
 }
 
 func trimmedItems(list string) []string {

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,6 +12,7 @@ type pool struct {
 	id, comment string
 	vms         map[int]bool
 	storages    map[string]bool
+	networks    []poolNetwork
 }
 
 // memberPaths returns the ACL paths of the pool's members.
@@ -21,6 +23,9 @@ func (p *pool) memberPaths() []string {
 	}
 	for id := range p.storages {
 		out = append(out, "/storage/"+id)
+	}
+	for _, network := range p.networks {
+		out = append(out, network.aclPath())
 	}
 	return out
 }
@@ -124,6 +129,11 @@ func (p *pool) asAPI(c *call) map[string]any {
 		}
 		members = append(members, l.storageResource(s, node))
 	}
+	if kind == "" {
+		for _, network := range p.networks {
+			members = append(members, network.asAPI())
+		}
+	}
 	out := map[string]any{"poolid": p.id, "members": members}
 	if p.comment != "" {
 		out["comment"] = p.comment
@@ -192,6 +202,11 @@ func (p *pool) update(c *call) error {
 			return err
 		}
 	}
+	for _, id := range c.params.list("network") {
+		if err := next.changeNetwork(c, id); err != nil {
+			return err
+		}
+	}
 	for vmid, from := range moved {
 		delete(from.vms, vmid)
 	}
@@ -200,7 +215,7 @@ func (p *pool) update(c *call) error {
 }
 
 func (p *pool) clone() *pool {
-	next := &pool{id: p.id, comment: p.comment, vms: map[int]bool{}, storages: map[string]bool{}}
+	next := &pool{id: p.id, comment: p.comment, vms: map[int]bool{}, storages: map[string]bool{}, networks: slices.Clone(p.networks)}
 	for vmid := range p.vms {
 		next.vms[vmid] = true
 	}
@@ -293,6 +308,9 @@ func (l *Lab) checkEmpty(p *pool) error {
 		if l.storages[id] != nil {
 			return fail("pool '%s' is not empty (contains storage '%s')", p.id, id)
 		}
+	}
+	if len(p.networks) > 0 {
+		return fail("pool '%s' is not empty (contains network resource '%s')", p.id, p.networks[0])
 	}
 	return nil
 }

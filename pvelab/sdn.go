@@ -72,7 +72,7 @@ const anyZone = "nodes mtu dns reversedns dnszone ipam "
 func (l *Lab) sdnZones() *objectKind {
 	k := sdnKind("zones", "zone", zonesFile)
 	k.types = map[string]sectiontypes.Properties{
-		"simple": {Optional: words(anyZone + "dhcp")},
+		"simple": {Optional: words(anyZone + "dhcp dedicated-vrf route")},
 		"vlan":   {Required: words("bridge"), Optional: words(anyZone + "bridge-disable-mac-learning")},
 		"qinq":   {Required: words("tag bridge"), Optional: words(anyZone + "bridge-disable-mac-learning vlan-protocol")},
 		"vxlan":  {Optional: words(anyZone + "peers vxlan-port fabric")},
@@ -89,6 +89,9 @@ func (l *Lab) sdnZones() *objectKind {
 	}
 	k.check = checkZone
 	k.checkNotInUse = func(c *call, id string) error {
+		if err := c.checkZoneRoutes(c.lab.objectFile(zonesFile).byID[id], nil); err != nil {
+			return err
+		}
 		return c.sdnUse(vnetsFile, "zone", id, "zone %s is used by vnet %s", "Network/SDN/Zones/Plugin.pm", lineZoneUsed)
 	}
 	k.visible = func(c *call, id string, _ params) bool { return c.canAny("/sdn/zones/"+id, sdnPrivileges...) }
@@ -178,6 +181,8 @@ func checkZone(c *call, id string, conf params) error {
 		}
 	}
 	switch conf["type"] {
+	case "simple":
+		return c.checkZoneRoutes(c.lab.objectFile(zonesFile).byID[id], conf)
 	case "vxlan":
 		if conf.has("peers") == conf.has("fabric") {
 			const text = "must have exactly one of peers / fabric defined"

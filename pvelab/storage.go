@@ -112,7 +112,9 @@ func (s *storage) findVolumes() {
 }
 
 // allows reports whether the storage accepts a content type such as images or iso.
-func (s *storage) allows(content string) bool { return slices.Contains(s.contents, content) }
+func (s *storage) allows(content string) bool {
+	return slices.ContainsFunc(s.contents, func(each string) bool { return broadContent(each) == content && each != "vm-state" })
+}
 
 // on reports whether the storage is configured for a node.
 func (s *storage) on(node string) bool { return len(s.nodes) == 0 || slices.Contains(s.nodes, node) }

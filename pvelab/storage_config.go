@@ -213,12 +213,15 @@ func checkStorageProperties(k sectiontypes.Storage, given params, create bool) e
 func cleanPath(path string) string { return "/" + strings.Join(splitPath(path), "/") }
 
 // checkStorageContent drops content types that the storage type does not support. PVE does the same, with
-// a warning.
+// a warning. It also drops the volume types that another entry covers.
 func checkStorageContent(k sectiontypes.Storage, given params) error {
 	if !given.has("content") {
 		return nil
 	}
-	list := slices.DeleteFunc(given.list("content"), func(c string) bool { return !slices.Contains(k.Contents, c) })
+	list := slices.DeleteFunc(given.list("content"), func(c string) bool {
+		isCovered := broadContent(c) != c && slices.Contains(given.list("content"), broadContent(c))
+		return isCovered || !slices.Contains(k.Contents, broadContent(c))
+	})
 	if slices.Contains(list, "none") && len(list) > 1 {
 		return fail("unable to combine 'none' with other content types")
 	}

@@ -10,6 +10,22 @@ import (
 
 var contentTypes = words("rootdir images vztmpl iso backup snippets import")
 
+// broadContent returns the content type that covers a volume type of PVE 9.3, or else its argument.
+func broadContent(content string) string {
+	switch content {
+	case "vm-vol", "vm-state":
+		return "images"
+	case "ct-vol":
+		return "rootdir"
+	}
+	return content
+}
+
+// lists reports whether the storage lists a content type. One for the states of VMs lists their disks too.
+func (s *storage) lists(content string) bool {
+	return slices.ContainsFunc(s.contents, func(each string) bool { return broadContent(each) == content })
+}
+
 func contentList(c *call) (any, error) {
 	s, err := c.lab.storage(c.node, c.params.str("storage"))
 	if err != nil {
@@ -29,7 +45,7 @@ func contentList(c *call) (any, error) {
 	for _, v := range s.at(c.node) {
 		entry := v.describe(c.node)
 		content, _ := entry["content"].(string)
-		isListed := slices.Contains(wanted, content) && s.allows(content) || s.kind == typeISCSI
+		isListed := slices.Contains(wanted, content) && s.lists(content) || s.kind == typeISCSI
 		if !isListed || !v.belongs(c) {
 			continue
 		}

@@ -248,7 +248,7 @@ func (l *Lab) notesOf(g *guest, template string) string {
 		name = g.ctName()
 	}
 	return strings.NewReplacer(`\n`, "\n", `\\`, `\`, "{{guestname}}", name, "{{node}}", g.node, "{{vmid}}", fmt.Sprint(g.vmid),
-		"{{cluster}}", orDefault(l.clusterName, "standalone node")).Replace(template)
+		"{{uid}}", parsePairs(g.conf["meta"])["uid"], "{{cluster}}", orDefault(l.clusterName, "standalone node")).Replace(template)
 }
 
 func (b *backup) extension(kind string) string {

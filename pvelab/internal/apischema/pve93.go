@@ -10,6 +10,8 @@ const optionalBoolean = `{"type":"boolean","optional":1}`
 
 // Add93 adds the differences of PVE 9.3 to the schema of 9.2. They are written in the JSON of PVE's schema.
 func (s *Schema) Add93() {
+	s.addObjectsOf93()
+
 	s.setKey("next-id", "unique", optionalBoolean, "PUT /cluster/options")
 	s.setKey("next-id", "enforce", optionalBoolean, "PUT /cluster/options")
 

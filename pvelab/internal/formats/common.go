@@ -33,7 +33,7 @@ func registerCommonFormats() {
 	registerPattern("pve-task-status-type", `(?i)ok|error|warning|unknown`, "invalid status '%s'")
 	registerPattern("disk-size", diskSize, "value does not look like a valid disk size: %s")
 	registerPattern("email", email, "value does not look like a valid email address")
-	registerPattern("email-or-username", email+`|[a-zA-Z0-9_-]+`,
+	registerPattern("email-or-username", email+"|"+mailUser,
 		"value does not look like a valid email address or user name")
 	registerPattern("ldap-simple-attr", `[a-zA-Z0-9]+`, "value '%s' does not look like a simple ldap attribute name")
 	registerPattern("mac-prefix", `(?i)[a-f0-9][02468ace](:[a-f0-9]{2}){0,5}:?`,
@@ -45,7 +45,8 @@ func registerCommonFormats() {
 
 const (
 	diskSize = `(\d+(\.\d+)?)([KMGT](iB)?)?`
-	email    = `[\w+\-~]+(\.[\w+\-~]+)*@[a-zA-Z0-9-]+(\.[a-zA-Z0-9-]+)*`
+	mailUser = `[\w+\-~]+(\.[\w+\-~]+)*`
+	email    = mailUser + `@[a-zA-Z0-9-]+(\.[a-zA-Z0-9-]+)*`
 )
 
 var startupPartRE = regexp.MustCompile(`^((order=)?\d+|up=\d+|down=\d+)$`)

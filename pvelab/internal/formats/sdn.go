@@ -9,6 +9,8 @@ import (
 
 // registerSDNFormats registers the SDN formats. In PVE 9, IDs have their own patterns.
 func registerSDNFormats() {
+	registerPattern("pve-pool-network", `vnet/[^/]+/[^/]+(/([1-9]\d{0,3}|\*))?`,
+		"'%s' is not a valid network resource, expected 'vnet/<zone>/<vnet>[/<tag>|/*]'")
 	registerSDNID("zone", 8)
 	registerSDNID("vnet", 8)
 	registerSDNID("controller", 64)

@@ -14,6 +14,8 @@ func registerStorageFormats() {
 	registerPattern("pve-storage-path", `/[^;()]+.*`, "value does not look like a valid absolute path")
 	registerPattern("pve-storage-content", `images|rootdir|vztmpl|iso|backup|snippets|import|none`,
 		"invalid content type '%s'")
+	registerPattern("pve-storage-content-93", `images|rootdir|vm-vol|vm-state|ct-vol|vztmpl|iso|backup|snippets|import|none`,
+		"invalid content type '%s'")
 	registerPattern("pve-storage-options", `\S+`, "invalid options '%s'")
 	registerPattern("pve-storage-vgname", `(?i)[a-z0-9][a-z0-9\-_.]*[a-z0-9]`, "lvm name '%s' contains illegal characters")
 	registerPattern("pve-storage-zfs-blocksize", `(?i)[1-9]\d*[km]?`,

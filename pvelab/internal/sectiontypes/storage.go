@@ -83,7 +83,7 @@ var Storages = map[string]Storage{
 	},
 	"iscsi": {
 		Shared: true, SelectExisting: true, Contents: strings.Fields("images none"), DefaultContents: strings.Fields("images"), Formats: strings.Fields("raw"),
-		Properties: Properties{Required: strings.Fields("portal target"), fixed: strings.Fields("portal target"), Optional: strings.Fields(everyOption + "bwlimit")},
+		Properties: Properties{Required: strings.Fields("portal target"), fixed: strings.Fields("portal target"), Optional: strings.Fields(everyOption + "bwlimit managed-multipath")},
 	},
 	"esxi": {
 		Contents: strings.Fields("import"), DefaultContents: strings.Fields("import"), Formats: strings.Fields("raw qcow2 vmdk"),
