@@ -24,6 +24,7 @@
 #   BRIDGE=vmbr0                    a bridge or VNet
 #   SEED_STORAGE=terraform-seeds    SEED_PATH=/var/lib/terraform-seeds
 #   PVE_USER=terraform@pve          TOKEN=provider
+#   TOKEN_DAYS=                     the days until a new token expires, which a token policy may require
 #   FORCE_TOKEN=true                recreates the token, with a new secret
 #   ROLE_PREFIX=Terraform           the prefix of the roles' names
 #   EXTRA_GUEST_PRIVS=              more privileges on the pool, such as VM.Migrate
@@ -54,6 +55,7 @@ EXTRA_GUEST_PRIVS=${EXTRA_GUEST_PRIVS:-}
 FENCE_VMIDS=${FENCE_VMIDS:-}
 PVE_USER=${PVE_USER:-terraform@pve}
 TOKEN=${TOKEN:-provider}
+TOKEN_DAYS=${TOKEN_DAYS:-}
 FORCE_TOKEN=${FORCE_TOKEN:-false}
 EXTRA_SAN_DNS=${EXTRA_SAN_DNS:-}
 FORCE_CERT=${FORCE_CERT:-false}
@@ -162,6 +164,9 @@ check_settings() {
 		*' '*) die "invalid setting '$setting': use one name, without spaces" ;;
 		esac
 	done
+	case $TOKEN_DAYS in
+	*[!0-9]* | 0* | ??????*) die "TOKEN_DAYS is not a number of days from 1 to 99999: $TOKEN_DAYS" ;;
+	esac
 }
 
 check_fence() {
@@ -198,11 +203,12 @@ require() {
 # check_node rejects storages and bridges that do not exist: Proxmox VE grants a role on any
 # path. Only the default storage has to be on this node.
 check_node() {
+	disks='images|rootdir|vm-vol|ct-vol'
 	here=$(get "/nodes/$NODE/storage") || die "cannot list the storages of the node $NODE: check NODE, and run the script as root"
-	require STORAGES "$STORAGE" "a storage for disks on $NODE" "$(printf '%s' "$here" | objects | grep -E '"enabled":"?1' | storages_for 'images|rootdir')"
+	require STORAGES "$STORAGE" "a storage for disks on $NODE" "$(printf '%s' "$here" | objects | grep -E '"enabled":"?1' | storages_for "$disks")"
 	all=$(get /storage)
 	for storage in $STORAGES; do
-		require STORAGES "$storage" "a storage for disks" "$(printf '%s' "$all" | storages_for 'images|rootdir')"
+		require STORAGES "$storage" "a storage for disks" "$(printf '%s' "$all" | storages_for "$disks")"
 	done
 	for storage in $READ_STORAGES; do
 		require READ_STORAGES "$storage" "a storage for images or container templates" "$(printf '%s' "$all" | storages_for 'iso|vztmpl|import')"
@@ -380,16 +386,33 @@ issue_token() {
 		esac
 	fi
 	[ ! -e "$file" ] && [ ! -L "$file" ] || written "$file" || die "./$file was not created by this script and is left alone: move it, or run the script in another directory"
+	expiry=
+	[ -z "$TOKEN_DAYS" ] || expiry=$(($(date +%s) + TOKEN_DAYS * 86400))
 	if [ -n "$token" ]; then
+		# Proxmox VE may reject the new token, so a trial one without permissions comes first.
+		add_token "$TOKEN-trial-$$"
+		change pveum user token remove "$PVE_USER" "$TOKEN-trial-$$"
 		change pveum user token remove "$PVE_USER" "$TOKEN"
 		say "the token's permissions are deleted with it: repeat the steps images, ha and fence if it had them"
 	fi
-	say "+ pveum user token add $PVE_USER $TOKEN --privsep 1"
+	add_token "$TOKEN"
 	[ -z "$dry_run" ] || return 0
-	answer=$(pveum user token add "$PVE_USER" "$TOKEN" --privsep 1 --comment "$MARK" --output-format json)
 	secret=$(printf '%s' "$answer" | tr -d '\n' | sed -n 's/.*"value" *: *"\([0-9a-fA-F-]*\)".*/\1/p')
 	[ -n "$secret" ] || die "pveum did not return the token's secret"
 	write_credentials "$secret"
+	# A token policy may have filled in the expiry.
+	expiry=$(printf '%s' "$answer" | tr -d ' "\n' | sed -n 's/.*expire:\([1-9][0-9]*\).*/\1/p')
+	[ -z "$expiry" ] || say "the token expires on $(date -d "@$expiry" +%F): recreate it before then with FORCE_TOKEN=true"
+}
+
+# add_token NAME creates a token with $expiry, and sets answer to the response.
+add_token() {
+	set -- pveum user token add "$PVE_USER" "$1" --privsep 1
+	[ -z "$expiry" ] || set -- "$@" --expire "$expiry"
+	say "+ $*"
+	[ -z "$dry_run" ] || return 0
+	answer=$("$@" --comment "$MARK" --output-format json) ||
+		die "cannot create a token: if the cluster has a token policy, set TOKEN_DAYS to a lifetime that it allows"
 }
 
 # written FILE reports whether this script wrote a file.

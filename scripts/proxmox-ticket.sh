@@ -32,6 +32,11 @@ https://?*) endpoint=$endpoint:8006 ;;
 *) fail "Set PROXMOX_ENDPOINT, such as https://pve1.example.com:8006." ;;
 esac
 
+advice="Check PROXMOX_ENDPOINT and PROXMOX_CA_FILE."
+if [ -n "${PROXMOX_TLS_FINGERPRINT:-}" ] && [ -z "${PROXMOX_CA_FILE:-}${PROXMOX_CA_PEM:-}" ]; then
+	advice="This script cannot use PROXMOX_TLS_FINGERPRINT. Copy /etc/pve/pve-root-ca.pem from a node, and run: PROXMOX_CA_FILE=pve-root-ca.pem sh proxmox-ticket.sh"
+fi
+
 # ask sets secret to the next line of the input, which a terminal does not show.
 ask() {
 	if [ -t 0 ]; then
@@ -41,6 +46,7 @@ ask() {
 		printf '%s of %s: ' "$1" "$user" >&2
 	fi
 	IFS= read -r secret || true
+	secret=${secret%"$(printf '\r')"}
 	if [ -t 0 ]; then echo >&2; fi
 	[ -n "$secret" ] || fail "$1 is missing."
 }
@@ -63,7 +69,7 @@ END
 # log_in sets ticket. Its arguments are the fields after the username, and the message for a rejection.
 log_in() {
 	response=$(printf 'username=%s&%s' "$(encode "$user")" "$1" | post) ||
-		fail "Cannot connect to $endpoint. Check PROXMOX_ENDPOINT and PROXMOX_CA_FILE."
+		fail "Cannot connect to $endpoint. $advice"
 	body=${response%???}
 	status=${response#"$body"}
 	[ "$status" != 401 ] || fail "$2"
@@ -76,7 +82,7 @@ log_in "password=$(encode "$secret")" "Proxmox VE rejected the password of $user
 case $ticket in
 'PVE:!tfa!'*)
 	ask "TOTP code"
-	case $secret in *:*) ;; *) secret=totp:$(printf '%s' "$secret" | tr -d ' \r') ;; esac
+	case $secret in *:*) ;; *) secret=totp:$(printf '%s' "$secret" | tr -d ' ') ;; esac
 	log_in "password=$(encode "$secret")&tfa-challenge=$(encode "$ticket")" \
 		"Proxmox VE rejected the code. A code works only once, so wait for the next one, and check the clocks. After eight failures in a row, run on a node: pveum user tfa unlock $user"
 	;;
