@@ -39,18 +39,24 @@ func (a *Apply) RemoveInherited(ctx context.Context, config *guestconfig.Config,
 	volumes := lifecycle.DeletionsIn(config, slices.DeleteFunc(slices.Clone(dropped), func(slot string) bool {
 		return !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot))
 	})...)
-	// The source's protection would prevent removing drives.
+	return a.WithoutInheritedProtection(ctx, config, func() error {
+		if err := a.removeDevices(ctx, dropped, volumes); err != nil {
+			return fmt.Errorf("remove the inherited %s: %w", strings.Join(dropped, ", "), err)
+		}
+		return nil
+	})
+}
+
+// WithoutInheritedProtection turns off the protection that a new guest has from its source while its drives change.
+func (a *Apply) WithoutInheritedProtection(ctx context.Context, config *guestconfig.Config, change func() error) error {
 	protected := config.Get("protection") == "1"
 	if protected {
 		if err := a.deleteKeys(ctx, func(key, _ string) bool { return key == "protection" }); err != nil {
 			return err
 		}
 	}
-	if err := a.removeDevices(ctx, dropped, volumes); err != nil {
-		return fmt.Errorf("remove the inherited %s: %w", strings.Join(dropped, ", "), err)
-	}
-	if !protected {
-		return nil
+	if err := change(); err != nil || !protected {
+		return err
 	}
 	return a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil

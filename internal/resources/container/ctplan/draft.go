@@ -78,6 +78,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.checkResumedKeep()
 	d.FindBlockingSnapshots(ctx)
 	d.PlanMoves(ctx, needsStop)
+	d.planProtectedMoves(ctx)
 }
 
 // readVersion reads the version of PVE for the prediction, which needs it to tell whether a mount point's change is pending.

@@ -35,6 +35,22 @@ func movesOf(c *guestplan.Change) map[string]path.Path {
 	return moves
 }
 
+// planProtectedMoves records the moves that protection prevents from PVE 9.3 on. It does not prevent those of a migration.
+func (d *containerDraft) planProtectedMoves(ctx context.Context) {
+	isNew := d.RunsReinstall || d.Unfinished() && d.IsAsCopied() // The apply protects it after the moves.
+	if d.Client == nil || !d.UpdatesInPlace() || isNew {
+		return
+	}
+	for slot, storage := range ctmodel.VolumeValues(d.Config, "storage") {
+		if !changesStorage(d.Change, slot) || d.MigratesTo(codec.ParseMount(d.Device(slot)).Storage(), settings.TextOf(storage)) {
+			continue
+		}
+		if version, err := d.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 3) {
+			d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, slot)
+		}
+	}
+}
+
 // keepsVolume reports whether a slot has the same volume after the update.
 func keepsVolume(c *guestplan.Change, slot string) bool {
 	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
