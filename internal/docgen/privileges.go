@@ -74,6 +74,7 @@ var pages = map[string]page{
 	"resources/proxmox_guest_command": runsCommand,
 	"resources/proxmox_image":         {capabilities: []string{"image", "image.url", "image.oci"}},
 	"resources/proxmox_seed_iso":      {capabilities: []string{"seed_iso"}},
+	"resources/proxmox_user_token":    {capabilities: []string{"user_token", "user_token.unseparated"}},
 	"resources/proxmox_snapshot":      {capabilities: []string{"snapshot"}},
 	"resources/proxmox_volume":        {capabilities: []string{"volume", "volume.guard", "id-ledger", "vm.migrate"}},
 	"resources/proxmox_template":      {capabilities: []string{"vm.create-without-template", "vm.import", "vm.copy-disk", "vm.cloud-init", "vm.snippets", "vm.cdrom", "vm.hardware", "vm.migrate", "pool.join", "seed_iso"}},

@@ -95,7 +95,7 @@ func (c *Cluster) checkStorage(ctx context.Context, name, content, node string) 
 		return storage, unknown("the storage %s does not exist, or the token lacks Datastore.Audit on it.", name)
 	case bool(storage.Disabled), len(storage.Nodes) > 0 && !slices.Contains(storage.Nodes, node):
 		return storage, problem("the storage %s is not enabled. Enable it for the node.", name)
-	case content != "" && !slices.Contains(storage.Content, content):
+	case content != "" && !proxmox.AllowsContent(storage.Content, content):
 		return storage, problem("the storage %s does not allow the content type %s. Add that to its content.", name, content)
 	case c.replicas != nil:
 		return storage, c.checkActive(ctx, name, node)

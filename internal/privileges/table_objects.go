@@ -204,6 +204,13 @@ var objects = []Capability{
 		Needs: []Need{{Path: "/access/groups", Privilege: "User.Modify", Why: "see and change users"}},
 	},
 	{
+		Name: "user_token.unseparated", Doc: "Create and change API tokens without privilege separation, from Proxmox VE 9.3 on",
+		Needs: []Need{
+			{Path: rootPath, Privilege: "Permissions.Modify", Why: "give a token all permissions of its user"},
+			{Path: "/access/realm/{realm}", Privilege: "Realm.AllocateUser", Why: "manage such tokens for the users of the realm"},
+		},
+	},
+	{
 		Name: "zfs_pool", Doc: "Create and destroy ZFS pools on the disks of nodes: `proxmox_zfs_pool`",
 		Needs: []Need{
 			{Path: rootPath, Privilege: "Sys.Modify", Why: "create and destroy ZFS pools"},

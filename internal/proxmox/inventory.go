@@ -127,7 +127,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	contents, available := found.storages[nodeStorage{node, storage}]
-	return err == nil && available && slices.Contains(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
+	return err == nil && available && AllowsContent(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
 }
 
 // NodesWithLocal returns the nodes on which a storage that is not shared is available, sorted. It returns none if the

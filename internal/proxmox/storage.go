@@ -45,8 +45,9 @@ type NodeStorage struct {
 	// enabled storage is assumed to be active.
 	Unprobed bool `json:"-"`
 
-	// awaited has the content types of [NodeStorage.Awaits].
-	awaited []string
+	// isPlanned is set if the run changes the storage. currentContent is then what the node can use it for already.
+	isPlanned      bool
+	currentContent NameList
 }
 
 // NodeStorages is the storages of one node that the token can see. Each name occurs once.
@@ -88,7 +89,15 @@ func (l *NameList) UnmarshalText(text []byte) error {
 }
 
 // Allows reports whether the storage accepts a content type.
-func (s NodeStorage) Allows(content string) bool { return slices.Contains(s.Content, content) }
+func (s NodeStorage) Allows(content string) bool { return AllowsContent(s.Content, content) }
+
+// AllowsContent reports whether a storage with these content types accepts one. From PVE 9.3 on, "vm-vol" is enough
+// for the disks of VMs, and "ct-vol" for the volumes of containers.
+func AllowsContent(allowed []string, content string) bool {
+	return slices.ContainsFunc(allowed, func(each string) bool {
+		return each == content || each == "vm-vol" && content == "images" || each == "ct-vol" && content == "rootdir"
+	})
+}
 
 // StorageConfig is a storage's entry in the cluster configuration.
 type StorageConfig struct {

@@ -56,9 +56,9 @@ func (v *View) withPlannedStorages(ctx context.Context, node string, storages No
 			return nil, err
 		}
 		now, then := storages.Named(planned.ID), config.on(node)
-		then.awaited = then.Content
+		then.isPlanned = true
 		if bool(now.Enabled && then.Enabled) && now.Type == then.Type {
-			now.awaited = slices.DeleteFunc(slices.Clone(then.Content), now.Allows)
+			now.isPlanned, now.currentContent = true, now.Content
 			now.Content, now.Shared = then.Content, then.Shared
 			then = now
 		}
@@ -68,7 +68,9 @@ func (v *View) withPlannedStorages(ctx context.Context, node string, storages No
 }
 
 // Awaits reports whether only the plan lets the node use the storage for a content type. PVE does not list such files yet.
-func (s NodeStorage) Awaits(content string) bool { return slices.Contains(s.awaited, content) }
+func (s NodeStorage) Awaits(content string) bool {
+	return s.isPlanned && s.Allows(content) && !AllowsContent(s.currentContent, content)
+}
 
 // Awaits is [NodeStorage.Awaits] by name. It makes no call unless the storage is planned.
 func (v *View) Awaits(ctx context.Context, node, storage, content string) bool {

@@ -60,6 +60,17 @@ func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	return own.KeepsLess(wanted) || wanted.Count("last") > 0 && !j.Protected
 }
 
+// isWithin reports whether the job keeps backups as another one does, and selects no further guest.
+func (j Job) isWithin(other Job) bool {
+	keepsSame := j.Storage == other.Storage && j.Retention == other.Retention && j.Protected == other.Protected
+	selectsAlike := j.All == other.All && j.Pool == other.Pool && j.Node == other.Node
+	return keepsSame && selectsAlike && containsAll(other.Guests, j.Guests) && containsAll(j.Excluded, other.Excluded)
+}
+
+func containsAll(vmids, wanted []int) bool {
+	return !slices.ContainsFunc(wanted, func(vmid int) bool { return !slices.Contains(vmids, vmid) })
+}
+
 // plans is what the run has planned so far. Of two plans that conflict, the later one warns.
 type plans struct {
 	mu sync.Mutex

@@ -18,11 +18,13 @@ import (
 const StopMode = "stop"
 
 // Plan records a job that is created or changed, and warns of its conflicts with other jobs and with HA.
-func Plan(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diagnostics) {
+// Pipelines stop at the warning about pruning, so it is omitted if the job adds nothing to prior, its former self.
+func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *diag.Diagnostics) {
 	started := recordJob(client, job.ID, &job)
 	guests, _ := client.View.Guests(ctx)
 	for _, other := range enabled(ctx, client) {
-		if other.ID != job.ID && other.Storage == job.Storage && job.Storage != "" && job.sharesGuests(other, guests) {
+		sharesStorage := other.ID != job.ID && other.Storage == job.Storage && job.Storage != ""
+		if sharesStorage && !job.isWithin(prior) && job.sharesGuests(other, guests) {
 			warnOfPruning(ctx, client, job, other, diags)
 		}
 	}

@@ -25,7 +25,7 @@ type edit struct {
 
 // write returns a writer that has applied the edit to the object as it was found.
 func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
-	w := &settings.Writer{Applied: k.owned(e.state), Actual: found, Desired: map[string]string{}}
+	w := &settings.Writer{Applied: without(k.owned(e.state), k.leftAlone(e)), Actual: found, Desired: map[string]string{}}
 	maps.Copy(w.Desired, found)
 	managed := e.managed.Object()
 	if !e.restores && e.managed.Exists() && e.state.Exists() {
@@ -36,6 +36,20 @@ func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
 		return nil, w.Problems[0]
 	}
 	return w, nil
+}
+
+// leftAlone returns the settings that are not configured, and whose values the plan of an update keeps.
+func (k *Kind) leftAlone(e edit) settings.Applied {
+	if !e.managed.Exists() || !e.state.Exists() {
+		return nil
+	}
+	paths := settings.Applied{}
+	k.Settings.EachIn(path.Empty(), e.state.Object(), e.plan.Object(), e.managed.Object(), func(_ *settings.Setting, at path.Path, planned, configured attr.Value) {
+		if settings.IsKnown(planned) && settings.IsNull(configured) {
+			paths[at.String()] = true
+		}
+	})
+	return paths
 }
 
 // withoutUnchanged removes the settings that the plan does not change from an object and from

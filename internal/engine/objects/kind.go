@@ -154,6 +154,8 @@ type Request struct {
 	Params url.Values
 	// IsUpdate is set if the request changes an existing object.
 	IsUpdate bool
+	// Found is the object before an update. It is nil for a kind with Sections.
+	Found proxmox.Object
 	// Sent gets the keys of the top-level secrets that [Kind.Encode] has sent itself in an update. The state
 	// records their versions even if the rest fails.
 	Sent map[string]bool

@@ -48,7 +48,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
 	change.Config, change.Plan = config, config.Clone()
 	var mayKeep path.Paths
-	planner := settings.Planner{Applied: r.Kind.owned(change.State), MayKeep: &mayKeep}
+	planner := settings.Planner{Applied: r.Kind.managedPaths(ctx, change.State, req.Private, change.Diags), MayKeep: &mayKeep}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
 	if r.Kind.Adjust != nil && r.Ready() {
 		change.Client = r.Client(change.Diags)
@@ -165,6 +165,14 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 				fmt.Sprintf("%s needs Proxmox VE %s or later, and the cluster runs %s. Remove the attribute, or upgrade the cluster.", at, s.Since, version))
 		}
 	})
+}
+
+// RequireVersion rejects a value of an attribute if the cluster is older than the version that introduced it.
+func (c *Change) RequireVersion(ctx context.Context, name, value string, major, minor int) {
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(major, minor) {
+		c.Diags.AddAttributeError(path.Root(name), "Value not supported by this version of Proxmox VE",
+			fmt.Sprintf("In %s, %s needs Proxmox VE %d.%d or later, and the cluster runs %s. Use another value, or upgrade the cluster.", name, value, major, minor, version))
+	}
 }
 
 // plannedObjects has the objects that this run plans to create, each with the id of the object

@@ -156,6 +156,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		found = r.Kind.withoutProgress(ctx, resp.Private, state, found, &resp.Diagnostics)
 		known := state
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
+		if imported {
+			privateUnmanaged.SetOrDrop(ctx, resp.Private, r.Kind.onlyIfSetPaths(state), &resp.Diagnostics)
+		}
 		r.Kind.checkForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
@@ -203,6 +206,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	changed := a.resolveUnknown(ctx, plan, nil, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
+	unmanaged := without(privateUnmanaged.Get(ctx, req.Private, &resp.Diagnostics), r.Kind.onlyIfSetPaths(e.managed))
+	privateUnmanaged.SetOrDrop(ctx, resp.Private, unmanaged, &resp.Diagnostics)
 	changed.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(changed), &resp.Diagnostics)
 	r.Kind.saveProgress(ctx, client, resp.Private, state, changed, &resp.Diagnostics)

@@ -62,8 +62,8 @@ type Setting struct {
 	BootHardware bool
 	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
 	AlwaysRecorded bool
-	// OnlyIfSet settings of an object are not read, and so not managed, until they are configured
-	// or imported. A new attribute needs this if users may have set its value manually.
+	// OnlyIfSet settings of an object are not managed until they are configured, and until then only an
+	// import reads them. A new attribute needs this if users may have set its value manually.
 	OnlyIfSet bool
 	// AlwaysSent settings of an object are sent with every update, because PVE requires them.
 	AlwaysSent bool

@@ -37,7 +37,7 @@ var pool = objects.Kind{
 	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool).WithAdvice(leavingAPool)}},
 }
 
-const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none.`
+const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none. Remove a VNet from it in Proxmox VE.`
 
 // checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {
@@ -60,7 +60,7 @@ func aclEntriesOfPool(ctx context.Context, c *objects.Change) ([]objects.User, o
 	return nil, objects.Effect{}
 }
 
-// membersOfPool returns the guests, storages and nested pools of a pool that the token can see.
+// membersOfPool returns the guests, storages, VNets and nested pools of a pool that the token can see.
 func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, error) {
 	name := c.State.Text("name")
 	found, err := c.Client.Objects.Read(ctx, poolPath, map[string]string{"poolid": name}, nil)
@@ -69,9 +69,12 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	}
 	var members []objects.User
 	for _, member := range proxmox.NestedObjects(found[0]["members"]) {
-		if member["type"] == "storage" {
+		switch member["type"] {
+		case "storage":
 			members = append(members, objects.User{Resource: run.ResourceID{Type: "pool_storage", ID: name + ":" + member["storage"]}, Name: "storage " + member["storage"]})
-		} else {
+		case "network":
+			members = append(members, objects.User{Name: "VNet " + strings.TrimPrefix(member["network"], "vnet/")})
+		case "qemu", "lxc":
 			vmid, _ := strconv.Atoi(member["vmid"])
 			members = append(members, objects.Guest(vmid, ""))
 		}

@@ -3,8 +3,10 @@ package access
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -15,7 +17,10 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -25,7 +30,7 @@ var userToken = objects.Kind{
 		"`secret_file` instead. The secret of an imported token is null until a change of `rotate_when` recreates the token.",
 	List: usersPath, Query: withTokens, Parent: &objects.Parent{Item: userPath, Children: tokensOf},
 	Item: tokenPath, CreatePath: tokenPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
-	Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Users: []objects.Use{{Find: aclEntriesOfToken}}},
+	Adjust: keepDefaultExpiry, Check: checkToken, KeepResponse: saveSecret, Recreatable: true, Deletion: objects.Deletion{Warn: checkTokenDeletion, Users: []objects.Use{{Find: aclEntriesOfToken}}},
 	Settings: settings.Group{Arrange: planSecret, Settings: []settings.Setting{
 		{
 			Name: "user_id", Key: "userid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -40,7 +45,7 @@ var userToken = objects.Kind{
 			Doc: "Whether the token is limited to the permissions that `proxmox_acl` grants to the token itself. A token never has more " +
 				"permissions than its user. If `false`, the token has all permissions of its user.",
 		},
-		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never."},
+		{Name: "expires_at", Key: "expire", Place: settings.Whole{}, Absent: never, Form: timestamp, Doc: "When the token expires, such as `2027-01-31T00:00:00Z`. Defaults to never. If the cluster's `token_policy` has `default_to_max_lifetime`, a new token gets that lifetime instead, and an existing one keeps its expiry."},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the token is for."},
 		{
 			Name: "rotate_when", Source: settings.Local, Fixed: true, Form: settings.Text{},
@@ -90,6 +95,7 @@ func checkToken(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file would overwrite an unrelated file", file+" does not contain a token secret, and is not overwritten. "+
 			"Set secret_file to another path, or delete the file.")
 	}
+	checkUnseparated(ctx, c)
 	if !c.State.Exists() || c.Deletes {
 		return
 	}
@@ -105,6 +111,45 @@ func checkToken(ctx context.Context, c *objects.Change) {
 		addLockout(c, "The provider authenticates with this token.")
 	case token == me && !settings.IsFalse(c.Plan.Values["privilege_separation"]):
 		rejectLockout(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.separated = true })
+	}
+}
+
+// checkUnseparated checks the privileges that PVE 9.3 requires for a token without privilege separation,
+// unless its own user has logged in with a password.
+func checkUnseparated(ctx context.Context, c *objects.Change) {
+	owner := c.Plan.Text("user_id")
+	user, token := c.Client.Caller()
+	mayBeOwner := token == "" && (owner == user || owner == "")
+	if !settings.IsFalse(c.Plan.Values["privilege_separation"]) || mayBeOwner {
+		return
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 3) {
+		return
+	}
+	use := tfbase.Use{Capability: "user_token.unseparated", Action: "manage a token without privilege separation"}
+	if at := strings.LastIndex(owner, "@"); at >= 0 {
+		use.Scope = privileges.Scope{"realm": {owner[at+1:]}}
+	}
+	use.Check(ctx, c.Client, c.Diags)
+}
+
+// keepDefaultExpiry keeps an expiry that is not configured if the token policy fills one in. PVE would reject its removal.
+func keepDefaultExpiry(ctx context.Context, c *objects.Change) {
+	removesExpiry := c.State.Text("expires_at") != "" && settings.IsNull(c.Plan.Values["expires_at"])
+	if !removesExpiry {
+		return
+	}
+	found, err := c.Client.View.List(ctx, "/cluster/options", nil, nil) // Every user can read the policy.
+	if err != nil || len(found) != 1 {
+		explain.AddError(c.Diags, "read the cluster's token policy", err)
+		return
+	}
+	options := maps.Clone(found[0])
+	options.FlattenProperties()
+	fills, _ := settings.Prop{Name: "default-to-max-lifetime"}.Get(options["token-policy"])
+	_, hasLifetime := settings.Prop{Name: "max-lifetime"}.Get(options["token-policy"])
+	if fills == "1" && hasLifetime {
+		c.Plan.Values["expires_at"] = c.State.Values["expires_at"]
 	}
 }
 

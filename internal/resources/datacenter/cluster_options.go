@@ -58,6 +58,20 @@ var clusterOptions = objects.Kind{
 			{Name: "next_id", Doc: "The range from which Proxmox VE suggests VMIDs. The provider uses its own `vmid_range` instead.", Settings: []settings.Setting{
 				property("next-id", "lower", settings.Integer{Least: validators.MinVMID}, "The lowest VMID, inclusive. Defaults to `100`."),
 				property("next-id", "upper", settings.Integer{Least: validators.MinVMID}, "The upper limit of the suggested VMIDs, exclusive. Defaults to `1000000`."),
+				since93(property("next-id", "unique", settings.Boolean{}, "Whether Proxmox VE suggests only VMIDs that no guest has ever had. Defaults to `false`.")),
+				since93(property("next-id", "enforce", settings.Boolean{}, "Whether Proxmox VE rejects new guests outside this range, so that it has to include the provider's `vmid_range` and `template_range`. "+
+					"With `unique`, it also rejects VMIDs that were used before, so that no guest can be replaced under its VMID, and no container reinstalled. Defaults to `false`.")),
+			}},
+			{Name: "token_policy", Doc: "Rules for new API tokens, and for changed values of existing ones. See [Token policies](../guides/tokens-and-privileges.md#token-policies).", Settings: []settings.Setting{
+				tokenRule("require-expiry", "Whether tokens must expire."),
+				since93(settings.Setting{
+					Name: "max_lifetime_seconds", Key: "token-policy", Place: settings.Prop{Name: "max-lifetime"}, Form: settings.Integer{Least: 1},
+					Doc: "How far in the future a token's expiry may be when it is set. With this limit, tokens must expire.",
+				}),
+				tokenRule("default-to-max-lifetime", "Whether a new token without an expiry gets `max_lifetime_seconds`, and is not rejected."),
+				tokenRule("disallow-expiry-extension", "Whether Proxmox VE rejects postponing or removing a token's expiry."),
+				tokenRule("allow-extension-on-regenerate", "Whether a token that gets a new secret is exempt from `disallow_expiry_extension`."),
+				tokenRule("require-privilege-separation", "Whether tokens must have privilege separation."),
 			}},
 			{Name: "ha", Doc: "Settings of the HA manager.", Settings: []settings.Setting{
 				property("ha", "shutdown_policy", settings.Choice("freeze", "failover", "conditional", "migrate"), "What happens to HA-managed guests when their node shuts "+
@@ -118,6 +132,18 @@ func option(key string, form settings.Form, doc string) settings.Setting {
 // property returns the setting for one property of an option's property string.
 func property(key, name string, form settings.Form, doc string) settings.Setting {
 	return settings.Setting{Name: strings.ReplaceAll(name, "-", "_"), Key: key, Place: settings.Prop{Name: name}, Form: form, Doc: doc}
+}
+
+// since93 marks a setting that PVE 9.3 introduced.
+func since93(row settings.Setting) settings.Setting {
+	row.Since = "9.3"
+	row.Doc += " Needs Proxmox VE 9.3 or later."
+	return row
+}
+
+// tokenRule returns a flag of the token policy.
+func tokenRule(name, doc string) settings.Setting {
+	return since93(property("token-policy", name, settings.Boolean{}, doc+" Defaults to `false`."))
 }
 
 // balancing returns a setting of HA's automatic balancing.

@@ -1,6 +1,7 @@
 package datacenter_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -92,4 +93,20 @@ func TestAFirstListNamesTheEntriesThatItRemoves(t *testing.T) {
 	objecttest.Settle(t, lab, lab.Manage(t, "proxmox_node_settings"), protocol.Object{"node": "pve1", "hosts": []any{"192.0.2.10 nas"}})
 	options = lab.Manage(t, "proxmox_node_settings")
 	plan(protocol.Object{"node": "pve1", "hosts": []any{"192.0.2.11 backup"}}).Single(t, "hosts", "removes 192.0.2.10 nas.")
+}
+
+func TestOptionsOf93StayUntilTheyAreConfigured(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	objecttest.Put(t, lab, "/cluster/options", byhand.Params{"next-id": "lower=200,unique=1,enforce=1", "token-policy": "require-expiry=1"})
+	options, _ := lab.Open(t, "proxmox_cluster_options", `{"id": "cluster", "migration": null, "next_id": {"lower": 200, "upper": null}}`)
+	objecttest.WantSettled(t, lab, options, o{"next_id": o{"lower": 200}})
+	lab.NextRun(t)
+	objecttest.Settle(t, lab, options, o{"next_id": o{"lower": 300}})
+	lab.NextRun(t)
+	objecttest.Settle(t, lab, options, nil)
+	stored := objecttest.StoredObject(t, lab, "/cluster/options")
+	if got := fmt.Sprint(stored["next-id"], stored["token-policy"]); got != "map[enforce:1 unique:1] map[require-expiry:1]" {
+		t.Errorf("PVE has %s", got)
+	}
 }

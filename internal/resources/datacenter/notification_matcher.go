@@ -21,23 +21,29 @@ var notificationMatcher = objects.Kind{
 	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
 	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
 	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
-	Decode: decodeMatcher, Encode: encodeMatcher, Check: checkMatcher,
-	Settings: settings.Group{Settings: append(notificationSettings(),
+	Decode: decodeMatcher, Encode: encodeMatcher, Validate: validateExpression, Check: checkMatcher,
+	Deletion: objects.Deletion{Options: objects.Keys(expression)},
+	Settings: settings.Group{Arrange: planExpression, Settings: append(slices.Concat(notificationSettings(), conditions),
 		stringSet("targets", "target", "The names of the notification targets that receive the matching notifications, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
-		matchFields(),
-		settings.Setting{
-			// Always sent, because several directives change their meaning with the mode.
-			Name: "match_severities", Key: "match-severity", Place: settings.Whole{}, AlwaysSent: true,
-			Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
-				settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
-			Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
-		},
-		stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition.",
-			settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
-		settings.Setting{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
-		settings.Setting{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to invert the match, so that only notifications " +
-			"that do not match are sent. Defaults to `false`."},
+		matcherExpression,
 	)},
+}
+
+// conditions are the settings that an expression replaces.
+var conditions = []settings.Setting{
+	matchFields(),
+	{
+		// Always sent, because several directives change their meaning with the mode.
+		Name: "match_severities", Key: "match-severity", Place: settings.Whole{}, AlwaysSent: true,
+		Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
+			settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
+		Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
+	},
+	stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition.",
+		settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
+	{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
+	{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to invert the match, so that only notifications " +
+		"that do not match are sent. Defaults to `false`."},
 }
 
 var (
@@ -79,11 +85,13 @@ func encodeMatcher(_ context.Context, req objects.Request) error {
 		req.Params.Del("match-severity")
 	}
 	repeatDelete(req.Params)
+	deleteExcluded(req)
 	return nil
 }
 
-// checkMatcher warns of conditions that look like alternatives but must all match.
-func checkMatcher(_ context.Context, c *objects.Change) {
+// checkMatcher warns of a removed expression, and of conditions that look like alternatives but must all match.
+func checkMatcher(ctx context.Context, c *objects.Change) {
+	warnOfRemovedExpression(ctx, c)
 	if mode := c.Plan.Values["mode"]; !c.Plan.Exists() || mode.IsUnknown() || settings.TextOf(mode) == "any" {
 		return
 	}

@@ -22,7 +22,7 @@ import (
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", Plural: "backup_jobs", ID: "{id}",
 	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups. " +
-		"The options for email, excluded files, performance, waiting and paths on the nodes, and `prune`, keep their values in Proxmox VE until you configure or import them. They default to those of `/etc/vzdump.conf`.",
+		"The options for email, excluded files, performance, waiting and paths on the nodes, and `prune`, keep their values in Proxmox VE until you configure them. After an import, deleting such an option from the configuration resets it only if an apply has updated the job while it was configured. These options default to those of `/etc/vzdump.conf`.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
@@ -69,7 +69,7 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(jobText, settings.AtMost(1024), notesTemplate),
-				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded. It must be one " +
+				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded, and from Proxmox VE 9.3 on `{{uid}}`, its own id of the guest. It must be one " +
 					"line: write a backslash and `n` for a line break, and two backslashes for a literal backslash.",
 			},
 			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
@@ -78,10 +78,10 @@ var backupJob = objects.Kind{
 				Doc: "Whether to run the job as soon as possible if it was missed while the node was off.",
 			},
 			{
-				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system"), Absent: types.StringValue("auto"),
+				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system", "none"), Absent: types.StringValue("auto"),
 				Doc: "How results are reported: `notification-system` uses the notification matchers, and `legacy-sendmail` emails the " +
 					"recipients in `mailto`. `auto` sends email if the job has recipients, and " +
-					"uses the matchers otherwise.",
+					"uses the matchers otherwise. `none` (Proxmox VE 9.3 or later) reports nothing.",
 			},
 		}, jobOptions...),
 		Groups: []*settings.Group{
@@ -103,8 +103,8 @@ var notesPart = lazyregexp.New(`\\.|\{\{[^\s{}]+\}\}`)
 // notesTemplate rejects variables and escape sequences that PVE does not support.
 func notesTemplate(template string) string {
 	for _, part := range notesPart.FindAllString(template, -1) {
-		if !slices.Contains([]string{`\n`, `\\`, "{{cluster}}", "{{guestname}}", "{{node}}", "{{vmid}}"}, part) {
-			return "contains " + part + `, and Proxmox VE knows only {{cluster}}, {{guestname}}, {{node}}, {{vmid}}, \n and \\`
+		if !slices.Contains([]string{`\n`, `\\`, "{{cluster}}", "{{guestname}}", "{{node}}", "{{uid}}", "{{vmid}}"}, part) {
+			return "contains " + part + `, and Proxmox VE knows only {{cluster}}, {{guestname}}, {{node}}, {{uid}}, {{vmid}}, \n and \\`
 		}
 	}
 	return ""
@@ -149,13 +149,15 @@ func encodeBackupJob(_ context.Context, req objects.Request) error {
 
 // checkBackupJob rejects a job that selects no guests, or selects them in two ways, and warns of its conflicts.
 func checkBackupJob(ctx context.Context, c *objects.Change) {
-	if c.State.Exists() {
+	isComparable := c.Plan.Exists() && !settings.IsFalse(c.Plan.Values["enabled"]) && settings.IsFullyKnown(c.Plan.Values["retention"]) //nolint:contextcheck // It makes no call.
+	if c.State.Exists() && (c.Deletes || !isComparable) {
 		backupjobs.PlanEnd(c.Client, c.State.Text("id"))
 	}
 	if !c.Plan.Exists() {
 		return
 	}
 	checkRootOptions(c)
+	checkJobVersion(ctx, c)
 	ways, unknown := 0, 0
 	all, pool, guests := c.Plan.Values["all"], c.Plan.Values["pool"], c.Plan.Values["guests"]
 	for i, chosen := range []bool{settings.IsTrue(all), !settings.IsNull(pool), !rows.IsEmptySet(guests)} {
@@ -177,9 +179,18 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 	if checkJobRetention(c); !c.Diags.HasError() {
 		announceJob(ctx, c)
 	}
-	if !c.Diags.HasError() && !settings.IsFalse(c.Plan.Values["enabled"]) && settings.IsFullyKnown(c.Plan.Values["retention"]) { //nolint:contextcheck // It makes no call.
-		backupjobs.Plan(ctx, c.Client, plannedJob(c.Plan), c.Diags)
+	if !c.Diags.HasError() && isComparable {
+		backupjobs.Plan(ctx, c.Client, plannedJob(c.Plan), priorJob(c), c.Diags)
 	}
+}
+
+// priorJob returns the job before the change, or the zero value if it only starts to run or to prune.
+func priorJob(c *objects.Change) backupjobs.Job {
+	startsPruning := settings.IsFalse(c.State.Values["prune"]) && !settings.IsFalse(c.Plan.Values["prune"])
+	if !c.State.Exists() || settings.IsFalse(c.State.Values["enabled"]) || startsPruning {
+		return backupjobs.Job{}
+	}
+	return plannedJob(c.State)
 }
 
 func plannedJob(plan settings.Document) backupjobs.Job {

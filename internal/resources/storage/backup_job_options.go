@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"context"
+	"strings"
+
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/objects"
@@ -13,7 +16,7 @@ const jobText = settings.OneLine | settings.Latin1
 
 var jobOptions = []settings.Setting{
 	jobOption("mailto", "mailto", rows.SetOf(settings.NameList,
-		settings.Matching(`[\w+~-]+(\.[\w+~-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*|[\w-]+`, "an email address or a local user name")),
+		settings.Matching(`[\w+~-]+(\.[\w+~-]+)*(@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*)?`, "an email address or a local user name")),
 		"The email addresses or local users that get the job's results. See `notification_mode`."),
 	jobOption("mail_notification", "mailnotification", settings.Choice("always", "failure"), "When `mailto` gets an email: `always`, or only after a `failure`."),
 	{
@@ -60,4 +63,15 @@ func checkRootOptions(c *objects.Change) {
 				"Proxmox VE rejects every API token here. Log in as root@pam with its password, or configure the value that the job has in Proxmox VE, if any.")
 		}
 	}
+}
+
+// checkJobVersion rejects the values that PVE 9.3 introduced on an older cluster, unless the job already has them.
+func checkJobVersion(ctx context.Context, c *objects.Change) {
+	check := func(name, value string) {
+		if strings.Contains(c.Plan.Text(name), value) && !strings.Contains(c.State.Text(name), value) {
+			c.RequireVersion(ctx, name, value, 9, 3)
+		}
+	}
+	check("notification_mode", "none")
+	check("notes_template", "{{uid}}")
 }

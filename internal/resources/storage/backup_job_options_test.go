@@ -16,7 +16,7 @@ var plainJob = protocol.Object{"id": "nightly", "schedule": "02:00", "storage": 
 func TestBackupJobKeepsTheOptionsOfAnOperator(t *testing.T) {
 	t.Parallel()
 	const at = "/cluster/backup/nightly"
-	for name, rest := range map[string]string{"a release's state": `"guests": null`, "bpg's state": `"mailto": null`} {
+	for name, rest := range map[string]string{"a release's state": `"guests": null`, "bpg's state": `"mailto": null`, "an import": ""} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := objecttest.NewLab(t)
@@ -29,7 +29,10 @@ func TestBackupJobKeepsTheOptionsOfAnOperator(t *testing.T) {
 				"script": "/root/hook", "tmpdir": "/srv", "performance": "max-workers=2,pbs-entries-max=9",
 			}, nil))
 			want := objecttest.StoredObject(t, lab, at)
-			job, _ := lab.Open(t, "proxmox_backup_job", `{"id": "nightly", "schedule": "02:00", "storage": "local", "all": true, `+rest+`}`)
+			job := objecttest.Imported(t, lab, "proxmox_backup_job", "nightly")
+			if rest != "" {
+				job, _ = lab.Open(t, "proxmox_backup_job", `{"id": "nightly", "schedule": "02:00", "storage": "local", "all": true, `+rest+`}`)
+			}
 			objecttest.WantSettled(t, lab, job, plainJob)
 
 			objecttest.Settle(t, lab, job, objecttest.With(plainJob, protocol.Object{
@@ -61,5 +64,22 @@ func TestOnlyRootChangesTheScriptOfABackupJob(t *testing.T) {
 		if lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/backup/nightly", byhand.Params{"delete": "script,tmpdir"}, nil) == nil {
 			t.Error("a token can remove the options")
 		}
+	}
+}
+
+func TestBackupJobMailsToLocalUsers(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	job := objecttest.Created(t, lab, "proxmox_backup_job", plainJob.With(t, "mailto", []any{"backup.ops", "root+pve", "ann.b@example.com"}))
+	objecttest.PlanOf(t, lab, job, plainJob.With(t, "mailto", []any{"backup..ops"})).Single(t, "a local user name")
+}
+
+func TestBackupJobWithValuesOf93(t *testing.T) {
+	t.Parallel()
+	for name, value := range map[string]string{"notification_mode": "none", "notes_template": "{{uid}}"} {
+		config := plainJob.With(t, name, value)
+		objecttest.Created(t, objecttest.LabOf(t, "9.3"), "proxmox_backup_job", config)
+		older := objecttest.LabOf(t, "9.2")
+		objecttest.PlanOf(t, older, older.Manage(t, "proxmox_backup_job"), config).Single(t, value+" needs Proxmox VE 9.3")
 	}
 }

@@ -38,8 +38,9 @@ var storage = objects.Kind{
 				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,
 				Doc: "The content types that the storage may hold: `images`, `rootdir`, `vztmpl`, `iso`, `backup`, `snippets`, `import` " +
 					"or `none`. The supported types and the default depend on the storage type. Use `none` for an `iscsi` " +
-					"storage that is the `base` of an `lvm` storage, so that guests do not use its LUNs directly.",
-				Form: settings.TextSet{Spelling: settings.NameList.As(settings.NotEmpty), Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none"}, Validators: rows.AtLeastOne},
+					"storage that is the `base` of an `lvm` storage, so that guests do not use its LUNs directly. From Proxmox VE 9.3 on, " +
+					"`vm-vol` (disks) and `vm-state` (saved memory) each allow a part of `images`, and `ct-vol` can replace `rootdir`.",
+				Form: settings.TextSet{Spelling: settings.NameList.As(settings.NotEmpty), Words: []string{"images", "rootdir", "vztmpl", "iso", "backup", "snippets", "import", "none", "vm-vol", "vm-state", "ct-vol"}, Validators: rows.AtLeastOne},
 			},
 			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the storage is available. Defaults to all nodes."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},
@@ -129,6 +130,10 @@ var storage = objects.Kind{
 			{Name: "iscsi", Doc: "The LUNs of an iSCSI target, for the `base` of an `lvm` storage or the `lun` of a VM's disk.", Settings: []settings.Setting{
 				rows.Checked(rows.Fixed("portal", "portal", "The portal's address, with the port if it is not 3260."), portal),
 				rows.Fixed("target", "target", "The target's name (IQN)."),
+				{
+					Name: "managed_multipath", Key: "managed-multipath", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), OnlyIfSet: true, Since: "9.3",
+					Doc: "Whether Proxmox VE sets up and monitors multipath for the LUNs, which it then lists under other volume ids. Until you configure it, the storage keeps its value. Needs Proxmox VE 9.3 or later.",
+				},
 			}},
 			{Name: "esxi", Doc: "A VMware ESXi host, from which VMs are imported.", Settings: append([]settings.Setting{
 				rows.Checked(rows.Required("server", "server", "Name or address of the host. Since Proxmox VE 9.3, changing it requires `-replace`."), hostOrAddress), rows.Required("username", "username", "The user to log in as."), port(443),

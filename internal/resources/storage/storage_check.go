@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -103,13 +104,20 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 
 var colonFingerprint = lazyregexp.New(`^([0-9a-fA-F]{2}:){31}[0-9a-fA-F]{2}$`)
 
+// broadContent has the volume types of PVE 9.3, each with the content type that includes it.
+var broadContent = map[string]string{"vm-vol": "images", "vm-state": "images", "ct-vol": "rootdir"}
+
 func validateContent(config settings.Document, name string, diags *diag.Diagnostics) {
 	content, supported := config.List("content"), strings.Fields(storageTypes[name].content)
 	refuse := func(detail string) {
 		diags.AddAttributeError(path.Root("content"), "Unsupported content for this type of storage", detail)
 	}
 	for _, each := range content {
-		if each != "" && !slices.Contains(supported, each) {
+		broad, isVolumeType := broadContent[each]
+		if isVolumeType && slices.Contains(content, broad) {
+			diags.AddAttributeError(path.Root("content"), "Redundant content type", fmt.Sprintf("%s includes %s, which Proxmox VE would drop. Remove one of the two.", broad, each))
+		}
+		if each != "" && !slices.Contains(supported, cmp.Or(broad, each)) {
 			refuse(fmt.Sprintf("A storage of type %s cannot hold %s. It can hold: %s.", name, each, strings.Join(supported, ", ")))
 		}
 	}
@@ -177,6 +185,11 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	if isNew && name == "esxi" && settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"]) {
 		c.Diags.AddAttributeError(path.Root(name).AtName("password_wo"), "Missing password of an ESXi storage", "Proxmox VE requires one for a new ESXi storage. Set password_wo.")
 	}
+	for _, each := range c.Plan.List("content") {
+		if broadContent[each] != "" && !slices.Contains(c.State.List("content"), each) {
+			c.RequireVersion(ctx, "content", each, 9, 3)
+		}
+	}
 	checkBlockSize(ctx, c)
 	checkBaseIsFree(ctx, c)
 	if !isNew {
@@ -223,7 +236,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	}
 	guests := ownersOf(ctx, c, false, func(volume proxmox.Volume) bool {
 		guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
-		return moved || disabled || newContent && !slices.Contains(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
+		return moved || disabled || newContent && !proxmox.AllowsContent(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
 	})
 	c.WarnOfUsers(guests, objects.Effect{
 		Summary: "Guests lose access to their volumes on a changed storage", Consequence: haveVolumesOn + c.State.Text("name"),

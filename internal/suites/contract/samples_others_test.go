@@ -211,6 +211,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"next_id.lower": of(200, 300), "next_id.upper": of(5000, 6000),
 		"graphite.path api_path_prefix bucket organization": of("one", "two"),
 		"match_calendars": of("mon..fri 8-17", "sat 8-12"), "match_fields": of("exact:type=vzdump", "regex:hostname=^web"), "targets": of("mail-to-root"),
+		"expression":       of(`{"match":{"severities":["error"],"type":"severity"}}`, `{"match":{"severities":["info"],"type":"severity"}}`),
 		"match_severities": of("error", "warning"), "to_users": of("root@pam"), "webhook.body webhook.headers secrets_wo": of("one", "two"),
 	}
 }

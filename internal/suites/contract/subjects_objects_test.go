@@ -111,6 +111,12 @@ func objectSubjects(t *testing.T) (subjects []*subject) {
 			s.factsPerSetting = 3
 		}
 		subjects = append(subjects, s)
+		switch kind {
+		case "cluster_options":
+			subjects = append(subjects, s.onPVE93(nil, "next_id.unique", "next_id.enforce", "token_policy"))
+		case "notification_matcher":
+			subjects = append(subjects, s.onPVE93(o{"match_fields": nil, "match_severities": nil, "match_calendars": nil, "mode": nil, "invert": nil}, "expression"))
+		}
 		for _, each := range types[kind] {
 			changed := o{}
 			for name := range notInOtherTypes {
@@ -120,7 +126,9 @@ func objectSubjects(t *testing.T) (subjects []*subject) {
 			}
 			maps.Copy(changed, each)
 			for name, value := range each {
-				if _, isType := value.(o); isType {
+				if name == "iscsi" {
+					subjects = append(subjects, s.onPVE93(changed, name))
+				} else if _, isType := value.(o); isType {
 					subjects = append(subjects, s.as(name, changed, name))
 				}
 			}

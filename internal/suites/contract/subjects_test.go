@@ -65,6 +65,12 @@ func (s subject) as(variant string, changed o, only ...string) *subject {
 	return &s
 }
 
+// onPVE93 returns the subject for the attributes that need PVE 9.3.
+func (s subject) onPVE93(changed o, only ...string) *subject {
+	s.version = "9.3"
+	return s.as("9.3", changed, only...)
+}
+
 // complete derives what follows from the schema and the other subjects.
 func (s *subject) complete(schema []*tfprotov6.SchemaAttribute, others []*subject) {
 	for _, each := range edits {
@@ -133,6 +139,7 @@ func guestSubjects() []*subject {
 	destroyed := o{"size_gib": 1, "storage": "local-zfs", "on_removal": "destroy"}
 	return []*subject{
 		&vm, &container, &template, detached, onIDE(vm.as("ide", nil, "disks.model")), onIDE(template.as("ide", nil, "disks.model")),
+		vm.onPVE93(nil, "agent.sync_time_on_resume"), template.onPVE93(nil, "agent.sync_time_on_resume"),
 		onPVE8(vm.as("8.4", nil, "ha.group")), onPVE8(container.as("8.4", nil, "ha.group")),
 		again(vm.as("pending", o{"reboot": "never"}, "cpu$", "memory$", "bios", "disks$", "serial$", "efi_disk$", "cloud_init$"), nil),
 		again(container.as("pending", o{"reboot": "never"}, "features$", "mount_points$", "dns$", "hostname"), nil),

@@ -103,6 +103,28 @@ func TestJobsThatPruneEachOther(t *testing.T) {
 	wantQuiet(t, settle(t, first, protocol.Update, nightly.With(t, "retention.keep_hourly", 24)).Planning)
 }
 
+func TestOnlyNewPruningIsAnnounced(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "full")
+	config := poolJob("daily").With(t, "pool", nil).With(t, "guests", []any{101, 102}).With(t, "retention.keep_last", 7)
+	other := config.With(t, "id", "weekly").With(t, "guests", []any{101, 102, 103})
+	daily, weekly := create(t, lab, "backup_job", config), create(t, lab, "backup_job", other)
+	for name, value := range map[string]any{"schedule": "03:00", "comment": "Edited", "enabled": true, "guests": []any{101}} {
+		lab.NextRun(t)
+		wantQuiet(t, daily.Save(t, step{Config: config.With(t, name, value)}).Planning)
+	}
+	const warning = "prunes the backups of another job"
+	for name, value := range map[string]any{"retention.keep_last": 9, "guests": []any{101, 103}} {
+		lab.NextRun(t)
+		wantQuiet(t, weekly.Save(t, step{Config: other.With(t, "schedule", "03:00")}).Planning)
+		daily.Save(t, step{Config: config.With(t, name, value)}).Planning.Single(t, warning)
+	}
+	for _, name := range []string{"enabled", "prune"} {
+		wantQuiet(t, settle(t, daily, protocol.Update, config.With(t, name, false)).Planning)
+		settle(t, daily, protocol.Update, config).Planning.WantContains(t, warning)
+	}
+}
+
 func TestGuestLeavesPoolOfItsJob(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, kind string, config object) {

@@ -39,6 +39,11 @@ var AgentGroup = &settings.Group{
 			Place: settings.Prop{Name: "freeze-fs-on-backup", Aliases: []string{"freeze-fs", "guest-fsfreeze"}, Head: &agentSwitch},
 			Doc:   "Whether the agent freezes the file systems for a backup.",
 		},
+		{
+			Name: "sync_time_on_resume", Key: "agent", Place: settings.Prop{Name: "sync-time-on-resume", Head: &agentSwitch},
+			Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.3",
+			Doc: "Whether the agent sets the VM's clock to the node's time after a resume, a snapshot, a rollback or a migration.",
+		},
 	},
 }
 

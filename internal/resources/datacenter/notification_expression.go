@@ -1,0 +1,106 @@
+package datacenter
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/rows"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// expression names both the attribute and PVE's key. PVE rejects it beside any of the [conditions].
+const expression = "expression"
+
+var matcherExpression = since93(settings.Setting{
+	Name: expression, Key: expression, Place: settings.Whole{}, Form: rows.Normalized{Normalize: canonicalJSON}, OnlyIfSet: true,
+	Doc: "Nested conditions as JSON, such as `jsonencode({ any-of = [{ match = { type = \"severity\", severities = [\"error\"] } }] })`. " +
+		"It cannot be combined with `mode`, `invert` or the `match_` attributes. An expression that was set in Proxmox VE stays until you configure this attribute or one of those; `\"\"` removes it.",
+})
+
+// canonicalJSON returns JSON on one line and with sorted keys, because PVE rewrites it. Other text is not changed.
+func canonicalJSON(text string) string {
+	var document any
+	if json.Unmarshal([]byte(textfile.Decode(text)), &document) != nil {
+		return text
+	}
+	line, _ := json.Marshal(document) // It was just decoded.
+	return string(line)
+}
+
+// conditionsIn returns the names of the conditions that are known and not empty.
+func conditionsIn(values map[string]attr.Value) (names []string) {
+	for _, row := range conditions {
+		if value := values[row.Name]; settings.IsKnown(value) && row.Form.Print(value) != "" {
+			names = append(names, row.Name)
+		}
+	}
+	return names
+}
+
+// validateExpression rejects an expression that is not JSON, or that is configured beside conditions.
+func validateExpression(config settings.Document, diags *diag.Diagnostics) {
+	text := strings.TrimSpace(config.Text(expression))
+	if text == "" {
+		return
+	}
+	if !json.Valid([]byte(canonicalJSON(text))) {
+		diags.AddAttributeError(path.Root(expression), "Invalid expression of a notification matcher", "It must be JSON. Write it with jsonencode.")
+	}
+	if names := conditionsIn(config.Values); len(names) > 0 {
+		diags.AddAttributeError(path.Root(expression), "Conflicting conditions of a notification matcher",
+			"Proxmox VE rejects an expression beside other conditions. Remove either expression or "+strings.Join(names, ", ")+".")
+	}
+}
+
+// planExpression removes an imported expression if conditions are configured.
+func planExpression(config, planned, _ map[string]attr.Value) {
+	isImported := settings.IsNull(config[expression]) && settings.IsKnown(planned[expression])
+	isUnknown := func(row settings.Setting) bool { return !settings.IsFullyKnown(config[row.Name]) }
+	switch {
+	case !isImported:
+	case len(conditionsIn(config)) > 0:
+		planned[expression] = types.StringNull()
+	case slices.ContainsFunc(conditions, isUnknown):
+		planned[expression] = types.StringUnknown()
+	}
+}
+
+// warnOfRemovedExpression warns if a condition replaces an expression that the diff does not show.
+func warnOfRemovedExpression(ctx context.Context, c *objects.Change) {
+	isChanged := func(name string) bool { return !settings.IsSame(c.Plan.Values[name], c.State.Values[name]) }
+	writesCondition := slices.ContainsFunc(conditionsIn(c.Plan.Values), isChanged)
+	if !writesCondition || !c.State.Exists() || c.Deletes || c.State.Text(expression) != "" {
+		return
+	}
+	found, err := c.Current(ctx)
+	explain.AddError(c.Diags, "read notification matcher "+c.State.Text("name"), err)
+	if found[expression] != "" {
+		c.Diags.AddWarning("The apply removes the expression of a notification matcher",
+			fmt.Sprintf("To keep it, configure it as expression in place of the conditions. Matcher %s has this expression in Proxmox VE:\n  %s", c.State.Text("name"), found[expression]))
+	}
+}
+
+// deleteExcluded deletes the stored keys that PVE rejects beside those of an update. The state may lack them: it has
+// neither a default such as the mode "all", nor an expression that was never configured.
+func deleteExcluded(req objects.Request) {
+	exclude := func(sent, stored string) {
+		if req.Params.Has(sent) && req.Found[stored] != "" && !slices.Contains(req.Params["delete"], stored) {
+			req.Params.Add("delete", stored)
+		}
+	}
+	for _, row := range conditions {
+		exclude(row.Key, expression)
+		exclude(expression, row.Key)
+	}
+}
