@@ -429,7 +429,7 @@ func leftSlots(config, before o, real map[string]string) []string {
 // would never be tested.
 func TestRandomCoversEverySetting(t *testing.T) {
 	t.Parallel()
-	r := &Random{Rand: rand.New(rand.NewPCG(1, 1)), Version: proxmox.Version{Major: 9, Minor: 2}}
+	r := &Random{Rand: rand.New(rand.NewPCG(1, 1)), Version: proxmox.Version{Major: 9, Minor: 3}}
 	seen := map[string]bool{}
 	var note func(at string, config o)
 	note = func(at string, config o) {

@@ -139,7 +139,7 @@ func editable(t *testing.T) []*attribute {
 		row, group := find(a)
 		isStored := row != nil && (row.Source == rows.Configured || row.Source == rows.Structural) || group != nil && !group.AllLocal()
 		namesVolume := row != nil && slices.Contains([]string{"volume", "lun", "host_device"}, row.Name) // There is no device without it.
-		return !isStored || namesVolume || !slices.Contains([]string{"", "ide", "inherited"}, a.subject.variant)
+		return !isStored || namesVolume || !slices.Contains([]string{"", "ide", "inherited", "9.3"}, a.subject.variant)
 	})
 }
 
