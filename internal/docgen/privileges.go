@@ -59,6 +59,7 @@ func pageOf(name string) (page, bool) {
 // pages contains all other pages, by directory and name. A test checks that no page is missing and
 // that every capability appears on one.
 var pages = map[string]page{
+	"resources/proxmox_sdn_zone": {capabilities: []string{"sdn_zone", "sdn_zone.references"}},
 	"resources/proxmox_connection": {
 		capabilities: []string{"cluster.identity", "id-ledger"},
 		reads:        []privileges.Need{readsNodes, readsStorages, readsBridges, readsTemplate},

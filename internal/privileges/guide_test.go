@@ -48,7 +48,7 @@ func capabilityTable() string {
 	var objects []string
 	b.WriteString("\n| Capability | To | Privileges |\n|---|---|---|\n")
 	for _, c := range Capabilities() {
-		if c.IsObject() {
+		if c.IsObject() && !strings.Contains(c.Name, ".") {
 			objects = append(objects, "`"+c.Name+"`")
 			continue
 		}

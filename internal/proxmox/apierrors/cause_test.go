@@ -85,6 +85,7 @@ func TestOvercommittedThinPoolIsNotFull(t *testing.T) {
 var unrecorded = []string{
 	`fabric '[^']*' does not exist in configuration`,
 	`node '[^']*' does not exist in fabric`,
+	`could not find (zone|vnet|subnet) '[^']*'`,
 	`\bFile exists\b`,
 	`got (no|strange) worker upid`,
 	`starting worker failed`,
