@@ -67,6 +67,9 @@ func (o operator) restoreInPlace() error {
 		return errors.New("there is no backup of a VM")
 	}
 	with := params{"vmid": strconv.Itoa(o.guest.vmid), "archive": o.now.volumes[i].ID, "force": "1"}
+	if o.history.Version == "9.3" {
+		with["allow-identity-mismatch"] = "1"
+	}
 	if o.guest.running {
 		_ = o.do("POST", "/status/stop", nil) // The restore reports a VM that still runs.
 		o.settle()

@@ -7,17 +7,22 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 // restoreInPVE restores a backup as the web interface does, over the guest that has the VMID.
 func restoreInPVE(t *testing.T, lab *protocol.Lab, kind, vmid, backup string) {
 	t.Helper()
+	overwrite := []string{"vmid", vmid, "force", "1"}
+	if labtest.Version() == "9.3" {
+		overwrite = append(overwrite, "allow-identity-mismatch", "1")
+	}
 	if kind == "vm" {
-		do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", vmid, "archive", backup, "force", "1")
+		do(t, lab, "POST", "/nodes/pve1/qemu", append(overwrite, "archive", backup)...)
 		return
 	}
-	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", vmid, "ostemplate", backup, "restore", "1", "force", "1", "storage", "local-lvm")
+	do(t, lab, "POST", "/nodes/pve1/lxc", append(overwrite, "ostemplate", backup, "restore", "1", "storage", "local-lvm")...)
 }
 
 // writeAndBackUp writes to the disk of guest 20010 and backs it up. It returns the backup and the data.

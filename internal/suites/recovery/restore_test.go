@@ -271,7 +271,8 @@ func TestRecoveryThatWouldLoseVMAllocate(t *testing.T) {
 func TestFailedRestoreIsRepeated(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
-		lab, config := newBackupLab(t), vmOn("local-lvm").With(t, "vmid", 20010)
+		lab := withBackupGrants(t, newLabOn(t, "9.2", "least")) // 9.3 removes the empty VM itself.
+		config := vmOn("local-lvm").With(t, "vmid", 20010)
 		vm, steps := create(t, lab, "vm", config), []string{"qm destroy 20010", "grant VM.Backup on /vms/20010"}
 		config["restore_from"] = backUp(t, lab)
 		lab.Faults().FillStorage("local-lvm", true)
