@@ -145,7 +145,7 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 }
 
 var zoneDeletion = objects.Deletion{
-	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning dedicated-vrf disable-arp-nd-suppression dp-id exitnodes-local-routing route rt-import"),
+	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning dedicated-vrf disable-arp-nd-suppression dp-id exitnodes-local-routing route rt-import secondary-controllers"),
 	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone)},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		before, after := settings.Fields(c.State.Values["evpn"])["vrf_vxlan"], settings.Fields(c.Plan.Values["evpn"])["vrf_vxlan"]
