@@ -16,11 +16,11 @@ import (
 // update has had in its configuration. They keep their values although they are in the state.
 const privateUnmanaged tfbase.PrivateKey[settings.Applied] = "unmanaged"
 
-// onlyIfSetPaths returns the paths of the [settings.Setting.OnlyIfSet] settings in a document.
+// onlyIfSetPaths returns the paths of the [settings.Setting.OnlyIfSet] settings in a document that an import leaves unmanaged.
 func (k *Kind) onlyIfSetPaths(d settings.Document) settings.Applied {
 	paths := settings.Applied{}
 	k.Settings.EachIn(path.Empty(), d.Object(), nil, nil, func(s *settings.Setting, at path.Path, _, _ attr.Value) {
-		if s.OnlyIfSet {
+		if s.OnlyIfSet && !s.ManagedIfImported {
 			paths[at.String()] = true
 		}
 	})

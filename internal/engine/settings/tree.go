@@ -65,6 +65,8 @@ type Setting struct {
 	// OnlyIfSet settings of an object are not managed until they are configured, and until then only an
 	// import reads them. A new attribute needs this if users may have set its value manually.
 	OnlyIfSet bool
+	// ManagedIfImported makes an import manage an OnlyIfSet setting, so that the plan removes it unless it is configured.
+	ManagedIfImported bool
 	// AlwaysSent settings of an object are sent with every update, because PVE requires them.
 	AlwaysSent bool
 	// Repeated settings of an object are sent as one parameter for each line of their value.

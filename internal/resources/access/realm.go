@@ -124,5 +124,6 @@ func checkRealmDeletion(_ context.Context, c *objects.Change) {
 func groupDN() settings.Setting {
 	s := realmText("group_dn", "group_dn", "The base DN below which groups are searched, such as `ou=groups,dc=example,dc=com`. Without one, that of the users applies.", realmShort)
 	s.OnlyIfSet = true
+	s.ManagedIfImported = true
 	return s
 }

@@ -60,13 +60,13 @@ var webhookSettings = []settings.Setting{
 			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes the body in base64 for Proxmox VE, unless it is encoded already.",
 	},
 	{
-		Name: "headers", Key: "header", Place: settings.Whole{}, Repeated: true, OnlyIfSet: true,
+		Name: "headers", Key: "header", Place: settings.Whole{}, Repeated: true, OnlyIfSet: true, ManagedIfImported: true,
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
 			mapvalidator.ValueStringsAre(validators.RegexMatches(lazyregexp.New(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
 		}},
 		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
-			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone.",
+			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone, unless they were imported.",
 	},
 	{
 		Name: "secrets_wo", Key: "secret", Source: settings.Secret, Repeated: true,

@@ -60,7 +60,7 @@ var storage = objects.Kind{
 					"for `dir`, `btrfs`, `nfs` and `cifs`.",
 			},
 			{
-				Name: "create_subdirs", Key: "create-subdirs", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), OnlyIfSet: true,
+				Name: "create_subdirs", Key: "create-subdirs", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), OnlyIfSet: true, ManagedIfImported: true,
 				Doc: "Whether Proxmox VE creates the directories of the content types. Only for `dir`, `btrfs`, `nfs`, `cifs` and `cephfs`.",
 			},
 			{
