@@ -117,6 +117,19 @@ func TestContainerReinstallNeedsItsReplicationTarget(t *testing.T) {
 			})
 		})
 	}
+	t.Run("an operator's job is deleted with keep", func(t *testing.T) {
+		t.Parallel()
+		onCurrentVersions(t, func(t *testing.T, c cluster) {
+			guest, plain := c.Manage(t, container), with(config, o{"replication": nil})
+			c.apply(guest, plain)
+			c.do("POST", "/cluster/replication", params{"id": "20000-0", "type": "local", "target": "pve2"})
+			time.Sleep(2 * time.Minute)
+			c.kill("pve2")
+			c.plan(guest, with(plain, reinstall)).Planning.Errors().Single(t, "pvesr delete 20000-0 --keep")
+			c.do("DELETE", "/cluster/replication/20000-0", params{"keep": "1"})
+			c.apply(guest, with(plain, reinstall))
+		})
+	})
 	t.Run("another node is offline", func(t *testing.T) {
 		t.Parallel()
 		onCurrentVersions(t, func(t *testing.T, c cluster) {
