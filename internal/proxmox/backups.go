@@ -35,6 +35,11 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 // backupSnapshot is the snapshot that a container has while it is backed up.
 const backupSnapshot = "vzdump"
 
+// IsSnapshotOfRunningBackup reports whether a backup deletes a snapshot at its end, for which an apply waits.
+func IsSnapshotOfRunningBackup(config *guestconfig.Config, name string) bool {
+	return name == backupSnapshot && config.Lock() != ""
+}
+
 // RollbackBlock describes why a guest cannot be rolled back to a snapshot: a volume's storage can
 // roll back only to the most recent one.
 type RollbackBlock struct {

@@ -169,8 +169,12 @@ func RejectSnapshottedDeletions(ctx context.Context, c *guestplan.Change, f *gue
 	}
 	snapshots, err := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())
 	explain.AddError(&f.Diagnostics, "list the snapshots of "+c.Kind.Describe(c.State), err)
+	isTemporary := func(name string) bool {
+		config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
+		return err == nil && proxmox.IsSnapshotOfRunningBackup(config, name)
+	}
 	for _, slot := range slots {
-		if names := snapshots[c.OwnVolume(slot)]; len(names) > 0 {
+		if names := slices.DeleteFunc(snapshots[c.OwnVolume(slot)], isTemporary); len(names) > 0 {
 			f.AddError(fmt.Sprintf("Cannot delete %s of %s: a snapshot refers to the volume", slot, c.Kind.Describe(c.State)),
 				fmt.Sprintf("Delete these snapshots first, in an apply of their own: %s. %s", strings.Join(names, ", "), note))
 		}

@@ -88,8 +88,8 @@ type Change struct {
 
 	// ignoredChecks is the provider's ignore_checks.
 	ignoredChecks []forecast.Check
-	// blockingSnapshots refer to a volume that [Change.DeletesMountPoint] is about.
-	blockingSnapshots []string
+	// snapshotted is the value of [guests.PrivateSnapshotted].
+	snapshotted map[string]string
 	// isDisplaced is set for a new guest that allows several nodes, if its default one is offline or may have the wrong architecture.
 	isDisplaced bool
 	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.

@@ -75,6 +75,7 @@ func newDraft(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRe
 	d.Jobs = guests.PrivateJobs.Get(ctx, req.Private, d.Diags)
 	d.PendingCloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, d.Diags)
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, req.Private, d.Diags)
+	d.snapshotted = guests.PrivateSnapshotted.Get(ctx, req.Private, d.Diags)
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, req.Private, d.Diags)
 	d.mayReturn = guests.PrivateReturns.Get(ctx, req.Private, d.Diags)
 	d.inheritance = func() *settings.Inheritance { return guests.PrivateInheritance.Get(ctx, req.Private, d.Diags) }

@@ -2,7 +2,6 @@ package guestplan
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,29 +98,27 @@ func (c *Change) removedVolumes() []Removal {
 // DeletesMountPoint tells whether a running container is restarted for a removed mount point with on_removal = "destroy".
 // A reboot would only detach its volume, so the container has to be stopped for the update.
 func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
+	_, isBlocked := c.blockingSnapshot()
+	if isBlocked == predict.Yes {
+		return predict.No
+	}
 	for _, r := range c.removedVolumes() {
 		if r.Destroys && guestconfig.IsMount(r.Slot) && c.Outgoing()[r.Slot] == "" && c.mayReboot() {
-			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot") || len(c.blockingSnapshots) > 0))
+			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot") || isBlocked == predict.Maybe))
 		}
 	}
 	return deletes
 }
 
-// FindBlockingSnapshots lets a reboot detach the removed mount points if PVE cannot delete one, because a snapshot refers
-// to it. Their deletion stays possible, because the same apply may delete the snapshot first.
-func (d *Draft) FindBlockingSnapshots(ctx context.Context) {
-	if d.Client == nil || !d.UpdatesInPlace() || d.DeletesMountPoint() != predict.Yes {
-		return
-	}
-	snapshots, _ := d.Client.Containers.SnapshotsByVolume(ctx, d.State.Node(), d.State.VMID()) // The check of the deletion reports an error.
-	var names []string
-	for _, r := range d.removedVolumes() {
-		if r.Destroys {
-			names = append(names, snapshots[d.OwnVolume(r.Slot)]...)
+// blockingSnapshot tells whether a snapshot keeps PVE from deleting a removed mount point. A reboot then detaches them all.
+func (c *Change) blockingSnapshot() (name string, blocks predict.Fact) {
+	for _, r := range c.removedVolumes() {
+		if snapshot := c.snapshotted[c.OwnVolume(r.Slot)]; r.Destroys && snapshot != "" {
+			name = snapshot
+			blocks = max(blocks, predict.Yes.Unless(r.undecided))
 		}
 	}
-	slices.Sort(names)
-	d.blockingSnapshots = slices.Compact(names)
+	return name, blocks
 }
 
 // planRemovals decides which volumes of removed devices are deleted.
@@ -139,8 +136,6 @@ func (d *Draft) planRemovals() {
 		case r.Destroys && !unmountsLater:
 			d.PlanDeletion(r.Slot, "")
 			d.Decided.DeletedSlots = append(d.Decided.DeletedSlots, r.Slot)
-		case r.Destroys && len(d.blockingSnapshots) > 0:
-			d.PlanDeletion(r.Slot, "if these snapshots are deleted first: "+strings.Join(d.blockingSnapshots, ", "))
 		case r.Destroys && d.MayStopToMove:
 			d.PlanDeletion(r.Slot, "if a value that is unknown until apply has the container stopped")
 		}
@@ -151,14 +146,15 @@ func (d *Draft) planRemovals() {
 func (c *Change) describeKeptVolumes() string {
 	var detached []string
 	wayBack := ""
+	snapshot, isBlocked := c.blockingSnapshot()
 	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
 	for _, r := range c.removedVolumes() {
 		volid := c.OwnVolume(r.Slot)
 		switch {
-		case r.Destroys && len(c.blockingSnapshots) > 0 && !slices.Contains(c.Decided.DeletedSlots, r.Slot):
-			remedy = `For on_removal = "destroy" to take effect, delete these snapshots first: ` + strings.Join(c.blockingSnapshots, ", ") + "."
 		case r.undecided, r.Destroys && c.Decided.Deletes.Has(volid), codec.RequestsVolume(volid) && c.staysAttached(c.Outgoing()[r.Slot]):
 			continue
+		case r.Destroys && isBlocked == predict.Yes && c.mayReboot():
+			remedy = fmt.Sprintf(`For on_removal = "destroy" to take effect, first delete the snapshot %q and any other that has the volume, in an apply of their own.`, snapshot)
 		case r.Destroys:
 			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" or reboot = "auto" in the same apply.`
 		case codec.RequestsVolume(volid): // A pending mount point has no volume yet, unlike the one that it replaces.

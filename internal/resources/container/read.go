@@ -43,6 +43,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if awaitsVolumes(ctx, f) || f.Inspection.Ownership == proxmox.Unfinished {
 		state.Values["provisioned"] = types.BoolValue(false)
 	}
+	f.RecordSnapshotted(ctx, state)
 	f.Save(ctx, state)
 }
 

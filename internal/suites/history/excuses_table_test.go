@@ -283,18 +283,6 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}, Obstacles: []outcome{blockedVM}}},
-	slotsOfSnapshottedMount: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: container("c")},
-			{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`},
-			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"on_removal":"destroy","path":"/mp0","size_gib":1}`},
-		}, Want: succeeded},
-		{
-			Before: []act{{Do: "snapshot", On: "proxmox_container.c", To: "before"}},
-			Edits:  []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}},
-			Want:   succeeded,
-		},
-	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}}},
 	slotsOfPendingRemoval: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},

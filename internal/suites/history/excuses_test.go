@@ -33,7 +33,6 @@ const (
 	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
 	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
 	slotsOfPendingRemoval   excuse = "devices is unknown for a stopped guest with a pending removal"
-	slotsOfSnapshottedMount excuse = "devices is unknown if a snapshot, which the apply may delete first, keeps a removed mount point"
 )
 
 // limit is a row of [excuses].

@@ -63,8 +63,6 @@ func excuseForUnknownDevices(s said) excuse {
 		return slotsOfRevert
 	case s.Before["status"] == "stopped" && hasPendingRemoval:
 		return slotsOfPendingRemoval
-	case s.Planning.Contains("if these snapshots are deleted first"):
-		return slotsOfSnapshottedMount
 	}
 	return ""
 }

@@ -3,8 +3,11 @@ package remedies
 import (
 	"net/http"
 	"testing"
+	"time"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 func TestADiskThatLeavesARunningVMIsAnnouncedOnce(t *testing.T) {
@@ -71,10 +74,25 @@ func TestARestartDetachesARemovedMountPointThatASnapshotHas(t *testing.T) {
 			u.must(u.finish(saved))
 		}
 	}
+	isRejectedAfterPlan := func(u *user) {
+		saved := u.plan()
+		snapshot(u)
+		u.finish(saved).Errors().Single(u.t, "a snapshot refers to the volume")
+	}
+	startsBackup := func(u *user) {
+		backup := labtest.Backup{VMID: 20000, Phase: pvelab.BackupCopying}.Hold(u.t, u.lab.Lab)
+		stores("parent", "vzdump")(u)
+		time.AfterFunc(2*time.Minute, backup.Release)
+	}
+	deletesSnapshot := inPVE(http.MethodDelete, "snapshot/before", nil)
 	for name, steps := range map[string]action{
-		"the snapshot stays":           do(mounted, snapshot, removed, planSays(restarted, "as an unused disk", "delete these snapshots first: before"), appliesQuietly, isDetached),
-		"it is deleted after the plan": do(mounted, snapshot, removed, planSays("may delete volumes"), afterPlan(inPVE(http.MethodDelete, "snapshot/before", nil)), isDeleted),
-		"it lacks the volume":          do(apply, snapshot, mounted, removed, isNotTold("as an unused disk"), appliesQuietly, isDeleted),
+		"the snapshot stays":             do(mounted, snapshot, removed, planSays(restarted, "as an unused disk", `delete the snapshot "before"`), isNotTold("delete volumes"), appliesQuietly, isDetached),
+		"it is deleted first":            do(mounted, snapshot, refreshOnly, deletesSnapshot, removed, appliesQuietly, isDeleted),
+		"it is deleted after the plan":   do(mounted, snapshot, removed, afterPlan(deletesSnapshot), isDetached),
+		"it is taken after the plan":     do(mounted, removed, isRejectedAfterPlan, has("status", "running"), apply, isDetached),
+		"a backup is running":            do(mounted, removed, startsBackup, apply, isDeleted),
+		"a backup starts after the plan": do(mounted, removed, afterPlan(startsBackup), isDeleted),
+		"it lacks the volume":            do(apply, snapshot, mounted, removed, isNotTold("as an unused disk"), appliesQuietly, isDeleted),
 	} {
 		t.Run(name, func(t *testing.T) { story(t, container, steps) })
 	}

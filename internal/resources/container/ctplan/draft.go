@@ -76,7 +76,6 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planHolder()
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
-	d.FindBlockingSnapshots(ctx)
 	d.PlanMoves(ctx, needsStop)
 	d.planProtectedMoves(ctx)
 }

@@ -209,7 +209,7 @@ func checkSnapshots(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	here := settings.At("reinstall")
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
 	explain.AddAttributeError(&f.Diagnostics, here, "list the container's snapshots", err)
-	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return name == backupSnapshot && config.Lock() != "" })
+	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return proxmox.IsSnapshotOfRunningBackup(config, name) })
 	if len(names) > 0 {
 		f.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
 			"A reinstall cannot move volumes that have snapshots, and would lose these snapshots: "+strings.Join(names, ", ")+". Delete them first.")
@@ -266,7 +266,7 @@ func checkReplicationTargets(ctx context.Context, c *guestplan.Change, f *guestp
 			f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall container %d: its replication target %s %s", c.State.VMID(), target, absence),
 				fmt.Sprintf("A reinstall has to delete the replication job %s and its replicas on that node. Apply when the node is back. "+
 					"Or remove the job from the configuration and apply that first, with the old template and reinstall.trigger. "+
-					"If Terraform does not manage the job, remove it with `pvesr delete %[1]s --keep`.", job.ID))
+					"If Terraform does not manage the job, remove it with `pvesr delete %[1]s --keep`, which leaves the replicas on that node.", job.ID))
 		}
 	}
 }
