@@ -47,6 +47,8 @@ func TestDefaultsOfClones(t *testing.T) {
 		"computed tag":          {"proxmox_lxc", `clone = 9000; network { name = "eth0" }`, "", []string{"!vlan"}, []string{"trunks, vlan)"}},
 		"ROM of a new VM":       {vm, `hostpci {; device = "hostpci0"; mapping = "gpu"; }`, "", []string{"rombar = false"}, nil},
 		"ROM of a clone":        {vm, clone + `hostpci {; device = "hostpci0"; mapping = "gpu"; }`, "", []string{"rombar = false"}, []string{"!rombar"}},
+		"inherited OS type":     {"proxmox_vm_qemu", `clone_id = 9000`, "", []string{"!os_type"}, []string{"!os_type"}},
+		"replicated mount":      {"proxmox_lxc_guest", `mount { slot = "mp0" }`, "", []string{"replicate = true"}, nil},
 		"serial ports":          {vm, clone + `serial_device {}`, "", []string{`drop_inherited = ["serial"]`}, nil},
 		"container":             {"proxmox_lxc_guest", `clone { id = 9000 }`, "", []string{`drop_inherited = ["network"]`}, []string{"reset them: cpu, dns, features"}},
 	} {

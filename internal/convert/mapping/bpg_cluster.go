@@ -40,7 +40,7 @@ func linuxInterface(kind string, own ...[]Row) Type {
 
 func zone(kind, own string, others ...Row) Type {
 	return Type{From: "sdn_zone_" + kind, To: "proxmox_sdn_zone", Rows: rows(
-		same("id:name dns dns_zone ipam mtu nodes reverse_dns"), each(fixed(kind, "{}")), below(kind, same(own)), others)}
+		same("id:name dns dns_zone ipam nodes reverse_dns"), each(computed("mtu", expr.Null), fixed(kind, "{}")), below(kind, same(own)), others)}
 }
 
 var bpgNetworks = []Type{

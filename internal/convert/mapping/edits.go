@@ -27,7 +27,7 @@ const (
 // edits has the paths of a type's arguments by their edit. All other arguments keep the guest.
 type edits map[Edit]string
 
-// These follow the schemas and the custom diffs of bpg/proxmox at [KnownBPGVersion] and of Telmate/proxmox 3.0.2.
+// These follow the schemas and the custom diffs of bpg/proxmox at [KnownBPGVersion] and of Telmate/proxmox 3.0.2-rc09.
 var (
 	bpgVMEdits = edits{
 		Replaces: "vm_id clone.vm_id clone.full disk.file_id",

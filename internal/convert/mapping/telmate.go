@@ -59,7 +59,7 @@ var timeouts = block("timeouts", "timeouts", same("create read update delete"))
 
 var telmateVM = Type{
 	From: "vm_qemu", To: "proxmox_vm", Role: Guest,
-	Resets: "bios os_type scsi_controller on_boot tablet kvm hotplug agent.enabled memory.mib cpu.type cpu.cores cpu.sockets cpu.numa cpu.flags cpu.hidden",
+	Resets: "bios scsi_controller on_boot tablet kvm hotplug agent.enabled memory.mib cpu.type cpu.cores cpu.sockets cpu.numa cpu.flags cpu.hidden",
 	RecentResets: "protection tags rng startup " + telmateStartup + " memory.balloon_mib memory.shares cpu.vcpus cpu.limit cpu.units cpu.affinity " +
 		"cloud_init.user cloud_init.ssh_keys cloud_init.password_wo cloud_init.dns.servers cloud_init.dns.domain cloud_init.custom " +
 		"cloud_init.interfaces cloud_init.interfaces.*.ipv4 cloud_init.interfaces.*.ipv6",
@@ -72,7 +72,7 @@ var telmateVM = Type{
 		to("start_at_node_boot|onboot", "on_boot").ofClone("false"),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
 		to("oncreate", "power").by(startsOnce("oncreate", `$ == false ? "stopped" : null`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
-		to("qemu_os", "os_type").or(`"l26"`), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
+		to("qemu_os", "os_type").unset(empty), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
 		to("agent", "agent.enabled").as(isOne).ofClone("false"),
 		to("memory", "memory.mib").ofClone("512"),

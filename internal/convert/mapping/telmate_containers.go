@@ -72,7 +72,9 @@ func cloneByVMID(s Source) expr.Expr {
 
 var guestInterface = rows(same("name bridge"), optional(zero, "mtu"), each(
 	to("vlan_native", "vlan").unset(zero).ofClone(zero),
-	to("firewall", "firewall").or("true"), to("host_managed", "host_managed").doc("Telmate's default, `true`, is not written out, because it needs Proxmox VE 9.1"), to("connected", "link_down").as(negated),
+	to("firewall", "firewall").or("true"),
+	to("host_managed", "host_managed").doc("Telmate added it after 3.0.2-rc09. Its default, `true`, is not written out, because it needs Proxmox VE 9.1"),
+	to("connected", "link_down").as(negated),
 	to("mac", "mac_address").unset(empty), to("rate_limit", "rate_mbps").unset(zero).as(`$ / 1000`),
 ))
 
@@ -81,8 +83,9 @@ const (
 	guestMountResets = guestRootResets + " read_only"
 )
 
+// The defaults of guestMount follow Telmate's schema. Its manual names another one for replicate.
 var guestMount = rows(same("guest_path:path host_path:volume storage quota read_only"), each(
-	to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL,
+	to("size", "size_gib").by(gib), to("replicate", "replicate").or("true"), guestACL,
 ))
 
 var guestACL = to("acl", "acl").unset(`"default"`).as(`tostring($) == "true"`)

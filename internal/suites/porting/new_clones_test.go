@@ -81,7 +81,7 @@ var oldClones = map[string]oldClone{
 			`disks {; scsi {; scsi0 {; disk {; storage = "local-lvm"; size = "2G"; }; }; }; ide {; ide2 {; cloudinit { storage = "local-lvm" }; }; }; }; ` +
 			`network {; id = 0; model = "virtio"; bridge = "vmbr0"; }`,
 		`scsi0=local-lvm:2,replicate=0 net0=virtio,bridge=vmbr0,trunks=10;20 cpu=host cores=2 sockets=1 numa=0 memory=512 balloon=0
-			agent=1,fstrim_cloned_disks=1,type=isa scsihw=lsi ostype=l26 bios=seabios protection=0 tablet=1 kvm=1 hotplug=network,disk,usb
+			agent=1,fstrim_cloned_disks=1,type=isa scsihw=lsi ostype=l24 bios=seabios protection=0 tablet=1 kvm=1 hotplug=network,disk,usb
 			ide2=local-lvm:cloudinit ipconfig0=ip=dhcp ciupgrade=0`,
 		settingsOf(`scsi0.aio=disks.aio scsi0.cache=disks.cache scsi0.serial=disks.serial scsi0.iops_rd=disks.limits net0.mtu=network.mtu
 			net0.rate=network.rate_mbps net0.queues=network.queues cpu.flags=cpu.flags cpu.hidden=cpu.hidden cpulimit=cpu.limit shares=memory.shares
