@@ -77,6 +77,12 @@ func (s *ClusterService) nextID(ctx context.Context) (nextID, error) {
 	return options.NextID, err
 }
 
+// EnforcesNextID reports whether next-id is known to have the flag enforce. It is read once in a run.
+func (v *View) EnforcesNextID(ctx context.Context) bool {
+	option, err := Remember(ctx, v, "next-id", v.c.Cluster.nextID)
+	return err == nil && bool(option.Enforce)
+}
+
 // WhyVMIDIsNotReusable returns why no guest can get an existing guest's VMID after its destroy, or "". It also returns ""
 // for a token without Sys.Audit on /, from which PVE hides next-id.
 func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {

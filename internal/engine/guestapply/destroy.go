@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -102,6 +103,11 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	}
 	journal := d.asPlanned()
 	destroyed, err := lifecycle.Destroy(proxmox.WithJournal(ctx, journal), d.Client, guest.Guest, d.options(ctx, guest))
+	if left, ok := errors.AsType[*lifecycle.LeftoverError](err); ok && apierrors.IsVMIDForbidden(left) {
+		// No later apply could delete them either, so an error would block the replacement for good.
+		explain.WarnOfForbiddenHolder(d.Diags, who, left.Volumes)
+		err = nil
+	}
 	if err != nil {
 		d.saveNode(ctx, journal)
 	}

@@ -119,6 +119,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		return
 	}
 	if vmid.IsUnknown() {
+		checkUnknownVMID(ctx, c, f)
 		return
 	}
 	id := c.Config.VMID()
@@ -130,7 +131,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 	free, err := c.Client.Cluster.VMIDAvailable(ctx, id)
 	if why, isForbidden := apierrors.AsForbiddenVMID(err); isForbidden {
-		rejectForbiddenVMID(f, id, why.Reason)
+		rejectForbiddenVMID(c, f, id, why.Reason)
 		return
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -15,10 +16,36 @@ import (
 
 // These checks are for enforce in the cluster option next-id, with which PVE forbids VMIDs for new guests.
 
+// reportNextID reports a finding, except in the plan before a destroy, which creates no guest.
+func reportNextID(c *guestplan.Change, f *guestplan.Findings, finding forecast.Finding) {
+	if !c.Data.Command.Destroys {
+		f.Forecast(finding)
+	}
+}
+
 // AllowedVMIDIsLeft rejects the plan if no VMID can be allocated for a guest that the apply creates. whom names that guest.
 func AllowedVMIDIsLeft(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, whom string) {
 	if err := c.Client.IDs.CheckAllowed(proxmox.IgnoringNewGuests(ctx)); err != nil {
-		f.Forecast(forecast.Cluster.CannotRead(path.Empty(), "allocate a VMID for "+whom, err))
+		reportNextID(c, f, forecast.Cluster.CannotRead(path.Empty(), "allocate a VMID for "+whom, err))
+	}
+}
+
+// EnoughAllowedVMIDs rejects a plan that has more new guests than VMIDs can be allocated. It must run only once for a guest.
+func EnoughAllowedVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	allocates := c.Creates() && settings.IsNull(c.Config.Values["vmid"])
+	if !allocates || !c.Client.View.EnforcesNextID(ctx) {
+		return
+	}
+	if err := c.Client.IDs.CountAllowed(proxmox.IgnoringNewGuests(ctx)); err != nil {
+		reportNextID(c, f, forecast.Cluster.CannotRead(path.Empty(), "allocate another VMID after those of the plan's other new guests", err))
+	}
+}
+
+// checkUnknownVMID rejects a replacement that would fail if its unknown vmid turns out to be that of the old guest.
+func checkUnknownVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if old := cmp.Or(c.Predecessor, c.Tainted); old != 0 {
+		VMIDIsReusable(ctx, c, f, settings.At("vmid"), old, explain.NextIDRemedy+
+			"\n\nvmid is unknown until apply, so the plan assumes that it stays the same. If it changes, first apply its source with -target.")
 	}
 }
 
@@ -28,7 +55,7 @@ func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	if f.CouldNotCheck("whether the cluster option next-id allows the VMID", err) || why == "" {
 		return
 	}
-	f.Forecast(forecast.Cluster.Finds(at, fmt.Sprintf("The cluster option next-id forbids using VMID %d again", vmid),
+	reportNextID(c, f, forecast.Cluster.Finds(at, fmt.Sprintf("The cluster option next-id forbids using VMID %d again", vmid),
 		fmt.Sprintf("The apply would destroy the guest with that VMID, and then fail to create the new one, because %s. %s", why, remedy)))
 }
 
@@ -36,7 +63,7 @@ func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 const otherVMIDRemedy = explain.NextIDRemedy + " Or choose another vmid, or omit it."
 
 // rejectForbiddenVMID rejects a configured VMID that no guest has, and that PVE forbids for a reason.
-func rejectForbiddenVMID(f *guestplan.Findings, vmid int, reason string) {
-	f.Forecast(forecast.Cluster.Finds(settings.At("vmid"), fmt.Sprintf("The cluster option next-id forbids VMID %d", vmid),
+func rejectForbiddenVMID(c *guestplan.Change, f *guestplan.Findings, vmid int, reason string) {
+	reportNextID(c, f, forecast.Cluster.Finds(settings.At("vmid"), fmt.Sprintf("The cluster option next-id forbids VMID %d", vmid),
 		fmt.Sprintf("%s Proxmox VE reports: %s.", otherVMIDRemedy, reason)))
 }

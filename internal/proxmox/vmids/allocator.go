@@ -65,9 +65,11 @@ type Allocator struct {
 	options      Options
 	reservations *reservations
 
-	// checking is held by [Allocator.CheckAllowed], which sets isAllowed once it has found a VMID.
+	// checking is held by [Allocator.CheckAllowed], which sets isAllowed once it has found a VMID, and by
+	// [Allocator.CountAllowed], which adds a VMID to counted for each new guest.
 	checking  sync.Mutex
 	isAllowed bool
+	counted   []int
 
 	mu sync.Mutex
 	// mark is the highest VMID allocated.

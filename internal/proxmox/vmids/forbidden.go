@@ -3,6 +3,7 @@ package vmids
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -59,21 +60,47 @@ func (a *Allocator) CheckAllowed(ctx context.Context) error {
 	if mayForbid, err := a.cluster.MayForbid(ctx); !mayForbid {
 		return err
 	}
+	vmid, err := a.findAllowed(ctx)
+	a.isAllowed = vmid != 0
+	return err
+}
+
+// CountAllowed counts one more new guest, after [Allocator.CheckAllowed] has passed. It returns a [*ForbiddenRangeError]
+// if next-id leaves fewer VMIDs than the run has counted. Each call asks PVE.
+func (a *Allocator) CountAllowed(ctx context.Context) error {
+	a.checking.Lock()
+	defer a.checking.Unlock()
+	if !a.isAllowed {
+		return nil
+	}
+	vmid, err := a.findAllowed(ctx)
+	if vmid != 0 {
+		a.counted = append(a.counted, vmid)
+	}
+	return err
+}
+
+// findAllowed returns the next available VMID after the counted ones, or 0. The caller holds a.checking.
+func (a *Allocator) findAllowed(ctx context.Context) (int, error) {
 	found, err := a.cluster.InUse(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
+	found.Guests = slices.Concat(found.Guests, a.counted)
+	slices.Sort(found.Guests)
 	_, mark := a.usage(found)
 	for {
 		vmid, err := a.peek(found, mark)
 		if vmid == 0 {
-			return err
+			return 0, err
 		}
-		a.isAllowed, err = a.cluster.IsFree(ctx, vmid)
+		isFree, err := a.cluster.IsFree(ctx, vmid)
 		switch {
 		case a.noteForbidden(vmid, err):
-		case a.isAllowed, err != nil:
-			return err
+		case err != nil:
+			return 0, err
+		case isFree:
+			return vmid, nil
 		default:
 			found = found.with(vmid) // The token cannot see that guest.
 		}

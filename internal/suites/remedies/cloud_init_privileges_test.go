@@ -31,6 +31,10 @@ func TestSnippetsNeedAPrivilegeSince93(t *testing.T) {
 	story(t, vm, created, noRefresh, applied("cloud_init.user", "ops"), taint, ignoresChecks(forecast.Privileges), narrow, failsInApply("/storage/local"))
 	story(t, vm, set("cloud_init.custom.user", "local:snippets/user.yaml"), created,
 		omit("cloud_init.custom.user"), isForecast(forecast.Privileges, lack), omit("cloud_init.custom"), apply, isSettled)
+	for _, path := range []string{"template", "cloud_init.custom", "cloud_init.custom.vendor"} {
+		story(t, vm, created, replace, unknown(path), isForecast(forecast.Privileges, lack),
+			withVMPrivilegesAnd("VM.Config.Cloudinit Datastore.AllocateSpace"), replace, unknown(path), apply, isSettled)
+	}
 
 	inherited := inPVE(http.MethodPut, "/nodes/pve1/qemu/9000/config", params{"cicustom": "vendor=" + vendor})
 	story(t, vm, upgradedTo93, inherited, narrow, apply, noRefresh, applied("cloud_init.custom.vendor", vendor), replace, apply, isSettled)

@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
+	"terraform-provider-proxmox/pvelab"
 )
 
 const (
@@ -114,4 +115,54 @@ func TestEnforcedRangeNeedsNoPrivilege(t *testing.T) {
 	t.Parallel()
 	story(t, vm, upgradedTo93, withVMPrivilegesAnd(""), apply, nextID("upper=5000,enforce=1"), replace, isForecast(forecast.Cluster, noneAllowed))
 	story(t, vm, upgradedTo93, withVMPrivilegesAnd(""), withOwnVMID, apply, replace, apply, isSettled)
+}
+
+func TestMoreNewGuestsThanAllowedVMIDs(t *testing.T) {
+	t.Parallel()
+	for s, twoLeft := range map[*subject]string{&vm: "upper=20003", &container: "upper=20003", &template: "upper=9103"} {
+		plansTwoMore := func(u *user) {
+			u.must(u.plan().Planning)
+			_, second := u.lab.Manage(u.t, u.resource).Plan(u.t, u.config)
+			u.must(second)
+			_, third := u.lab.Manage(u.t, u.resource).Plan(u.t, u.config)
+			third.Errors().WantContains(u.t, "other new guests", noneAllowed)
+		}
+		story(t, *s, upgradedTo93, apply, nextID(twoLeft+",enforce=1"), replace, plansTwoMore)
+	}
+
+	// A guest counts once, although it is checked on each node.
+	story(t, vm, upgradedTo93, nextID("upper=20001,enforce=1"), applied("placement", "spread", "allowed_nodes", list{"pve1", "pve2"}), isSettled)
+}
+
+func TestReplacementUnderAnUnknownVMID(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, template, container} {
+		story(t, s, upgradedTo93, withOwnVMID, apply, nextID(uniqueVMIDs),
+			replace, unknown("vmid"), isForecast(forecast.Cluster, "vmid is unknown"),
+			taint, unknown("vmid"), isForecast(forecast.Cluster, "vmid is unknown"),
+			nextID("enforce=1"), unknown("vmid"), apply, isSettled)
+	}
+}
+
+func TestForbiddenVMIDStopsNoDestroy(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, template, container} {
+		for _, event := range []action{destroyedInPVE, taint} {
+			story(t, s, upgradedTo93, withOwnVMID, apply, nextID(uniqueVMIDs), event, inDestroy, destroy)
+		}
+		story(t, s, upgradedTo93, apply, nextID("upper=5000,enforce=1"), taint, inDestroy, destroy)
+	}
+}
+
+func TestLeftoversUnderUniqueVMIDsStopNoReplacement(t *testing.T) {
+	t.Parallel()
+	leavesAVolume := func(u *user) {
+		_, err := u.lab.Faults().AddStorageLock(pvelab.StorageLockFault{Op: "free", Task: "qmdestroy"})
+		protocol.Must(u.t, err)
+		said := u.finish(u.plan())
+		u.must(said)
+		said.WantContains(u.t, "deleted by hand", "local-zfs:")
+	}
+	story(t, vm, upgradedTo93, nextID(uniqueVMIDs), applied("storage", "local-zfs"), replace, leavesAVolume, has("vmid", "20001"), isSettled)
+	story(t, template, upgradedTo93, nextID(uniqueVMIDs), apply, replace, leavesAVolume, has("vmid", "9101"), isSettled)
 }

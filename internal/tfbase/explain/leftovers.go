@@ -62,3 +62,10 @@ func WarnOfOrphans(diags *diag.Diagnostics, who string, volids []string) {
 		"The provider cannot prove that they are its own, and leaves them. If nothing needs their data, delete them on the node:\n  pvesm free %s",
 		who, strings.Join(volids, "\n  pvesm free ")))
 }
+
+// WarnOfForbiddenHolder names the leftovers of a destroyed guest whose VMID no holder can get.
+func WarnOfForbiddenHolder(diags *diag.Diagnostics, who string, volids []string) {
+	diags.AddWarning("The volumes of a destroyed guest have to be deleted by hand",
+		fmt.Sprintf("%s was destroyed, but Proxmox VE did not delete %s. The provider would need a temporary VM with the same VMID for that, which the cluster option "+
+			"next-id forbids. Run `pvesm free <volume>` on the node for each volume that still exists.", who, strings.Join(volids, ", ")))
+}

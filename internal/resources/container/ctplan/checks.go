@@ -77,5 +77,6 @@ var checks = guestplan.Checks{
 		guestcheck.Backups,
 		guestcheck.TakenVMID,
 		guestcheck.Namesake,
+		guestcheck.EnoughAllowedVMIDs,
 	},
 }

@@ -110,6 +110,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.TakenVMID,
 			warnOfTakenVolumes,
 			guestcheck.Namesake,
+			guestcheck.EnoughAllowedVMIDs,
 		},
 	}
 }
@@ -160,6 +161,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		Last: []guestplan.Check{
 			guestcheck.Reverts,
 			guestcheck.Namesake,
+			guestcheck.EnoughAllowedVMIDs,
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package vmplan
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -20,6 +21,10 @@ func usesOfCloudInit(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	if storages := storagesOfWrittenSnippets(c); len(storages) > 0 {
 		uses = append(uses, tfbase.Use{Capability: "vm.snippets", Action: "set cloud_init.custom", Scope: privileges.Scope{"snippets": storages}})
+	}
+	if storages := storagesOfUnknownSnippets(ctx, c); len(storages) > 0 {
+		const action = "set cloud_init.custom, if its unknown snippets stay on their storage"
+		uses = append(uses, tfbase.Use{Capability: "vm.snippets", Action: action, Scope: privileges.Scope{"snippets": storages}})
 	}
 	if writesCloudInitBesidesDNS(c) {
 		uses = append(uses, tfbase.Use{Capability: "vm.cloud-init-settings", Action: "set cloud_init"})
@@ -62,6 +67,34 @@ func storagesOfWrittenSnippets(c *guestplan.Change) (storages []string) {
 	}
 	if !isWritten {
 		return nil
+	}
+	return storages
+}
+
+// storagesOfUnknownSnippets returns the storages on which a replaced VM has the snippets that are unknown for the new one.
+func storagesOfUnknownSnippets(ctx context.Context, c *guestplan.Change) (storages []string) {
+	custom := settings.Fields(c.Config.Values["cloud_init"])["custom"]
+	unknown := slices.DeleteFunc(slices.Clone(snippetParts), func(part string) bool {
+		return !settings.IsUnknown(custom) && !settings.IsUnknown(settings.Fields(custom)[part])
+	})
+	vmid := cmp.Or(c.Predecessor, c.Tainted)
+	if len(unknown) == 0 || vmid == 0 {
+		return nil
+	}
+	old, exists, _ := c.Client.View.Guest(ctx, vmid) // A VM that cannot be read rejects nothing.
+	if !exists {
+		return nil
+	}
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, old.Node, vmid)
+	if err != nil {
+		return nil
+	}
+	for _, part := range unknown {
+		volid, _ := settings.Prop{Name: part}.Get(config.Wanted("cicustom"))
+		storage := codec.Disk{Volume: volid}.Storage()
+		if storage != "" && !slices.Contains(storages, storage) {
+			storages = append(storages, storage)
+		}
 	}
 	return storages
 }
