@@ -9,10 +9,36 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
+
+// BlockedImages rejects a new guest whose proxmox_image cannot be created, because its file exists. The CLI destroys old
+// guests before it creates the image. That includes those with other keys, and the clones of an earlier template.
+func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Client == nil || !c.Creates() || c.FollowsDestroy {
+		return
+	}
+	rejectBlockedImage(ctx, c, f, settings.At("template"), c.Config.Values["template"])
+	for slot, disk := range c.Elements("disks") {
+		rejectBlockedImage(ctx, c, f, settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"])
+	}
+	for slot, drive := range c.Elements("cdrom") {
+		rejectBlockedImage(ctx, c, f, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), drive["volume_id"])
+	}
+}
+
+func rejectBlockedImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, configured attr.Value) {
+	volid, _ := codec.OVAOf(settings.TextOf(configured))
+	file, exists := clustercheck.ExistingFiles.Get(c.Client.Facts, volid)
+	if !exists || c.Data.Run().Await(ctx, file.MayBeDeleted) {
+		return
+	}
+	cause, remedy := clustercheck.ExplainExistingFile(file.Exists)
+	f.AddAttributeError(at, "Cannot create the image of a new guest: "+cause, remedy+" If the proxmox_image only has a new address, add a moved block.")
+}
 
 // ReplacedImages warns about images that the guest refers to, and whose replacement in this run fails or
 // does not reach the guest.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -60,4 +62,32 @@ resource "proxmox_vm" "test" {
 	if uid() != second {
 		t.Error("new content under the same volume id replaced the VM")
 	}
+}
+
+// TestAccImage_existingFile keeps a VM whose new image exists already, and replaces it when its image gets a new key or address.
+func TestAccImage_existingFile(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, acctest.New(t))
+	config := func(name, key, file string) string {
+		image := strings.Replace(b.image(file, one, fmt.Sprintf("for_each = toset([%q])", key)), `"test"`, strconv.Quote(name), 1)
+		return image + fmt.Sprintf(`
+resource "proxmox_vm" "test" {
+  name  = %q
+  power = "stopped"
+  disks = { scsi0 = { storage = "local-lvm", import_from = proxmox_image.%s[%q].volume_id } }
+}`, b.name, name, key)
+	}
+	for _, each := range []string{config("old", "a", "-a"), config("old", "b", "-a"), config("new", "b", "-a")} {
+		b.write(each)
+		acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-replace=proxmox_vm.test")
+		b.unchanged()
+	}
+
+	owner := newBench(t, b.Target)
+	owner.apply(owner.image("-c", one))
+	b.write(config("new", "c", "-c"))
+	_, output, err := b.Plan(t.Context())
+	acctest.OutputContains(t, fmt.Sprint(output, err), "Cannot create the image of a new guest", "already exists")
+	b.write(config("new", "b", "-a"))
+	b.unchanged()
 }

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/image/imagefile"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -52,6 +53,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.planName(ctx)
 	d.planFile(ctx)
 	d.awaitUnknown()
+	if !d.creates && len(d.replaces) == 0 && r.Ready() {
+		keptImages.Add(r.Data.Client.Facts, thingOf(d.state.Node.ValueString(), d.state.VolumeID.ValueString()).Name)
+	}
 	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
@@ -292,13 +296,28 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	if of, listed := storages.Lookup(storage); err != nil && listed && !of.Awaits(content) {
 		explain.AddAttributeError(d.diags, path.Root("storage"), "list the files of "+storage, err)
 	}
-	switch {
-	case !there || d.replacedVolume == file.VolID():
-	case handover.PlanOf(ctx).Recreates(thingOf(file.Node, file.VolID())):
-		d.replacedVolume = file.VolID()
-	default:
-		addExists(d.diags, &proxmox.FileExistsError{File: file, Found: found})
+	if there && d.replacedVolume != file.VolID() {
+		r.checkExisting(ctx, d, &proxmox.FileExistsError{File: file, Found: found})
 	}
+}
+
+// keptImages has the images that the run neither replaces nor destroys, by the names of their claims.
+var keptImages runfacts.Set[string]
+
+// checkExisting rejects a new image whose file exists, unless the run may delete that file first. The CLI may load an
+// image's old address only after this plan, so the new guests that need the image ask again.
+func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.FileExistsError) {
+	plan, facts, volid := handover.PlanOf(ctx), r.Data.Client.Facts, exists.File.VolID()
+	thing := thingOf(exists.File.Node, volid)
+	if !plan.Recreates(thing) {
+		addExists(d.diags, exists)
+		return
+	}
+	d.replacedVolume = volid
+	clustercheck.ExistingFiles.Put(facts, volid, clustercheck.ExistingFile{
+		Exists:       exists,
+		MayBeDeleted: func() bool { return plan.InState(thing) && !keptImages.Has(facts, thing.Name) },
+	})
 }
 
 // recordFile lets guests that are planned after the image refer to its volume. If the node, or

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -47,6 +48,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	file := plan.file()
 	file.Node = r.nodeToUse(ctx, plan)
 	defer client.View.UnplanFile(file.Node, file.VolID())
+	clustercheck.ExistingFiles.Delete(client.Facts, file.VolID())
 	var local localFile
 	if !plan.SourceFile.IsNull() {
 		var err error
@@ -288,12 +290,6 @@ func addTransferError(diags *diag.Diagnostics, file proxmox.File, err error) {
 
 // addExists reports that a file of the same name exists, with the remedy.
 func addExists(diags *diag.Diagnostics, exists *proxmox.FileExistsError) {
-	file, found := exists.File, ""
-	if exists.Found.VolID != "" {
-		found = fmt.Sprintf("It has %d bytes and was written at %s. ", int64(exists.Found.Size), exists.Found.Written())
-	}
-	diags.AddAttributeError(path.Root("file_name"), fmt.Sprintf("%s already exists on node %s", file.VolID(), file.Node),
-		found+"An existing file is never overwritten or adopted.\n\n"+
-			"If it is the right file, for instance from an interrupted apply, import it with the address of this resource:\n  terraform import <address> "+file.Node+"/"+file.VolID()+"\nOtherwise choose a different file_name. With "+
-			"create_before_destroy, the new image needs a different name than the old one.")
+	summary, detail := clustercheck.ExplainExistingFile(exists)
+	diags.AddAttributeError(path.Root("file_name"), summary, detail)
 }

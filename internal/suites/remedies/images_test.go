@@ -161,3 +161,47 @@ func TestAnImageAboveTheSizeLimit(t *testing.T) {
 	story(t, image, source("a.tar", tarred(t, rawDisk(), "a.raw")), padded, set("compression", "tar", "file_name", "a.raw", "max_size_gib", 1),
 		isTold("raise max_size_gib"), set("max_size_gib", 2), ends)
 }
+
+func TestANewImageWhoseFileExists(t *testing.T) {
+	t.Parallel()
+	disk, system := source("a.raw", rawDisk()), set("content", "vztmpl", "appliance", appliance)
+	for name, test := range map[string]struct {
+		guest     subject
+		attribute string
+		file      action
+	}{
+		"VM":        {subject{vm.resource, vm.path, template.config}, "disks.scsi0.import_from", disk},
+		"ISO image": {vm, "cdrom.ide0.volume_id", do(source("a.iso", rawDisk()), set("content", "iso"))},
+		"template":  {template, "disks.scsi0.import_from", disk},
+		"container": {container, "template", system},
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(t, image, test.file, func(u *user) {
+				owner, guest := u.another(u.subject), u.another(test.guest)
+				do(set(test.attribute, owner.managed.State["volume_id"]), replace)(guest)
+				guest.planAfter(u).Planning.Errors().Single(u.t, "already exists", "If another workspace or resource owns the file")
+
+				// The owner is in the same run, where it stays or has lost its address.
+				planBeside := func(ofOwner object) protocol.Diagnostics {
+					u.must(u.plan().Planning)
+					u.must(owner.managed.Save(u.t, protocol.Step{Config: ofOwner}).Planning)
+					return guest.managed.Save(u.t, protocol.Step{Config: guest.config, Replace: true}).Planning
+				}
+				planBeside(owner.config).Errors().Single(u.t, "already exists")
+				u.must(planBeside(nil))
+				taint(owner)
+				u.must(guest.planAfter(owner).Planning)
+				ends(guest)
+			})
+		})
+	}
+}
+
+func TestEqualSeedsHaveFilesOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	story(t, subject{"proxmox_seed_iso", "", object{"storage": "local", "instance_id": "one"}}, apply, func(u *user) {
+		if other := u.another(u.subject); other.managed.State["volume_id"] == u.managed.State["volume_id"] {
+			u.t.Error("both seeds have the same file")
+		}
+	}, isSettled)
+}

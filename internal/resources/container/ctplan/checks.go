@@ -20,6 +20,7 @@ var checks = guestplan.Checks{
 	Settings: []guestplan.Check{
 		guestcheck.ProviderSettings,
 		guestcheck.Texts,
+		guestcheck.BlockedImages,
 		guestcheck.Dropped,
 		checkCloned,
 		checkAsTemplate,

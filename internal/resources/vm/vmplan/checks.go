@@ -30,6 +30,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.ProviderSettings,
 			checkLinkedStorage,
 			guestcheck.Texts,
+			guestcheck.BlockedImages,
 			guestcheck.Dropped,
 			v.checkDisks,
 			checkStayingBootDisk,
@@ -125,6 +126,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		},
 		Settings: []guestplan.Check{
 			guestcheck.Texts,
+			guestcheck.BlockedImages,
 			checkMedia,
 			warnOfEjectedVolumes,
 			checkFixedSettings,

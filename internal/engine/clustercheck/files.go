@@ -1,0 +1,33 @@
+package clustercheck
+
+import (
+	"fmt"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/runfacts"
+)
+
+// ExistingFile is a file that has the name of a new proxmox_image.
+type ExistingFile struct {
+	Exists *proxmox.FileExistsError
+	// MayBeDeleted reports whether the plans so far may delete the file first, as for an image that gets a new address.
+	MayBeDeleted func() bool
+}
+
+// ExistingFiles has those files by volume ID, until their images are created. The node is not part of the key, because
+// an image that fails on one node holds back the guests of all nodes.
+var ExistingFiles runfacts.Map[string, ExistingFile]
+
+// ExplainExistingFile returns the error of a new proxmox_image whose file exists.
+func ExplainExistingFile(exists *proxmox.FileExistsError) (summary, detail string) {
+	file := exists.File
+	if exists.Found.VolID != "" {
+		detail = fmt.Sprintf("The file has %d bytes and was written at %s. ", int64(exists.Found.Size), exists.Found.Written())
+	}
+	detail += fmt.Sprintf("An existing file is never overwritten or adopted.\n\n"+
+		"If another workspace or resource owns the file, remove the new proxmox_image, and write %[1]q in place of its volume_id.\n\n"+
+		"If it is the right file and has no owner, for instance after an interrupted apply, import it with the address of the proxmox_image:\n"+
+		"  terraform import <address> %[2]s/%[1]s\n\n"+
+		"Otherwise choose a different file_name. With create_before_destroy, the new image needs a different name than the old one.", file.VolID(), file.Node)
+	return fmt.Sprintf("%s already exists on node %s", file.VolID(), file.Node), detail
+}
