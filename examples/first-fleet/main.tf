@@ -30,6 +30,7 @@ resource "proxmox_template" "debian" {
   name    = "debian"
   os_type = "l26"
 
+  cpu        = { type = "x86-64-v2-AES" }
   memory     = { mib = 1024 }
   disks      = { scsi0 = { import_from = proxmox_image.debian.volume_id, size_gib = 8 } }
   network    = { net0 = {} }
@@ -46,6 +47,9 @@ resource "proxmox_template" "debian" {
       packages: [qemu-guest-agent]
     EOT
   }
+
+  # An existing template keeps its CPU. Remove ignore_changes to edit cpu.
+  lifecycle { ignore_changes = [cpu] }
 }
 
 resource "proxmox_vm" "web" {

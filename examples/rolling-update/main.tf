@@ -17,6 +17,12 @@ variable "image" {
   type        = object({ url = string, checksum = string, file_name = string })
 }
 
+variable "cpu_type" {
+  description = "The CPU type of new VMs. Rocky Linux and AlmaLinux 10 need x86-64-v3, and an ARM node needs host."
+  type        = string
+  default     = "x86-64-v2-AES"
+}
+
 variable "storage" {
   description = "The storages for images (content import) and for disks."
   type        = object({ images = string, disks = string })
@@ -42,6 +48,7 @@ resource "proxmox_vm" "web" {
 
   name    = each.key
   storage = var.storage.disks
+  cpu     = { type = var.cpu_type }
   disks = {
     scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
     scsi1 = { size_gib = 10 }
@@ -59,6 +66,9 @@ resource "proxmox_vm" "web" {
   allowed_nodes = keys(data.proxmox_nodes.all.nodes)
   placement     = "spread"
   anti_affinity = "web"
+
+  # An existing VM keeps its CPU. Remove ignore_changes to edit cpu.
+  lifecycle { ignore_changes = [cpu] }
 }
 
 resource "proxmox_firewall" "web" {
@@ -78,12 +88,16 @@ resource "proxmox_volume" "database" {
 resource "proxmox_vm" "database" {
   name    = "database"
   storage = var.storage.disks
+  cpu     = { type = var.cpu_type }
   disks = {
     scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
     scsi1 = { volume = proxmox_volume.database.volume_id }
   }
   network    = { net0 = {} }
   cloud_init = { interfaces = { net0 = { ipv4 = { method = "dhcp" } } } }
+
+  # An existing VM keeps its CPU. Remove ignore_changes to edit cpu.
+  lifecycle { ignore_changes = [cpu] }
 }
 
 output "vms" {

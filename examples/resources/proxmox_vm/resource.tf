@@ -63,10 +63,17 @@ resource "proxmox_vm" "image" {
   name = "image-1"
   node = "pve1"
 
-  os_type    = "l26"
-  disks      = { scsi0 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2", size_gib = 20, storage = "local-lvm" } }
-  network    = { net0 = { bridge = "vmbr0" } }
-  cloud_init = { user = "ops", ssh_keys = [var.ssh_key] }
+  os_type = "l26"
+  cpu     = { type = "x86-64-v2-AES" }
+  disks   = { scsi0 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2", size_gib = 20, storage = "local-lvm" } }
+  network = { net0 = { bridge = "vmbr0" } }
+  serial  = { serial0 = {} }
+
+  cloud_init = {
+    user       = "ops"
+    ssh_keys   = [var.ssh_key]
+    interfaces = { net0 = { ipv4 = { method = "dhcp" } } }
+  }
 }
 
 # Example: Windows 11 with UEFI and a TPM
