@@ -114,6 +114,9 @@ func (c *Cluster) checkActive(ctx context.Context, name, node string) obstacle {
 	return obstacle{}
 }
 
+// SeedRecipe names the section of the manual on how a VM does without its seed.
+const SeedRecipe = `"Clusters without shared storage" in the guide "Cloud-init seeds"`
+
 // checkFile requires an ISO image or snippet. A VM keeps running without it, but does not start.
 func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.StorageConfig, node string) obstacle {
 	_, isPlanned := c.client.View.PlannedFile(node, n.name)
@@ -121,7 +124,7 @@ func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.Storage
 	case c.replicas == nil && (isPlanned || bool(storage.Shared) && !c.isRefresh):
 		return obstacle{}
 	case n.key == SeedKey:
-		return problem("the seed is missing, because it is on the local storage %s. Set seed.storage to a shared storage.", n.storage())
+		return problem("the seed is missing, because it is on the local storage %s. Set seed.storage to a shared storage, or see %s.", n.storage(), SeedRecipe)
 	case !c.canRead(ctx, node):
 		return unknown("the node is offline.")
 	}
@@ -139,7 +142,7 @@ func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.Storage
 		return unknown("the token needs Datastore.Allocate on the storage to see the snippet %s.", n.name)
 	}
 	if _, isSeed := records.ParseSeed(n.name); isSeed && !bool(storage.Shared) {
-		return problem("the seed of %s is missing, because it is on the local storage %s. Set the seed's storage to a shared one.", n.key, n.storage())
+		return problem("the seed of %s is missing, because it is on the local storage %s. Set the seed's storage to a shared one, or see %s.", n.key, n.storage(), SeedRecipe)
 	}
 	return problem("the file %s of %s is missing. Keep it on a shared storage, or remove it from the guest.", n.name, n.key)
 }

@@ -39,25 +39,26 @@ const pollInterval = time.Second
 // unavailable. A permission error or a command that the agent rejects ends the wait with a
 // [WaitError], which keeps the guest.
 func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error)) error {
-	last := ""
+	last, isSilent := "", true
 	for {
 		done, err := ask()
 		switch {
 		case err == nil && done:
 			return nil
 		case ctx.Err() != nil:
-			return &WaitError{What: what, Err: ctx.Err(), last: last, limit: a.Turn.waitLimit()} // The request that it ended is not the cause.
+			return &WaitError{What: what, Err: ctx.Err(), IsSilent: isSilent, last: last, limit: a.Turn.waitLimit()} // The request that it ended is not the cause.
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
 		case err != nil && !mayStillRespond(err):
 			return err
 		}
+		isSilent = isSilent && err != nil
 		if result := rolling.WaitResult(a.Plan.WaitFor(), err); result != last {
 			last = result
 			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", a.Kind, a.Guest.VMID, result))
 		}
 		if err := a.Client.Clock.Sleep(ctx, pollInterval); err != nil {
-			return &WaitError{What: what, Err: err, last: last, limit: a.Turn.waitLimit()}
+			return &WaitError{What: what, Err: err, IsSilent: isSilent, last: last, limit: a.Turn.waitLimit()}
 		}
 	}
 }
@@ -91,6 +92,8 @@ func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.Cancel
 type WaitError struct {
 	What string
 	Err  error
+	// IsSilent is set if the guest has responded to no check of wait_for.
+	IsSilent bool
 	// last is the result of the last check, or "". limit names the timeout, unless it is the operation's.
 	last, limit string
 }

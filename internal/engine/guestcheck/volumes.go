@@ -183,10 +183,13 @@ func RejectSnapshottedDeletions(ctx context.Context, c *guestplan.Change, f *gue
 
 // RejectShrinking rejects a size below that of a volume or its source. A rebuilt template may show its size only after
 // the old guest's destroy, and a guest with a larger volume is then better than none.
-func RejectShrinking(c *guestplan.Change, f *guestplan.Findings, at path.Path, summary, detail string) {
-	if c.FollowsDestroy {
+func RejectShrinking(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot, summary, detail string) {
+	switch {
+	case c.FollowsDestroy:
 		f.AddAttributeWarning(at, "A new guest gets a larger volume than configured", detail+" The next plan fails until you do.")
-	} else {
+	case c.Device(slot) == "" || c.RunsReinstall: // A replacement would get the same source.
 		f.AddAttributeError(at, summary, detail)
+	default:
+		f.AddAttributeError(at, summary, detail+explain.TaintRemedy(c.Kind.String()))
 	}
 }

@@ -44,6 +44,8 @@ type Findings struct {
 	StoppedOnly string
 	// CloudInitChanges are the attributes that change what cloud-init reads at a VM's next boot.
 	CloudInitChanges []string
+	// CutOff are the network devices of a VM that change their network at once, but their address at the next boot.
+	CutOff []string
 	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso in one of its drives.
 	ChangesSharedSeed bool
 	// MayHaveReadSeed is set if the plan cannot tell whether the VM has booted with the seed that it gets.

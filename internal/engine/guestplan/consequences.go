@@ -202,6 +202,9 @@ func (a announcement) disconnection() consequences.Statement {
 			s.Detail += fmt.Sprintf(" The link of %s stays down.", slot)
 		case a.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp"):
 			s.Detail += fmt.Sprintf(" %s gets no address from DHCP until the container is restarted.", slot)
+		case slices.Contains(a.found.CutOff, slot):
+			s.Detail += fmt.Sprintf(" %s changes its network at once, but its address only at the next boot. Unless the old address works in the new network, the VM is cut off there "+
+				"until it is rebooted. To let the apply do that, set reboot = %q.", slot, guestschema.RebootCloudInit)
 		case a.Stays(slot):
 			s.Detail += fmt.Sprintf(" %s is then connected with its inherited options.", slot)
 		case after.Wanted.Get(slot).Exists() != predict.No:

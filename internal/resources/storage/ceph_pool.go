@@ -238,7 +238,8 @@ func checkCodingStays(c *objects.Change, found proxmox.Object) {
 	fits := found[chunksKey] != "" && (settings.IsKnown(coding["profile"]) || found[chunksKey] == strconv.FormatInt(k.ValueInt64()+m.ValueInt64(), 10))
 	if codingProperties(planned) != codingProperties(prior) && (!settings.IsNull(prior) || !fits) {
 		c.Diags.AddAttributeError(path.Root("erasure_coding"), "Cannot change the erasure coding of a Ceph pool",
-			"Ceph fixes it at creation. Keep the pool's erasure coding, or create a pool of another name and move the data there.")
+			"Ceph fixes it at creation. Keep the pool's erasure coding, or create a pool of another name and move the data there. "+
+				"To replace an empty pool, run `terraform taint <address>` and apply, because this error also stops -replace.")
 	}
 }
 

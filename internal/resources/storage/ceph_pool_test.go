@@ -141,6 +141,11 @@ func TestErasureCodedCephPool(t *testing.T) {
 	pool.Apply(t, nil).Single(t, "bulk-data contains")
 	wantPools(t, lab, "bulk-data", "bulk-metadata")
 	protocol.Must(t, lab.Faults().WriteToCephPool("bulk-data", 0))
+	recoded := protocol.Step{Config: config.With(t, "erasure_coding.m", 1), Replace: true}
+	pool.Run(t, recoded).Planning.Single(t, "terraform taint")
+	pool.Tainted = true
+	pool.Run(t, recoded)
+	pool.WantSettled(t, recoded)
 	objecttest.Settle(t, lab, pool, nil)
 	wantPools(t, lab)
 }

@@ -306,14 +306,22 @@ const (
 	showsBoot   = "It shows how far the VM has come."
 )
 
-// cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
-func (c *customization) cpuAdvice(config *guestconfig.Config) string {
+// cpuTypeOf returns the CPU type of an x86 VM.
+func cpuTypeOf(config *guestconfig.Config) string {
 	model, _ := vmsettings.CPUType.Get(config.Get("cpu"))
-	model = cmp.Or(model, vmsettings.DefaultCPU)
-	switch {
-	case c.isARM(config):
-	case model == "kvm64", model == "qemu64":
-		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. ", model)
+	return cmp.Or(model, vmsettings.DefaultCPU)
+}
+
+// isOldCPU reports whether a CPU type is one of the generic ones that lack x86-64-v2.
+func isOldCPU(model string) bool { return model == "kvm64" || model == "qemu64" }
+
+// cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
+func (a *vmApply) cpuAdvice(config *guestconfig.Config) string {
+	switch model := cpuTypeOf(config); {
+	case a.isARM(config):
+	case isOldCPU(model):
+		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. "+
+			"Talos needs x86-64-v2-AES too. ", model)
 	case strings.HasPrefix(model, "x86-64-v2"):
 		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL 10 do not boot on the CPU type %s: set cpu.type to x86-64-v3 for them. ", model)
 	}

@@ -54,7 +54,8 @@ func (d *device) apply(t *testing.T, config block) {
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
 			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings change the boot hardware") || strings.HasSuffix(said.Summary, "has a disk unplugged by this apply") ||
 			strings.HasSuffix(said.Summary, "is paused by this apply") || strings.HasPrefix(said.Summary, "iothread has no effect") ||
-			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply")
+			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply") ||
+			said.Summary == "A new VM has a login, but no address" || strings.HasPrefix(said.Summary, "Without its seed")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)

@@ -2,6 +2,8 @@ package vm
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -9,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
@@ -114,7 +117,14 @@ var awaited = map[string]string{
 
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
-	return a.Wait(ctx, awaited[a.Plan.WaitFor()])
+	err := a.Wait(ctx, awaited[a.Plan.WaitFor()])
+	var waited *guestapply.WaitError
+	mayNotHaveBooted := errors.As(err, &waited) && waited.IsSilent && errors.Is(err, context.DeadlineExceeded)
+	if mayNotHaveBooted && !a.isARM(a.Latest) && isOldCPU(cpuTypeOf(a.Latest)) {
+		a.Diags.AddAttributeWarning(settings.At("cpu"), "The VM's CPU type may keep it from booting",
+			fmt.Sprintf("The guest agent of VM %d has not responded: check its console. %sA new type takes effect once the VM is stopped and started.", a.Guest.VMID, a.cpuAdvice(a.Latest)))
+	}
+	return err
 }
 
 // save writes the planned and the computed values to the state.

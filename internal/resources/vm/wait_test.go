@@ -16,7 +16,7 @@ import (
 func TestWaitForCloudInit(t *testing.T) {
 	t.Parallel()
 	waiting := config(block{
-		"power": nil, "agent": block{"enabled": true}, "cloud_init": block{"user": "ops"}, "wait_for": "cloud-init",
+		"power": nil, "agent": block{"enabled": true}, "cloud_init": block{}, "wait_for": "cloud-init",
 		"timeouts": block{"create": "1m"},
 	})
 	for name, test := range map[string]struct {

@@ -366,7 +366,7 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v volumes.HeldVolu
 	}
 	if plan.size() < actual && !actual.Satisfies(plan.size()) {
 		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
-			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", actual, settings.InGiB(actual)))
+			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", actual, settings.InGiB(actual))+explain.TaintRemedy("volume"))
 		return
 	}
 	_, err := volumes.ResizingUser(ctx, client, v)

@@ -32,7 +32,8 @@ func TestReadmeVMOnAnARMNode(t *testing.T) {
 	t.Parallel()
 	c := cluster{newLab(t, pvelab.Options{ARMNodes: []string{"pve1"}}), t}
 	vm := c.create("proxmox_vm", with(clone, o{
-		"memory": o{"mib": 2048}, "disks": o{"scsi0": o{"size_gib": 20}}, "cloud_init": o{"user": "ops"}, "wait_for": "agent",
+		"memory": o{"mib": 2048}, "disks": o{"scsi0": o{"size_gib": 20}}, "wait_for": "agent",
+		"cloud_init": o{"user": "ops", "interfaces": o{"net0": o{"ipv4": o{"method": "dhcp"}}}},
 	}))
 	c.wantDrive(vm, "scsi2", "cloudinit")
 }

@@ -62,6 +62,7 @@ func TestBoot(t *testing.T) {
 		{"pinned", pinnedInstance, latest},
 		{"secret", writeOnlyFiles, latest},
 		{"iso", sharedImage, latest},
+		{"ejected", ejectedSeed, every},
 	} {
 		for _, root := range scenario.roots {
 			left.Add(1)
@@ -185,16 +186,41 @@ func writeOnlyFiles(t *testing.T, g *guest) {
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "instance": "two", "runs": "user user"})
 }
 
-// revocation returns the user data with which the guide revokes a key.
-func revocation(t *testing.T, key string) string {
+// userDataOfGuide returns the user data in a section of the guide.
+func userDataOfGuide(t *testing.T, section string) string {
 	t.Helper()
 	guide, err := os.ReadFile("../../../templates/guides/seeds.md")
 	protocol.Must(t, err)
-	found := regexp.MustCompile("(?s)# Revoke a key.*?```yaml\n(.*?)```").FindSubmatch(guide)
+	found := regexp.MustCompile("(?s)# " + section + ".*?```yaml\n(.*?)```").FindSubmatch(guide)
 	if found == nil {
-		t.Fatal("the guide has no user data that revokes a key")
+		t.Fatalf("the guide has no user data under %q", section)
 	}
-	return regexp.MustCompile(`AAAA\w+`).ReplaceAllLiteralString(string(found[1]), strings.Fields(key)[1])
+	return string(found[1])
+}
+
+// revocation returns the user data with which the guide revokes a key.
+func revocation(t *testing.T, key string) string {
+	t.Helper()
+	return regexp.MustCompile(`AAAA\w+`).ReplaceAllLiteralString(userDataOfGuide(t, "Revoke a key"), strings.Fields(key)[1])
+}
+
+// ejectedSeed follows the guide for clusters without shared storage, with an image whose cloud-init also runs
+// without a seed. The guest then enables cloud-init again, and gets what the plan would have warned of.
+func ejectedSeed(t *testing.T, g *guest) {
+	const fallsBack = "  - { path: /etc/cloud/cloud.cfg.d/99_user.cfg, content: 'datasource_list: [NoCloud, None]' }\n"
+	g.apply(t, o{
+		"seed.user_data": userDataOfGuide(t, "Clusters without shared storage") + fallsBack + strings.TrimPrefix(countsRuns, "#cloud-config\n"),
+		"seed.user":      "ops", "seed.ssh_keys": []any{g.one}, "seed.interfaces": onNet0("10.0.0.11"),
+	})
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "logins": "ops:one", "runs": "user"})
+	g.apply(t, o{"seed": nil})
+	g.write(t, "test/typed", "rm /etc/cloud/cloud-init.disabled")
+	g.boot(t, facts{
+		"addresses": "10.0.0.11/24", "gateways": "10.0.0.1", "lookup": mirror, "name": "web", "logins": "ops:one", "runs": "user", "typed": "done",
+	})
+	if got := g.ask(t, facts{}); got["hostkey"] == g.hostKey {
+		t.Error("the host key stays without the file too")
+	}
 }
 
 // changedLogins replaces the key, the password and the user, and then revokes the key as the guide does.

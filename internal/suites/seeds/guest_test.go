@@ -109,7 +109,11 @@ func (g *guest) boot(t *testing.T, want facts) {
 
 func (g *guest) ask(t *testing.T, want facts) facts {
 	t.Helper()
-	label, files := g.drive(t)
+	var label string
+	var files map[string]string
+	if g.config["seed"] != nil || g.config["cdrom"] != nil {
+		label, files = g.drive(t)
+	}
 	protocol.Must(t, os.RemoveAll(filepath.Join(g.directory, "drive")))
 	for name, content := range files {
 		g.write(t, "drive/"+name, content)

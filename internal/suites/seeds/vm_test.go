@@ -36,6 +36,7 @@ const (
 	secondBoot  = "needs two boots"
 	networkLost = "may keep its former network"
 	formerMAC   = "names a former MAC address"
+	seedLost    = "Without its seed"
 )
 
 // running are the changes that start a VM, restart it for cloud-init, and ask its agent for the addresses.
@@ -106,7 +107,7 @@ func wantWarnings(t *testing.T, got protocol.Diagnostics, want ...string) {
 	t.Helper()
 	got.WantContains(t, want...)
 	for _, each := range got {
-		for _, known := range []string{newInstance, keyStays, userStays, loginLost, secondBoot, networkLost, formerMAC} {
+		for _, known := range []string{newInstance, keyStays, userStays, loginLost, secondBoot, networkLost, formerMAC, seedLost} {
 			if strings.Contains(each.Summary, known) && !strings.Contains(fmt.Sprint(want), known) {
 				t.Errorf("unexpected warning: %s: %s", each.Summary, each.Detail)
 			}

@@ -251,7 +251,7 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		case !settings.IsKnown(want), !keepsVolume(c, slot), actual.Size != nil && actual.Size.Satisfies(size):
 		case !c.Creates() && guestcheck.RejectForeign(c, f, here, slot, "resize"), actual.Size == nil:
 		case size < *actual.Size:
-			guestcheck.RejectShrinking(c, f, here, slot+" cannot shrink: it is larger than configured",
+			guestcheck.RejectShrinking(c, f, here, slot, slot+" cannot shrink: it is larger than configured",
 				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
 					"configure at least size_gib = %v.",
 					actual.Size, size, settings.InGiB(*actual.Size)))

@@ -65,7 +65,7 @@ func checkGrowth(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot 
 	if !settings.IsKnown(want) || settings.BytesOf(want) >= actual || actual.Satisfies(settings.BytesOf(want)) || len(c.Replaces) > 0 {
 		return
 	}
-	guestcheck.RejectShrinking(c, f, at.AtName("size_gib"), slot+" is larger than configured",
+	guestcheck.RejectShrinking(c, f, at.AtName("size_gib"), slot, slot+" is larger than configured",
 		fmt.Sprintf("The disk %s %s, but %s is configured. PVE cannot shrink a disk: configure at least size_gib = %v, its current size.",
 			verb, actual, settings.BytesOf(want), settings.InGiB(actual)))
 }
@@ -96,12 +96,11 @@ func checkWait(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkAddressConfigured warns if wait_for waits for an address that a new VM will not get: Linux sets up
+// checkAddressConfigured warns if wait_for or a login needs an address that a new VM will not get: Linux sets up
 // no network device if PVE's cloud-init drive configures none. Without a cloud-init drive, it
 // depends on the image.
 func checkAddressConfigured(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	waits := c.Creates() && c.Plan.WaitFor() == guestschema.WaitAddresses && c.Plan.Power() != guests.PowerStopped
-	if !waits || !settings.IsNull(c.Config.Values["seed"]) {
+	if !c.Creates() || !settings.IsNull(c.Config.Values["seed"]) {
 		return
 	}
 	after, interfaces := c.After(), guestconfig.Slots{vmsettings.InterfaceSlots.Key}
@@ -109,9 +108,18 @@ func checkAddressConfigured(_ context.Context, c *guestplan.Change, f *guestplan
 	if mayHaveAddress || after.CloudInitDrive() == "" || plansWindows(c) {
 		return
 	}
-	f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for an address, but none is configured",
-		"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+
-			"interfaces = { net0 = { ipv4 = { method = \"dhcp\" } } } }, or remove wait_for.")
+	const dhcp = `interfaces = { net0 = { ipv4 = { method = "dhcp" } } }`
+	given := settings.Fields(c.Config.Values[vmsettings.CloudInitGroup.Name])
+	hasLogin := !settings.IsNull(given["user"]) || !settings.IsNull(given["ssh_keys"]) || !settings.IsNull(given["password_wo"])
+	hasDevice := len(after.Wanted.Keys(guestconfig.NetworkSlots)) > 0
+	switch {
+	case c.Plan.WaitFor() == guestschema.WaitAddresses && c.Plan.Power() != guests.PowerStopped:
+		f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for an address, but none is configured",
+			"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+dhcp+" }, or remove wait_for.")
+	case hasLogin && hasDevice && !guests.IsRestored(c.Plan):
+		f.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name), "A new VM has a login, but no address",
+			"Add "+dhcp+" to cloud_init, or a static address. The VM's cloud-init drive configures no interface, so most systems start without a network.")
+	}
 }
 
 // checkDisks checks each configured disk against the one that the VM has in its slot.

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
@@ -101,7 +102,7 @@ func checkFixedSettings(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 	c.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
 		if s.Fixed && settings.IsKnown(prior) && !c.Creates() && len(c.Replaces) == 0 {
 			f.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
-				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so.")
+				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so."+explain.TaintRemedy(c.Kind.String()))
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -12,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -37,8 +39,33 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 		boot.At, boot.Instance = settings.At(vmsettings.CDROMGroup.Name), seedconfig.MaybeNewInstance
 	case vmmodel.DriveInState(c.State).Slot != "" || !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]):
 		v.describeOwnDrive(c, &boot)
+	case losesSeed(c):
+		warnOfRemovedSeed(c, f)
 	}
 	boot.Warn(&f.Diagnostics)
+}
+
+// losesSeed reports whether the update removes the VM's own seed or a shared one, and inserts no other.
+func losesSeed(c *guestplan.Change) bool {
+	mayGetSeed := slices.ContainsFunc(plannedDrives(c), func(slot string) bool { return expectsSeed(c, slot) })
+	return vmmodel.HasSeed(c.State) && !vmmodel.HasSeed(c.Plan) && !mayGetSeed
+}
+
+// warnOfRemovedSeed warns of a boot without a datasource. That is harmless once the user data has disabled cloud-init.
+func warnOfRemovedSeed(c *guestplan.Change, f *guestplan.Findings) {
+	const disablingFile = "/etc/cloud/cloud-init.disabled"
+	guest := vmmodel.Kind.Describe(c.State)
+	disables := strings.Contains(settings.TextOf(c.State.Seed()["user_data"]), disablingFile)
+	if isUnread := slices.Contains(c.State.RebootRequired(), guests.SeedKey); !disables || isUnread {
+		f.AddWarning("Without its seed, a VM may lose its address and SSH host keys",
+			"Keep the seed, or make sure that "+guest+" has the file "+disablingFile+" before its next boot. Otherwise, depending on the image, "+
+				"cloud-init either stays off, or creates new host keys and the default user, and replaces a static address with DHCP. "+
+				"See "+failover.SeedRecipe+".")
+	}
+	if c.Plan.WaitFor() == vmsettings.WaitCloudInit {
+		f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for cloud-init, but the seed is removed",
+			`Set wait_for = "agent", or remove it. Without a seed, cloud-init usually stays off, so an apply that starts `+guest+" would time out.")
+	}
 }
 
 func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) seedconfig.Change {

@@ -30,12 +30,44 @@ func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f
 		if v.getsOtherSeed || changesFallbackMAC(c) || changesSharedSeed(c) {
 			names = append(names, "seed")
 		}
+		for slot := range after.Disconnected {
+			if changesNetwork(c, slot) && awaitsAddress(c, slot) {
+				f.CutOff = append(f.CutOff, slot)
+			}
+		}
 	}
 	f.CloudInitChanges, f.MayHaveReadSeed = names, v.getsOtherSeed && v.seed.IsDisplaced(c.State)
 	f.ChangesSharedSeed = slices.ContainsFunc(plannedDrives(c), func(slot string) bool {
 		change, _ := sharedSeedPlan(c, slot)
 		return change.OtherContents
 	})
+}
+
+// changesNetwork reports whether a network device stays, and gets another bridge or VLAN.
+func changesNetwork(c *guestplan.Change, slot string) bool {
+	before, after := c.Before().Current.Get(slot), c.After().Wanted.Get(slot)
+	return after.Exists() == predict.Yes && slices.ContainsFunc([]string{"bridge", "tag"}, func(property string) bool {
+		prior, _ := before.Property(property)
+		planned, _ := after.Property(property)
+		return prior != planned
+	})
+}
+
+// awaitsAddress reports whether cloud-init configures a network device differently at the next boot. Only Proxmox VE's
+// own drive tells that of an earlier apply's change.
+func awaitsAddress(c *guestplan.Change, slot string) bool {
+	if vmmodel.HasSeedImage(c.Plan) {
+		prior, planned := c.State.Seed(), c.Plan.Seed()
+		return !settings.IsSame(settings.Entries(prior["interfaces"])[slot], settings.Entries(planned["interfaces"])[slot]) ||
+			!settings.IsSame(prior["network_config"], planned["network_config"]) ||
+			!settings.IsSame(prior["network_config_wo_version"], planned["network_config_wo_version"])
+	}
+	key := vmsettings.InterfaceSlots.Key + strings.TrimPrefix(slot, "net")
+	planned := c.After().Wanted.Get(key)
+	if slices.Contains(c.PendingCloudInit.SortedKeys(), key) {
+		return !c.PendingCloudInit.BootedWith(key, planned.Text)
+	}
+	return c.Differs(vmsettings.CloudInitGroup.Name) && !planned.IsSame(c.Before().Wanted.Get(key))
 }
 
 // changesBootData reports whether cloud-init reads something else at the next boot that no key of the configuration shows.

@@ -45,7 +45,7 @@ mount -t overlay overlay -o "lowerdir=$lower,upperdir=upper,workdir=work" root
 cp "$here/probe.sh" test
 # cloud-init reads a device that is already mounted where it is, so the kernel needs no ISO 9660.
 mount -t tmpfs /dev/sr0 /run/drive
-cp drive/* /run/drive
+[ ! -d drive ] || cp drive/* /run/drive
 
 export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network # dhcpcd changes settings of the guest's own devices.
 # The guest's /sys lists the devices of the namespace in which systemd-nspawn starts.

@@ -42,12 +42,33 @@ END
 
 cat >usr/local/sbin/blkid <<'END'
 #!/bin/sh
+[ -s /test/label ] || exit 2
 case "$*" in
 *TYPE=iso9660* | *"LABEL=$(cat /test/label)"*) echo /dev/sr0 ;;
 *) exit 2 ;;
 esac
 END
 chmod +x usr/local/sbin/blkid
+
+# A container has no udev. Without cloud-init, that names the first device by the files that cloud-init has left.
+cat >usr/local/sbin/rename-device <<'END'
+#!/bin/sh
+for file in $(grep -ils "$(cat /sys/class/net/ens18/address)" /run/systemd/network/*.link /etc/udev/rules.d/*); do
+	exec ip link set ens18 name "$(sed -n 's/^Name=//p; s/.*NAME="\(.*\)"/\1/p' "$file")"
+done
+END
+cat >etc/systemd/system/rename-device.service <<'END'
+[Unit]
+ConditionPathExists=/etc/cloud/cloud-init.disabled
+DefaultDependencies=no
+Wants=network-pre.target
+Before=network-pre.target
+
+[Service]
+Type=oneshot
+ExecStart=sh /usr/local/sbin/rename-device
+END
+ln -s ../rename-device.service etc/systemd/system/multi-user.target.wants/
 
 cat >etc/systemd/system/probe.service <<'END'
 [Unit]
