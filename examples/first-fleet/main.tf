@@ -26,11 +26,19 @@ resource "proxmox_image" "debian" {
   checksum = var.image.checksum
 }
 
+data "proxmox_nodes" "all" {}
+
+# Some images do not boot on the default CPU type of x86 nodes. ARM nodes need their own default.
+locals {
+  has_arm_nodes = contains(values(data.proxmox_nodes.all.nodes)[*].architecture, "aarch64")
+  cpu_type      = local.has_arm_nodes ? null : "x86-64-v2-AES"
+}
+
 resource "proxmox_template" "debian" {
   name    = "debian"
   os_type = "l26"
 
-  cpu        = { type = "x86-64-v2-AES" }
+  cpu        = { type = local.cpu_type }
   memory     = { mib = 1024 }
   disks      = { scsi0 = { import_from = proxmox_image.debian.volume_id, size_gib = 8 } }
   network    = { net0 = {} }
