@@ -86,6 +86,31 @@ func TestAccExampleModules(t *testing.T) {
 	}
 }
 
+// TestAccExampleModulesChooseTheirCPUType plans the modules that build VMs from any image, on x86 and on ARM nodes.
+func TestAccExampleModulesChooseTheirCPUType(t *testing.T) {
+	t.Parallel()
+
+	variables := map[string]string{
+		"name": "web", "ssh_keys": "[]", "servers": "{ web = 20 }", "web_servers": `["web"]`,
+		"storage": `{ images = "terraform-images", seeds = "seeds", disks = "local-lvm" }`,
+		"image":   `{ url = "https://images.example.com/debian-13-1.qcow2", checksum = null, file_name = null }`,
+	}
+	for armNodes, wantsX86 := range map[string]bool{"": true, "pve1": false} {
+		lab := startPrintedLab(t, "-arm-nodes="+armNodes)
+		for module, vm := range map[string]string{"first-fleet": "web", "flatcar": "host", "from-nothing": "server", "rolling-update": "database"} {
+			workspace := lab.workspace(t)
+			acctest.Must(t, os.CopyFS(workspace.Dir(), os.DirFS(filepath.Join(checkout.Root, "examples", module))))
+			lab.useLeastToken(t, workspace, "")
+			for name, value := range variables {
+				workspace.Setenv("TF_VAR_"+name, value)
+			}
+			if plan := acctest.MustRun(t, workspace, "plan", "-target=proxmox_vm."+vm); strings.Contains(plan, `"x86-64-v2-AES"`) != wantsX86 {
+				t.Errorf("%s has the wrong CPU type with the ARM nodes %q:\n%s", module, armNodes, plan)
+			}
+		}
+	}
+}
+
 // twoSites starts the other site of examples/two-sites, and returns what its script prints, with the
 // bootstrap script's tokens.
 func twoSites(t *testing.T, dc2 printedLab) string {
