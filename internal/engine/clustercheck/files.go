@@ -14,7 +14,7 @@ type ExistingFile struct {
 	MayBeDeleted func() bool
 }
 
-// ExistingFiles has those files by volume ID, until their images are created. The node is not part of the key, because
+// ExistingFiles has those files by volume ID. The node is not part of the key, because
 // an image that fails on one node holds back the guests of all nodes.
 var ExistingFiles runfacts.Map[string, ExistingFile]
 

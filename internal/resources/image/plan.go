@@ -304,6 +304,10 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 // keptImages has the images that the run neither replaces nor destroys, by the names of their claims.
 var keptImages runfacts.Set[string]
 
+// startedFiles has the volume IDs that this apply has begun to store on any node. The old guests may be gone by then,
+// so the same file on another node must not stop a new guest.
+var startedFiles runfacts.Set[string]
+
 // checkExisting rejects a new image whose file exists, unless the run may delete that file first. The CLI may load an
 // image's old address only after this plan, so the new guests that need the image ask again.
 func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.FileExistsError) {
@@ -314,9 +318,15 @@ func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.
 		return
 	}
 	d.replacedVolume = volid
+	if r.Data.Command.Destroys { // It creates no guest.
+		return
+	}
 	clustercheck.ExistingFiles.Put(facts, volid, clustercheck.ExistingFile{
-		Exists:       exists,
-		MayBeDeleted: func() bool { return plan.InState(thing) && !keptImages.Has(facts, thing.Name) },
+		Exists: exists,
+		MayBeDeleted: func() bool {
+			isReleased := plan.InState(thing) && !keptImages.Has(facts, thing.Name)
+			return isReleased || startedFiles.Has(facts, volid)
+		},
 	})
 }
 

@@ -48,7 +48,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	file := plan.file()
 	file.Node = r.nodeToUse(ctx, plan)
 	defer client.View.UnplanFile(file.Node, file.VolID())
-	clustercheck.ExistingFiles.Delete(client.Facts, file.VolID())
+	startedFiles.Add(client.Facts, file.VolID())
 	var local localFile
 	if !plan.SourceFile.IsNull() {
 		var err error

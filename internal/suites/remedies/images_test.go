@@ -197,6 +197,29 @@ func TestANewImageWhoseFileExists(t *testing.T) {
 	}
 }
 
+func TestAnExistingFileStopsNeitherAnApplyNorADestroy(t *testing.T) {
+	t.Parallel()
+	story(t, image, set("content", "vztmpl", "appliance", appliance), func(u *user) {
+		owner, guest := u.another(u.subject, set("node", "pve2")), u.another(container)
+		set("template", owner.managed.State["volume_id"])(guest)
+		planGuest := func() protocol.Diagnostics {
+			u.must(u.lab.Manage(u.t, u.resource).Save(u.t, protocol.Step{Config: owner.config}).Planning)
+			return guest.managed.Save(u.t, protocol.Step{Config: guest.config}).Planning
+		}
+
+		// The apply has created the image of the guest's node, and has not loaded the old address of the other node's image.
+		apply(u)
+		u.must(planGuest())
+
+		u.lab.Restart(u.t)
+		planGuest().Errors().Single(u.t, "already exists")
+
+		inDestroy(u)
+		u.lab.Restart(u.t)
+		u.must(planGuest())
+	})
+}
+
 func TestEqualSeedsHaveFilesOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	story(t, subject{"proxmox_seed_iso", "", object{"storage": "local", "instance_id": "one"}}, apply, func(u *user) {
