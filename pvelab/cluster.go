@@ -22,6 +22,8 @@ type clusterState struct {
 	nodesOn92 []string
 	// usedVMIDs are the VMIDs that PVE has recorded as used.
 	usedVMIDs map[int]bool
+	// vmidLockTimeouts is set by [Faults.TimeOutVMIDLock].
+	vmidLockTimeouts int
 	// options is the content of datacenter.cfg.
 	options map[string]string
 	// status is the last broadcast, which is not updated while statdHangs is set. statdAt is the

@@ -78,6 +78,19 @@ func (l *Lab) recordVMID(vmid int) error {
 	if err := l.checkNextID(vmid); err != nil {
 		return err
 	}
-	l.usedVMIDs[vmid] = true
+	if l.vmidLockTimeouts <= 0 {
+		l.usedVMIDs[vmid] = true
+		return nil
+	}
+	l.vmidLockTimeouts--
+	if l.nextIDOption().unique {
+		return fail("unable to record guest ID %d as used - cfs-lock 'file-virtual-guest_used-guest-ids' error: got lock request timeout", vmid)
+	}
 	return nil
+}
+
+// TimeOutVMIDLock makes the next attempts of version 9.3 to record a VMID time out on their cluster lock. With unique in the
+// option next-id, the guest's creation or deletion then fails. Otherwise it goes on, and the VMID is not recorded.
+func (f *Faults) TimeOutVMIDLock(times int) {
+	f.lab.locked(func() { f.lab.vmidLockTimeouts = times })
 }

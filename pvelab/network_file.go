@@ -66,6 +66,8 @@ func (f iface) options(name string) []string {
 			out = append(out, "\t"+option+" "+value)
 		}
 	}
+	add("vrf", f.text("vrf"))
+	add("ip-forward", map[string]string{"0": "off", "1": "on"}[f.text("ip-forward")])
 	switch {
 	case f["ovs_type"] != nil:
 		for _, key := range words("ovs_bonds ovs_type ovs_bridge ovs_ports") {

@@ -62,3 +62,14 @@ func (l *Lab) checkPoolNetwork(n poolNetwork) error {
 	}
 	return nil
 }
+
+// prunePoolNetworks removes deleted VNets from their pools, and gives the others their configured zone.
+func (l *Lab) prunePoolNetworks() {
+	vnets := l.objectFile(vnetsFile).byID
+	for _, p := range l.pools {
+		p.networks = slices.DeleteFunc(p.networks, func(n poolNetwork) bool { return vnets[n.vnet] == nil })
+		for i, n := range p.networks {
+			p.networks[i].zone = vnets[n.vnet].str("zone")
+		}
+	}
+}

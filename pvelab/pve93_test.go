@@ -116,3 +116,33 @@ func TestPrivilegesOf93(t *testing.T) {
 		}
 	}
 }
+
+func TestPoolFollowsItsVNet(t *testing.T) {
+	t.Parallel()
+	checkResponses(t, seeded(t, Options{Version: "9.3"}), []callCase{
+		{"POST /cluster/sdn/zones zone=one type=simple", `null`},
+		{"POST /cluster/sdn/zones zone=two type=simple", `null`},
+		{"POST /cluster/sdn/vnets vnet=web zone=one", `null`},
+		{"PUT /cluster/sdn", `UPID`},
+		{"POST /pools poolid=team", `null`},
+		{"PUT /pools poolid=team network=vnet/one/web", `null`},
+		{"PUT /cluster/sdn/vnets/web zone=two", `null`},
+		{"PUT /cluster/sdn", `UPID`},
+		{"DELETE /cluster/sdn/vnets/web", `null`},
+		{"DELETE /pools poolid=team", `vnet/two/web`},
+		{"PUT /cluster/sdn", `UPID`},
+		{"DELETE /pools poolid=team", `null`},
+	})
+}
+
+func TestVMIDLockTimeoutFailsOnlyWithUnique(t *testing.T) {
+	t.Parallel()
+	l := seeded(t, Options{Version: "9.3"})
+	l.Faults().TimeOutVMIDLock(2)
+	checkResponses(t, l, []callCase{
+		{"POST /nodes/pve1/qemu vmid=100", `UPID`},
+		{"PUT /cluster/options next-id=unique=1,enforce=1", `null`},
+		{"POST /nodes/pve1/qemu vmid=101", `unable to record guest ID 101 as used`},
+		{"POST /nodes/pve1/qemu vmid=101", `UPID`},
+	})
+}

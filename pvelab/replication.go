@@ -79,7 +79,7 @@ func parseJobID(id string) (guest, number int) {
 // ID.
 func (l *Lab) showReplication(id string) map[string]any {
 	j := l.replications[id]
-	out := j.conf.show("disable")
+	out := j.conf.show("disable", "skip-freeze-fs")
 	if rate, err := strconv.ParseFloat(j.conf["rate"], 64); err == nil {
 		out["rate"] = rate
 	}
@@ -243,7 +243,7 @@ func (l *Lab) updateReplicationSources(vmid int) {
 }
 
 // replicationOptions determines which options an update can delete.
-var replicationOptions = sectiontypes.Properties{Required: words("target"), Optional: words("disable comment rate schedule remove_job source")}
+var replicationOptions = sectiontypes.Properties{Required: words("target"), Optional: words("disable comment rate schedule remove_job skip-freeze-fs source")}
 
 func replicationUpdate(c *call) (any, error) {
 	guest, _ := parseJobID(c.params.str("id"))

@@ -78,6 +78,7 @@ func (l *Lab) pruneSDNAccess() error {
 			}
 		}
 	}
+	l.prunePoolNetworks()
 	return nil
 }
 

@@ -145,3 +145,23 @@ func TestBackupOfMountPointNeedsRestartBefore93(t *testing.T) {
 		}
 	})
 }
+
+func TestTimeoutOfVMIDLockIsRetried(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		lab := upgradedLab(t, "full")
+		do(t, lab, "PUT", "/cluster/options", "next-id", "unique=1,enforce=1")
+		configs := []object{config}
+		if kind == "vm" { // A clone fails in its task.
+			configs = append(configs, object{"name": "b", "template": 9000, "vmid": 20011, "power": "stopped"})
+		}
+		for _, each := range configs {
+			lab.Faults().TimeOutVMIDLock(2)
+			r := create(t, lab, kind, each)
+			lab.Faults().TimeOutVMIDLock(2)
+			if failed := r.Run(t, step{}).Diagnostics().Errors(); len(failed) > 0 {
+				t.Error(failed)
+			}
+		}
+	})
+}

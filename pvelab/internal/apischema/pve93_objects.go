@@ -18,6 +18,11 @@ func (s *Schema) addObjectsOf93() {
 	s.setParameter("dedicated-vrf", optionalBoolean, zones...)
 	s.setParameter("route", `{"type":"array","optional":1,"items":{"type":"string"}}`, zones...)
 
+	interfaces := []string{"POST /nodes/{node}/network", "PUT /nodes/{node}/network/{iface}"}
+	s.setParameter("ip-forward", optionalBoolean, interfaces...)
+	s.setParameter("vrf", `{"type":"string","optional":1,"maxLength":15,"pattern":"[a-zA-Z0-9_][a-zA-Z0-9_.-]*"}`, interfaces...)
+
+	s.setParameter("skip-freeze-fs", optionalBoolean, "POST /cluster/replication", "PUT /cluster/replication/{id}")
 	s.setParameter("network", `{"type":"string","optional":1,"format":"pve-pool-network-list"}`, "PUT /pools", "PUT /pools/{poolid}")
 	s.setParameter("expression", `{"type":"string","optional":1}`, "POST /cluster/notifications/matchers", "PUT /cluster/notifications/matchers/{name}")
 	s.setParameter("notification-mode", `{"type":"string","optional":1,"default":"auto","enum":["auto","legacy-sendmail","notification-system","none"]}`,
