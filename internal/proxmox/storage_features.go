@@ -52,6 +52,7 @@ var storageFeatures = map[string]StorageFeatures{
 	"lvmthin":     {Block: true, BaseImages: true, MigratesContainers: true, OpenedByPath: true},
 	"iscsi":       {Block: true, Thick: true, OpenedByPath: true},
 	"iscsidirect": {Block: true, Thick: true},
+	"nvmeof":      {Block: true, Thick: true, OpenedByPath: true},
 	"rbd":         {Block: true, BaseImages: true},
 	"zfs":         {Block: true, BaseImages: true, LinearSnapshots: true}, // ZFS over iSCSI.
 	"zfspool": {
@@ -66,8 +67,10 @@ func FeaturesOf(storageType string) StorageFeatures { return storageFeatures[sto
 // Features returns what the storage's type can do.
 func (s NodeStorage) Features() StorageFeatures { return FeaturesOf(s.Type) }
 
-// HasOnlyLUNs reports whether the storage offers the LUNs of an iSCSI target, and cannot create volumes.
-func (s NodeStorage) HasOnlyLUNs() bool { return s.Type == "iscsi" || s.Type == "iscsidirect" }
+// HasOnlyLUNs reports whether the storage offers the LUNs of an iSCSI or NVMe-oF target, and cannot create volumes.
+func (s NodeStorage) HasOnlyLUNs() bool {
+	return s.Type == "iscsi" || s.Type == "iscsidirect" || s.Type == "nvmeof"
+}
 
 // LacksSnapshots reports whether a volume on the storage certainly cannot have snapshots. format is
 // "" if it is not known.

@@ -47,8 +47,8 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
-		diags.AddAttributeError(at, fmt.Sprintf("Cannot create a volume on storage %q: it has only iSCSI LUNs", name),
-			"Set the storage attribute to another storage. To attach an existing LUN to a VM, set the lun attribute of a disk.")
+		diags.AddAttributeError(at, fmt.Sprintf("Cannot create a volume on storage %q: it has only LUNs", name),
+			"Set the storage attribute to another storage. To attach an existing iSCSI LUN to a VM, set the lun attribute of a disk.")
 		return proxmox.NodeStorage{}, false
 	}
 	return storage, found

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
@@ -208,6 +209,8 @@ type Change struct {
 	Deletes bool
 	// Rechecks is set if the apply repeats a check of the deletion.
 	Rechecks bool
+	// RequiresReplace is where [Kind.Adjust] adds the changed attributes that this version of PVE cannot update.
+	RequiresReplace path.Paths
 
 	kind *Kind
 	// data is set in a plan, and in a deletion.

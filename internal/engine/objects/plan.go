@@ -53,6 +53,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if r.Kind.Adjust != nil && r.Ready() {
 		change.Client = r.Client(change.Diags)
 		r.Kind.Adjust(ctx, &change)
+		resp.RequiresReplace = append(resp.RequiresReplace, change.RequiresReplace...)
 	}
 	change.reapplies = r.planReapply(req, &change)
 	change.withKeptRemovals(ctx, req.Private).Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)

@@ -204,7 +204,7 @@ func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
 }
 
 var interfaceDeletion = objects.Deletion{
-	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout",
+	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys),
 	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), objects.GuardedByPVE(dependentInterfaces)},
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +

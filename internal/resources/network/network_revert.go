@@ -86,7 +86,7 @@ func (w *interfaceChange) revert(ctx context.Context) error {
 	case was == nil:
 		err = w.send(ctx, http.MethodDelete, nil)
 	case is == nil:
-		err = w.send(ctx, http.MethodPost, restoreParams(was, nil))
+		err = w.recreate(ctx, was)
 	default:
 		err = w.send(ctx, http.MethodPut, restoreParams(was, is))
 	}
@@ -96,7 +96,26 @@ func (w *interfaceChange) revert(ctx context.Context) error {
 	return w.reload(ctx)
 }
 
-// writableKeys are the keys of an interface that Proxmox VE accepts; it derives the others.
+// routingKeys are the options that an interface has since PVE 9.3. No attribute manages them.
+const routingKeys = "ip-forward vrf"
+
+// recreate restores a deleted interface. If PVE rejects its routing options, it restores the interface without them.
+func (w *interfaceChange) recreate(ctx context.Context, was proxmox.Object) error {
+	basic := restoreParams(was, nil)
+	whole := maps.Clone(basic)
+	for key := range strings.FieldsSeq(routingKeys) {
+		if was[key] != "" {
+			whole.Set(key, was[key])
+		}
+	}
+	err := w.send(ctx, http.MethodPost, whole)
+	if err != nil && len(whole) > len(basic) {
+		return w.send(ctx, http.MethodPost, basic)
+	}
+	return err
+}
+
+// writableKeys are the keys of an interface that every version of Proxmox VE accepts.
 var writableKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
 	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
 

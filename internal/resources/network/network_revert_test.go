@@ -87,6 +87,26 @@ func TestFailedDestroyNamesTheLostLines(t *testing.T) {
 	wantRun(t, object, nil)
 }
 
+func TestRoutingOptionsAreNotLostSilently(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	object := newInterface(t, lab, named("vmbr5", o{"bridge": o{}}))
+	objecttest.Put(t, lab, objecttest.NetworkPath+"/vmbr5", byhand.Params{"type": "bridge", "vrf": "red", "ip-forward": 0})
+	objecttest.Reload.Send(t, lab)
+	objecttest.PlanOf(t, lab, object, named("vmbr6", o{"bridge": o{}})).Single(t, "drops options", "vrf: red", "ip-forward: 0")
+
+	before, failure := interfacesOf(t, lab), pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true}
+	labtest.InjectTask(t, lab.Lab, failure)
+	object.Run(t, protocol.Step{}).Applying.Single(t, "was reverted")
+	if after := interfacesOf(t, lab); !reflect.DeepEqual(after, before) {
+		t.Errorf("the node has %v, want %v", after, before)
+	}
+
+	labtest.InjectTask(t, lab.Lab, failure)
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: objecttest.NetworkPath, Status: 400, Text: "unknown VRF"})
+	object.Run(t, protocol.Step{}).Applying.Single(t, "was reverted", "could not restore", `"vrf red" for vmbr5`)
+}
+
 func TestFailedBondNamesTheLineThatStays(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)

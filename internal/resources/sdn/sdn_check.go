@@ -146,7 +146,7 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 
 var zoneDeletion = objects.Deletion{
 	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning dedicated-vrf disable-arp-nd-suppression dp-id exitnodes-local-routing route rt-import secondary-controllers"),
-	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone)},
+	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone), {Find: aclOfZone}},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		before, after := settings.Fields(c.State.Values["evpn"])["vrf_vxlan"], settings.Fields(c.Plan.Values["evpn"])["vrf_vxlan"]
 		if !settings.IsKnown(before) || !settings.IsSame(before, after) || c.Plan.Text("name") == c.State.Text("name") {
@@ -161,12 +161,12 @@ var zoneDeletion = objects.Deletion{
 
 var controllerDeletion = objects.Deletion{
 	Options: objects.Keys("bgp-mode bgp-multipath-as-path-relax ebgp-multihop loopback nodes peer-group-name route-map-in route-map-out"),
-	Users:   []objects.Use{objects.GuardedByPVE(zonesOfController)},
+	Users:   []objects.Use{objects.GuardedByPVE(zonesOfController), {Find: aclOfController}},
 	Remedy:  "A cluster can have one EVPN controller only, so create_before_destroy cannot help. Replace its zones, with their VNets and subnets, in the same run (replace_triggered_by).",
 }
 
 var vnetDeletion = objects.Deletion{
-	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet)},
+	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet), {Find: aclOfVNet}},
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",

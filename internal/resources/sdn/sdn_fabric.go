@@ -181,7 +181,7 @@ func nodesOf(ctx context.Context, c *objects.Change) []objects.User {
 
 var fabricDeletion = objects.Deletion{
 	Options: objects.Keys("redistribute route_filter zone"),
-	Users:   []objects.Use{{Find: nodesOfFabric}, objects.GuardedByPVE(usersOfFabric)},
+	Users:   []objects.Use{{Find: nodesOfFabric}, objects.GuardedByPVE(usersOfFabric), {Find: aclOfFabric}},
 	Remedy: "First give its zones and controllers peers instead of fabric, and apply that. Two fabrics cannot share a prefix, an area " +
 		"or an interface, so create_before_destroy helps only if all of those change.",
 }

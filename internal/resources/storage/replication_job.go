@@ -31,7 +31,7 @@ var replicationJob = objects.Kind{
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}",
 	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Inspect: warnOfRemoval, Guests: guestOfReplication,
-	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas},
+	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas, Options: objects.Keys("skip-freeze-fs")},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "id", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Doc: "The guest's VMID and the job's number, such as `110-0`.",

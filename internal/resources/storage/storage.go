@@ -136,7 +136,7 @@ var storage = objects.Kind{
 				},
 			}},
 			{Name: "esxi", Doc: "A VMware ESXi host, from which VMs are imported.", Settings: append([]settings.Setting{
-				rows.Checked(rows.Required("server", "server", "Name or address of the host. Since Proxmox VE 9.3, changing it requires `-replace`."), hostOrAddress), rows.Required("username", "username", "The user to log in as."), port(443),
+				rows.Checked(rows.Required("server", "server", "Name or address of the host. Since Proxmox VE 9.3, changing it forces replacement."), hostOrAddress), rows.Required("username", "username", "The user to log in as."), port(443),
 				{Name: "skip_certificate_check", Key: "skip-cert-verification", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to skip the verification of the host's TLS certificate."},
 			}, rows.Secret("password", "password", "The user's password")...)},
 		},

@@ -153,6 +153,18 @@ func adjustStorage(ctx context.Context, c *objects.Change) {
 	adoptCurrent(ctx, c, volumeChainsName, func(found proxmox.Object) attr.Value { return types.BoolValue(found[volumeChainsKey] == "1") })
 	warnOfUnsentKey(ctx, c)
 	warnOfUnprotectedKey(ctx, c)
+	replaceForESXiServer(ctx, c)
+}
+
+// replaceForESXiServer replaces an ESXi storage whose server changes, because PVE cannot update that since 9.3.
+func replaceForESXiServer(ctx context.Context, c *objects.Change) {
+	prior, planned := settings.Fields(c.State.Values["esxi"]), settings.Fields(c.Plan.Values["esxi"])
+	if prior == nil || planned == nil || settings.IsSame(prior["server"], planned["server"]) {
+		return
+	}
+	if version, err := c.Client.Cluster.Version(ctx); err == nil && version.AtLeast(9, 3) {
+		c.RequiresReplace.Append(path.Root("esxi").AtName("server"))
+	}
 }
 
 // adoptCurrent reads an attribute of the storage's type when the configuration starts to set it. The state

@@ -111,7 +111,7 @@ func TestInvalidLUNs(t *testing.T) {
 			"must be the volume id of a LUN": onLUN(block{"lun": "local-lvm:8"}, nil),
 			"LUNs: " + firstLUN:              onLUN(block{"lun": "san:0.0.3.scsi-363"}, nil),
 			"volume group of storage thick":  onLUN(block{"lun": secondLUN}, nil),
-			"it has only iSCSI LUNs":         onLUN(block{"lun": nil, "storage": "san", "size_gib": 1}, nil),
+			"it has only LUNs":               onLUN(block{"lun": nil, "storage": "san", "size_gib": 1}, nil),
 			"scsi0 already has another disk": config(block{"disks": block{"scsi0": block{"lun": firstLUN}}}),
 			"Cannot use a LUN twice":         config(block{"disks": block{"scsi1": block{"lun": firstLUN}, "scsi2": block{"lun": firstLUN}}}),
 		} {
@@ -179,7 +179,7 @@ func TestLUNIsNotRestored(t *testing.T) {
 		d.apply(t, vm)
 		vm["restore_from"] = backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
 		if included {
-			d.Run(t, protocol.Step{Config: vm}).Planning.Errors().Single(t, "only iSCSI LUNs", "Set the storage attribute")
+			d.Run(t, protocol.Step{Config: vm}).Planning.Errors().Single(t, "only LUNs", "Set the storage attribute")
 			vm["storage"] = "local-lvm"
 		}
 		said := d.settleWithLUN(t, protocol.Step{Config: vm}, firstLUN)

@@ -1,0 +1,33 @@
+package storage_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+func TestESXiServerForcesReplacementSince93(t *testing.T) {
+	t.Parallel()
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		config := o{"name": "old", "esxi": o{"server": "a.example.com", "username": "root", "password_wo": "secret"}}
+		storage := objecttest.Created(t, objecttest.LabOf(t, version), "proxmox_storage", config)
+		moved := protocol.Step{Config: config.With(t, "esxi.server", "b.example.com")}
+		saved := storage.Run(t, moved)
+		if isUpdated := saved.Verb == protocol.Update; isUpdated == (version == "9.3") || len(saved.Diagnostics().Errors()) > 0 {
+			t.Fatalf("got %s: %s", saved.Verb, saved.Diagnostics())
+		}
+		storage.WantSettled(t, moved)
+	})
+}
+
+func TestReplacedReplicationJobNamesItsOption(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	objecttest.After(objecttest.UnmanagedZFSGuest...)(t, lab)
+	job := objecttest.Created(t, lab, "proxmox_replication_job", o{"id": "110-0", "target": "pve2"})
+	objecttest.Put(t, lab, "/cluster/replication/110-0", byhand.Params{"skip-freeze-fs": 1})
+	objecttest.PlanOf(t, lab, job, o{"id": "110-0", "target": "pve3"}).Single(t, "drops options", "skip-freeze-fs: 1")
+}
