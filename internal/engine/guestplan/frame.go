@@ -38,10 +38,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	ctx, cancel := r.WithReadTimeout(unbounded) // An unresponsive cluster fails the plan instead of blocking it.
 	defer cancel()
 	if req.Plan.Raw.IsNull() {
-		if loss := planDestroy(ctx, r, req, resp); loss != nil {
-			loss.Warn(ctx, &resp.Diagnostics)
-		}
-		checkTemplateDestroy(ctx, r, req.State, &resp.Diagnostics)
+		planOnlyDestroy(ctx, r, req, resp)
 		return
 	}
 	d := newDraft(ctx, r, req, resp)
@@ -63,26 +60,9 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.recordNewTemplate(ctx)
 	d.warnOfUncheckedTemplate(ctx)
 	d.withholdFormerTemplate(ctx)
-	replaces := d.Replaces
-	if d.IsGone() { // It has left something behind, which the destroy of a replacement cleans up.
-		d.Plan.SetUnknown("status")
-		replaces = path.Paths{settings.At("status")}
-	}
-	resp.RequiresReplace = append(resp.RequiresReplace, replaces...)
-	if d.needsCheck() {
-		planner.Resolve(ctx)
-		d.planMissingVolumes(ctx, planner)
-	}
-	d.planVolumes()
-	d.planReadiness()
-	d.planPredicted()
-	d.recordOutcome()
-	if d.Client != nil && d.UpdatesInPlace() {
-		d.Data.Run().RecordKept(d.State.VMID())
-	}
-	if d.Client != nil {
-		successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)
-	}
+	d.planReplacement(resp)
+	d.planResult(ctx, planner)
+	d.recordInRun()
 
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
@@ -98,6 +78,47 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.explainDeparture(ctx)
 }
 
+// planOnlyDestroy checks a destroy that no new guest follows, and warns of what it deletes.
+func planOnlyDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if loss := planDestroy(ctx, r, req, resp); loss != nil {
+		loss.Warn(ctx, &resp.Diagnostics)
+	}
+	checkTemplateDestroy(ctx, r, req.State, &resp.Diagnostics)
+}
+
+// planReplacement tells the CLI which attributes force replacement.
+func (d *Draft) planReplacement(resp *resource.ModifyPlanResponse) {
+	replaces := d.Replaces
+	if d.IsGone() { // It has left something behind, which the destroy of a replacement cleans up.
+		d.Plan.SetUnknown("status")
+		replaces = path.Paths{settings.At("status")}
+	}
+	resp.RequiresReplace = append(resp.RequiresReplace, replaces...)
+}
+
+// planResult plans the values that follow from the configured ones.
+func (d *Draft) planResult(ctx context.Context, planner Planner) {
+	if d.needsCheck() {
+		planner.Resolve(ctx)
+		d.planMissingVolumes(ctx, planner)
+	}
+	d.planVolumes()
+	d.planReadiness()
+	d.planPredicted()
+}
+
+// recordInRun tells the plans of other resources what happens to this guest.
+func (d *Draft) recordInRun() {
+	d.recordOutcome()
+	if d.Client == nil {
+		return
+	}
+	if d.UpdatesInPlace() {
+		d.Data.Run().RecordKept(d.State.VMID())
+	}
+	successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)
+}
+
 // needsCheck reports whether the plan has changes to check. The successor of a guest that is gone,
 // or of a replaced template, is planned and checked separately.
 func (c *Change) needsCheck() bool {
@@ -110,8 +131,11 @@ func (c *Change) needsCheck() bool {
 // isBlockedByLostMarker reports whether the plan changes a guest that has lost its marker, without
 // restoring it.
 func (c *Change) isBlockedByLostMarker() bool {
+	if c.Kind.OnlyTemplates || c.IsGone() {
+		return false
+	}
 	isUnmarked := c.ownership == proxmox.Damaged.String() && !c.writesMarker()
-	return isUnmarked && !c.Kind.OnlyTemplates && !c.IsGone() && c.Changes()
+	return isUnmarked && c.Changes()
 }
 
 // checkReplacement reports what the plan replaces, and checks that a replaced guest can

@@ -26,22 +26,27 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	a := &containerApply{begun}
-	finished := a.Run(ctx, func(ctx context.Context) error {
-		begin := a.unpack
-		switch {
-		case guests.IsRestored(a.Plan):
-			begin = func(ctx context.Context) error { return a.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults)) }
-		case ctmodel.IsClone(a.Plan):
-			begin = a.clone
-		}
-		if err := begin(ctx); err != nil {
-			return err
-		}
-		return a.finish(ctx)
-	})
+	finished := a.Run(ctx, a.create)
 	if a.Guest.VMID != 0 {
 		a.Save(ctx, a.Result(ctx, finished))
 	}
+}
+
+func (a *containerApply) create(ctx context.Context) error {
+	if err := a.createFromSource(ctx); err != nil {
+		return err
+	}
+	return a.finish(ctx)
+}
+
+func (a *containerApply) createFromSource(ctx context.Context) error {
+	switch {
+	case guests.IsRestored(a.Plan):
+		return a.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults))
+	case ctmodel.IsClone(a.Plan):
+		return a.clone(ctx)
+	}
+	return a.unpack(ctx)
 }
 
 // unpack creates the container from its template.

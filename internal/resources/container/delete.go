@@ -56,7 +56,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest)
 		mayHaveHolder = named || err != nil
 	}
-	if d.Destroy(ctx) && mayHaveHolder {
+	if !d.Destroy(ctx) {
+		return
+	}
+	if mayHaveHolder {
 		err := destroyHolders(d.Afterwards(ctx), d.Client, guest)
 		explain.AddError(d.Diags, "destroy the temporary container that holds volumes of "+ctmodel.Kind.Describe(d.State), err)
 	}

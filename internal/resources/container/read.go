@@ -37,7 +37,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		// The empty string stands for the template, which PVE does not record.
 		state.Values["template"] = types.StringValue("")
 	}
-	if unprivileged := f.Inspection.Config.Get("unprivileged") == "1"; !unprivileged || !settings.IsNull(state.Values["unprivileged"]) {
+	unprivileged := f.Inspection.Config.Get("unprivileged") == "1"
+	isOmittedDefault := unprivileged && settings.IsNull(state.Values["unprivileged"])
+	if !isOmittedDefault {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
 	if awaitsVolumes(ctx, f) || f.Inspection.Ownership == proxmox.Unfinished {
@@ -81,14 +83,11 @@ func warnOfHeld(state settings.Document, holders []ctreinstall.Holder, diags *di
 // that a reinstall was not finished.
 func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadResponse) {
 	holders, err := ctreinstall.Holders(ctx, f.Client, f.Guest)
-	switch {
-	case err != nil:
+	if err != nil {
 		explain.AddError(f.Diags, "check whether an unfinished reinstall left volumes of "+ctmodel.Kind.Describe(f.State)+" in a temporary container", err)
-	case len(holders) == 0 && f.KeepForLeftovers(ctx):
-	case len(holders) == 0:
-		f.Diags.AddWarning("A container is gone", f.GoneReason()+guests.RestoreRemedy)
-		resp.State.RemoveResource(ctx)
-	default:
+		return
+	}
+	if len(holders) > 0 {
 		f.Diags.AddWarning("A container is being reinstalled",
 			ctmodel.Kind.Describe(f.State)+" is being reinstalled, and does not exist at the moment. An earlier run did not finish the reinstall. "+
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
@@ -96,5 +95,11 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.SetStatus(guests.PowerStopped) // The holder records whether it was running.
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
+		return
 	}
+	if f.KeepForLeftovers(ctx) {
+		return
+	}
+	f.Diags.AddWarning("A container is gone", f.GoneReason()+guests.RestoreRemedy)
+	resp.State.RemoveResource(ctx)
 }

@@ -21,21 +21,24 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if a.Decided.ReplacesVolumes {
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
-	finished := a.Run(ctx, func(ctx context.Context) error {
-		switch {
-		case a.Unprovisioned:
-			return a.resume(ctx)
-		case a.Decided.ReplacesVolumes:
-			return a.reinstall(ctx)
-		}
-		return a.change(ctx)
-	})
+	finished := a.Run(ctx, a.update)
 	a.Replicas.Sync(ctx)
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx, guestapply.StaleSaver(a.Apply))
 		return
 	}
 	a.Save(ctx, a.Result(ctx, finished))
+}
+
+// update runs the operation that the plan has decided on.
+func (a *containerApply) update(ctx context.Context) error {
+	switch {
+	case a.Unprovisioned:
+		return a.resume(ctx)
+	case a.Decided.ReplacesVolumes:
+		return a.reinstall(ctx)
+	}
+	return a.change(ctx)
 }
 
 // resume finishes a create or reinstall that an earlier run started.

@@ -48,24 +48,31 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	a := newApply(begun)
 	a.seed.takeOverLeft()
 	r.Data.Run().RecordApplying()
-	finished := a.Run(ctx, func(ctx context.Context) error {
-		if err := a.createVM(ctx); err != nil {
-			return err
-		}
-		return a.finish(ctx)
-	})
+	finished := a.Run(ctx, a.create)
 	if a.Guest.VMID != 0 {
 		a.save(ctx, finished)
 	}
 }
 
-func (a *vmApply) createVM(ctx context.Context) error {
+func (a *vmApply) create(ctx context.Context) error {
+	if err := a.checkAttachedFree(ctx); err != nil {
+		return err
+	}
+	if err := a.createFromSource(ctx); err != nil {
+		return err
+	}
+	return a.finish(ctx)
+}
+
+// checkAttachedFree fails if another VM has a proxmox_volume or a LUN that the apply attaches.
+func (a *vmApply) checkAttachedFree(ctx context.Context) error {
 	if err := a.checkHeldFree(ctx); err != nil {
 		return err
 	}
-	if err := a.checkLUNsFree(ctx); err != nil {
-		return err
-	}
+	return a.checkLUNsFree(ctx)
+}
+
+func (a *vmApply) createFromSource(ctx context.Context) error {
 	switch {
 	case guests.IsRestored(a.Plan):
 		return a.Restore(ctx, a.storageRule().OfClone())

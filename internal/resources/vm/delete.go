@@ -25,16 +25,18 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	saved := vmmodel.LoadReinstalls(ctx, req.Private, d.Diags).Saved
 	d.BeforeDelete = &cleanup{Deletion: d, copiesAreGone: saved.Copies}
 	if saved.Copies {
-		if err := destroyLeftCopies(ctx, d.Client, vmmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags), saved.Swapped, d.Diags); err != nil {
+		guest := vmmodel.Kind.GuestOf(ctx, d.State, req.Private, d.Diags)
+		if err := destroyLeftCopies(ctx, d.Client, guest, saved.Swapped, d.Diags); err != nil {
 			explain.AddError(d.Diags, "destroy "+vmmodel.Kind.Describe(d.State), err)
 			return
 		}
 	}
-	if d.Destroy(ctx) {
-		ctx = d.Afterwards(ctx)
-		deleteSeeds(ctx, d, vmmodel.PrivateSeed.Get(ctx, req.Private, d.Diags))
-		deleteInheritedSeeds(ctx, d)
+	if !d.Destroy(ctx) {
+		return
 	}
+	ctx = d.Afterwards(ctx)
+	deleteSeeds(ctx, d, vmmodel.PrivateSeed.Get(ctx, req.Private, d.Diags))
+	deleteInheritedSeeds(ctx, d)
 }
 
 // cleanup deletes what would outlast the VM, and only its configuration shows.
@@ -68,8 +70,9 @@ func (c *cleanup) Run(ctx context.Context, guest proxmox.Guest) {
 		c.warnOfSnapshots(c.snapshots.Delete(ctx, c.Client, guest))
 	}
 	if c.hasCopies {
+		err := destroyLeftCopies(ctx, c.Client, guest, c.isSwapped, c.Diags)
 		explain.AddWarningAs(c.Diags, "Cannot destroy the temporary clone of a reinstall",
-			"destroy "+records.TemplateCopyName(guest.VMID)+", which you can delete in Proxmox VE", destroyLeftCopies(ctx, c.Client, guest, c.isSwapped, c.Diags))
+			"destroy "+records.TemplateCopyName(guest.VMID)+", which you can delete in Proxmox VE", err)
 	}
 }
 

@@ -23,16 +23,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	if f.Gone() {
-		if f.KeepForLeftovers(ctx) {
-			return
-		}
-		f.Diags.AddWarning("A VM no longer exists", f.GoneReason()+guests.RestoreRemedy)
-		if !leavesSeeds(ctx, f) && !vmmodel.LoadReinstalls(ctx, f.Private, f.Diags).Saved.Copies {
-			resp.State.RemoveResource(ctx)
-			return
-		}
-		f.State.SetStatus(guests.StatusGone)
-		f.State.Save(ctx, &resp.State.Raw, f.Diags)
+		readGone(ctx, f, resp)
 		return
 	}
 	state := f.Read(ctx)
@@ -43,7 +34,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.SetStatus(shownStatus(state.Status(), state))
-	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags, warnOfUnprovenOldDisks(ctx, f)...)
+	unproven := warnOfUnprovenOldDisks(ctx, f)
+	saveReinstallPrivate(ctx, f.Private, f.Inspection.Config, f.State, f.Diags, unproven...)
 	saveImportedPassword(ctx, f)
 	readInherited(ctx, f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
@@ -52,6 +44,21 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	findReplacedCloudInitDrive(ctx, f, state)
 	checkDrives(ctx, f, state)
 	f.Save(ctx, state)
+}
+
+// readGone removes a deleted VM from the state, unless it has left something for a destroy to delete.
+func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadResponse) {
+	if f.KeepForLeftovers(ctx) {
+		return
+	}
+	f.Diags.AddWarning("A VM no longer exists", f.GoneReason()+guests.RestoreRemedy)
+	needsDestroy := leavesSeeds(ctx, f) || vmmodel.LoadReinstalls(ctx, f.Private, f.Diags).Saved.Copies
+	if !needsDestroy {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	f.State.SetStatus(guests.StatusGone)
+	f.State.Save(ctx, &resp.State.Raw, f.Diags)
 }
 
 // shownStatus distinguishes a guest in which cloud-init is still working from one that is just
