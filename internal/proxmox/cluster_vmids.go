@@ -77,16 +77,21 @@ func (s *ClusterService) nextID(ctx context.Context) (nextID, error) {
 	return options.NextID, err
 }
 
-// EnforcesNextID reports whether next-id is known to have the flag enforce. It is read once in a run.
+// nextID reads the option once in a run.
+func (v *View) nextID(ctx context.Context) (nextID, error) {
+	return Remember(ctx, v, "next-id", v.c.Cluster.nextID)
+}
+
+// EnforcesNextID reports whether next-id is known to have the flag enforce.
 func (v *View) EnforcesNextID(ctx context.Context) bool {
-	option, err := Remember(ctx, v, "next-id", v.c.Cluster.nextID)
+	option, err := v.nextID(ctx)
 	return err == nil && bool(option.Enforce)
 }
 
 // WhyVMIDIsNotReusable returns why no guest can get an existing guest's VMID after its destroy, or "". It also returns ""
 // for a token without Sys.Audit on /, from which PVE hides next-id.
 func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {
-	option, err := shared(ctx, v, viewKey[nextID]{viewID{what: objectsRead, id: "next-id"}}, v.c.Cluster.nextID)
+	option, err := v.nextID(ctx)
 	if err != nil || !option.Enforce {
 		return "", err
 	}
