@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Update changes the VM in place, or finishes one that an earlier run left incomplete.
+// Update changes the VM in place, reinstalls it, or finishes one that an earlier run left incomplete.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	saved := vmmodel.PrivateSeed.Get(ctx, req.Private, &resp.Diagnostics)
 	begun := guestapply.BeginUpdate(ctx, &r.Resource, req, resp)
@@ -26,53 +26,61 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := newApply(begun)
 	a.seed.saved = saved
-	if a.Decided.RunsReinstall {
-		a.Turn.OnHalt = a.reinstall.unstageEarlier
-		a.DiskSwap.IgnoresRoom = slices.Contains(r.Data.IgnoredChecks, forecast.Storage)
-	}
 	r.Data.Run().RecordApplying()
-	finished := a.Run(ctx, func(ctx context.Context) error {
-		if err := a.checkHeldFree(ctx); err != nil {
-			return err
-		}
-		if err := a.checkLUNsFree(ctx); err != nil {
-			return err
-		}
-		if !a.Unprovisioned && a.Decided.RunsReinstall {
-			return a.reinstall.run(ctx)
-		}
-		if !a.Unprovisioned {
-			return a.change(ctx)
-		}
-		if err := a.Resume(ctx); err != nil {
-			return err
-		}
-		if err := a.Prepare(ctx); err != nil {
-			return err
-		}
-		if a.Decided.StopsToMove {
-			return a.changeStopped(ctx)
-		}
-		return a.finish(ctx)
-	})
-	if a.Decided.RunsReinstall && (!finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks) {
-		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
+
+	var finished bool
+	if a.Decided.RunsReinstall {
+		a.DiskSwap.IgnoresRoom = slices.Contains(r.Data.IgnoredChecks, forecast.Storage)
+		finished = a.runReinstall(ctx)
+	} else {
+		finished = a.runUpdate(ctx, a.change)
 	}
+
 	a.Replicas.Sync(ctx)
 	if finished {
 		cleanUp, cancel := a.Afterwards(ctx)
 		defer cancel()
 		a.seed.dropOutdated(cleanUp)
 	}
-	if a.Diags.HasError() {
-		a.SaveFailed(ctx, a.seed.saveSwapped)
-		a.seed.savePrivate(ctx)
-		return
+	a.saveUpdate(ctx, finished)
+}
+
+// runUpdate runs an operation on the VM. An incomplete VM is finished instead.
+func (a *vmApply) runUpdate(ctx context.Context, operation func(context.Context) error) (finished bool) {
+	return a.Run(ctx, func(ctx context.Context) error {
+		if err := a.checkAttachedFree(ctx); err != nil {
+			return err
+		}
+		if a.Unprovisioned {
+			return a.resume(ctx)
+		}
+		return operation(ctx)
+	})
+}
+
+// runReinstall reinstalls the VM, and records the old disks that are left for a later run.
+func (a *vmApply) runReinstall(ctx context.Context) (finished bool) {
+	a.Turn.OnHalt = a.reinstall.unstageEarlier
+	finished = a.runUpdate(ctx, a.reinstall.run)
+	mayLeaveOldDisks := !finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks
+	if mayLeaveOldDisks {
+		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
 	}
-	if a.reinstall.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
-		saveReinstallPrivate(ctx, a.Private, a.Latest, a.State, a.Diags)
+	return finished
+}
+
+// resume finishes a VM that an earlier run left incomplete.
+func (a *vmApply) resume(ctx context.Context) error {
+	if err := a.Resume(ctx); err != nil {
+		return err
 	}
-	a.save(ctx, finished)
+	if err := a.Prepare(ctx); err != nil {
+		return err
+	}
+	if a.Decided.StopsToMove {
+		return a.changeStopped(ctx)
+	}
+	return a.finish(ctx)
 }
 
 // change applies the plan to a fully created VM.
@@ -125,6 +133,19 @@ func (a *vmApply) wait(ctx context.Context) error {
 			fmt.Sprintf("The guest agent of VM %d has not responded: check its console. %sA new type takes effect once the VM is stopped and started.", a.Guest.VMID, a.cpuAdvice(a.Latest)))
 	}
 	return err
+}
+
+// saveUpdate writes the result of an update to the state, also after an error.
+func (a *vmApply) saveUpdate(ctx context.Context, finished bool) {
+	if a.Diags.HasError() {
+		a.SaveFailed(ctx, a.seed.saveSwapped)
+		a.seed.savePrivate(ctx)
+		return
+	}
+	if a.reinstall.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
+		saveReinstallPrivate(ctx, a.Private, a.Latest, a.State, a.Diags)
+	}
+	a.save(ctx, finished)
 }
 
 // save writes the planned and the computed values to the state.
