@@ -165,8 +165,7 @@ func (p page) privileges() (string, error) {
 		return "## Privileges\n\nNone are required.\n", nil
 	}
 	var b strings.Builder
-	b.WriteString("## Privileges\n\nGrant the privileges of each [capability](../resources/connection.md#capabilities) that you use.\n\n" +
-		"| Privilege | Path | Needed to |\n|---|---|---|\n")
+	var common string
 	for _, name := range p.capabilities {
 		c, known := privileges.CapabilityOf(name)
 		if !known {
@@ -174,6 +173,10 @@ func (p page) privileges() (string, error) {
 		}
 		fmt.Fprintf(&b, "| **`%s`** | | %s |\n", c.Name, c.Doc)
 		for _, need := range c.Needs {
+			if need == privileges.NeedAudit {
+				common = fmt.Sprintf(" Also grant `%s` on `%s`, to %s.", need.Privilege, need.Path, need.Why)
+				continue
+			}
 			b.WriteString(row(need))
 		}
 	}
@@ -183,7 +186,8 @@ func (p page) privileges() (string, error) {
 	for _, need := range p.reads {
 		b.WriteString(row(need))
 	}
-	return b.String(), nil
+	return "## Privileges\n\nGrant the privileges of each [capability](../resources/connection.md#capabilities) that you use." + common +
+		"\n\n| Privilege | Path | Needed to |\n|---|---|---|\n" + b.String(), nil
 }
 
 func row(need privileges.Need) string {

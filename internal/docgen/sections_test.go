@@ -48,7 +48,7 @@ func TestExamplesHaveTitles(t *testing.T) {
 }
 
 // TestArgumentsFollowOneExample checks that a reader reaches the arguments of each reference page
-// after one example, and before any other section but the index's on authentication.
+// after one example, and before any other section but the index's on authentication and the VM's rules.
 func TestArgumentsFollowOneExample(t *testing.T) {
 	t.Parallel()
 
@@ -64,6 +64,10 @@ func TestArgumentsFollowOneExample(t *testing.T) {
 		for _, name := range names {
 			page := filepath.Join("docs", dir, strings.TrimPrefix(name, "proxmox_")+".md")
 			before := arguments.Split(readPage(t, page), 2)[0]
+			if dir == "resources" && name == "proxmox_vm" {
+				acctest.OutputContains(t, before, "## Ten rules")
+				before, _, _ = strings.Cut(before, "\n## How it works\n")
+			}
 			if words := len(strings.Fields(before)); words > maxWords {
 				t.Errorf("%s has %d words before its arguments, want at most %d: split its first example", page, words, maxWords)
 			}

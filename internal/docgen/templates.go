@@ -23,6 +23,7 @@ const (
 	openingHere     = "<!-- opening -->"
 	exampleHere     = "<!-- example -->"
 	moreHere        = "<!-- more examples -->\n\n"
+	howItWorksHere  = "<!-- how it works -->\n\n"
 	detailsHere     = "<!-- details -->\n\n"
 	privilegesHere  = "<!-- privileges -->\n"
 	timeoutsHere    = "<!-- timeouts -->\n"
@@ -92,7 +93,8 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 		openingHere:     verbatim(opening + simulatedNote(dir+"/"+name)),
 		exampleHere:     verbatim(shown[0]),
 		moreHere:        more,
-		detailsHere:     details,
+		howItWorksHere:  details,
+		detailsHere:     "",
 		privilegesHere:  privileges,
 		timeoutsHere:    about.timeoutsSection(dir),
 	}, nil
@@ -114,7 +116,7 @@ func addDetails(sections map[string]string, file string) error {
 	if err != nil {
 		return err
 	}
-	sections[detailsHere] += verbatim(comment.ReplaceAllString(string(details), "")) + "\n"
+	sections[detailsHere] = verbatim(comment.ReplaceAllString(string(details), "")) + "\n"
 	return os.Remove(file)
 }
 

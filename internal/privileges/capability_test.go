@@ -43,7 +43,7 @@ func TestNeedIn(t *testing.T) {
 
 	for need, want := range map[Need][2]string{
 		needAgent: {"VM.Monitor", "VM.GuestAgent.Audit"},
-		needAudit: {"VM.Audit", "VM.Audit"},
+		NeedAudit: {"VM.Audit", "VM.Audit"},
 	} {
 		if got := [2]string{need.In(pve8), need.In(pve9)}; got != want {
 			t.Errorf("got %v, want %v", got, want)

@@ -34,7 +34,12 @@ var printed = sync.OnceValues(func() (map[string][]string, error) {
 			return nil, err
 		}
 		for _, found := range printedCapability.FindAllStringSubmatch(strings.ReplaceAll(string(content), "`", "'"), -1) {
-			all[found[1]] = append(all[found[1]], found[2])
+			name, rows := found[1], found[2]
+			capability, _ := privileges.CapabilityOf(name)
+			if slices.Contains(capability.Needs, privileges.NeedAudit) && strings.Contains(string(content), "Also grant `VM.Audit` on `/vms/{vmid}`") {
+				rows += "| 'VM.Audit' | '/vms/{vmid}' | above the table |\n"
+			}
+			all[name] = append(all[name], rows)
 		}
 	}
 	return all, nil
@@ -61,7 +66,11 @@ func TestEveryNeedIsPrinted(t *testing.T) {
 	t.Parallel()
 	for _, capability := range privileges.Capabilities() {
 		got := printedNeeds(t, capability.Name)
-		if !slices.EqualFunc(got, capability.Needs, func(a, b privileges.Need) bool {
+		want := capability.Needs
+		if i := slices.Index(want, privileges.NeedAudit); i >= 0 { // It is printed once for all capabilities.
+			want = slices.Concat(want[:i], want[i+1:], want[i:i+1])
+		}
+		if !slices.EqualFunc(got, want, func(a, b privileges.Need) bool {
 			return a.Privilege == b.Privilege && a.Path == b.Path && a.OnlyFor == b.OnlyFor && a.In8() == b.In8()
 		}) {
 			t.Errorf("the manual has %v for %s, want %v: run `make docs`", got, capability.Name, capability.Needs)

@@ -29,7 +29,7 @@ const (
 
 // Needs that several capabilities share.
 var (
-	needAudit        = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
+	NeedAudit        = Need{Path: guestPath, Privilege: "VM.Audit", Why: "read the guest and its ownership marker"}
 	NeedAllocate     = Need{Path: guestPath, Privilege: "VM.Allocate", Why: "create and destroy guests"}
 	NeedPower        = Need{Path: guestPath, Privilege: "VM.PowerMgmt", Why: "start and stop guests"}
 	needOptions      = Need{Path: guestPath, Privilege: "VM.Config.Options", Why: "write name, marker, tags and options"}
@@ -65,21 +65,21 @@ func needMapping(path string) Need {
 
 // vmNeeds are the needs of any VM, however it is created.
 var vmNeeds = []Need{
-	NeedAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
+	NeedAllocate, NeedAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
 }
 
 // restoreNeeds are the needs for restoring a backup.
 var restoreNeeds = []Need{
 	{Path: sourcePath, Privilege: "VM.Backup", Why: "read the backup of the guest that had this VMID"},
 	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "read backups on the storage"},
-	NeedAllocate, needAudit, needOptions,
+	NeedAllocate, NeedAudit, needOptions,
 }
 
 // backupNeeds are the needs for creating a backup.
 var backupNeeds = []Need{
 	{Path: guestPath, Privilege: "VM.Backup", Why: "back up the guest"},
 	{Path: backupPath, Privilege: "Datastore.AllocateSpace", Why: "store backups on the storage"},
-	needAudit,
+	NeedAudit,
 }
 
 // imageNeeds are the needs for managing files on a storage.
@@ -92,7 +92,7 @@ var imageNeeds = []Need{
 // containerNeeds are the needs of any container.
 var containerNeeds = []Need{
 	{Path: vztmplPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", OnlyFor: "template", Why: "extract a container template from the storage"},
-	NeedAllocate, needAudit, needOptions, NeedPower, needCPU, needMemory,
+	NeedAllocate, NeedAudit, needOptions, NeedPower, needCPU, needMemory,
 	{Path: guestPath, Privilege: "VM.Config.Disk", Why: "create the root volume and mount points"},
 	{Path: guestPath, Privilege: "VM.Config.Network", Why: "set a container's host name, network devices and resolver"},
 	{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
@@ -123,62 +123,62 @@ var capabilities = []Capability{
 		Name: "vm.import", Doc: "Create a VM's disk from an image: `import_from`",
 		Needs: []Need{
 			{Path: importPath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "read the image"},
-			needNewDisk, needAddDisk, needAudit,
+			needNewDisk, needAddDisk, NeedAudit,
 		},
 	},
 	{
 		Name: "vm.copy-disk", Doc: "Create a VM's disk as a copy of another VM's disk: `import_from`",
-		Needs: []Need{{Path: sourcePath, Privilege: "VM.Clone", Why: "copy another VM's disk"}, needNewDisk, needAddDisk, needAudit},
+		Needs: []Need{{Path: sourcePath, Privilege: "VM.Clone", Why: "copy another VM's disk"}, needNewDisk, needAddDisk, NeedAudit},
 	},
 	{
 		Name: "vm.cloud-init", Doc: "Add a drive for `cloud_init` to a VM whose template has none, or drop an inherited one",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.Cloudinit", Why: "add or remove the cloud-init drive"},
 			{Path: guestPath, Privilege: "VM.Config.CDROM", Why: "add or remove the cloud-init drive"},
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "vm.cloud-init-regenerate", Doc: "Regenerate a running VM's cloud-init drive when `cloud_init` changes",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "regenerate the cloud-init drive"}, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "cloud_init", Why: "regenerate the cloud-init drive"}, NeedAudit},
 	},
 	{
 		Name: "vm.cloud-init-settings", Doc: "Set `cloud_init`, since Proxmox VE 9.3",
-		Needs: []Need{needCloudInit, needAudit},
+		Needs: []Need{needCloudInit, NeedAudit},
 	},
 	{
 		Name: "vm.snippets", Doc: "Set `cloud_init.custom`, since Proxmox VE 9.3",
-		Needs: []Need{{Path: snippetsPath, Privilege: "Datastore.AllocateSpace", Alternative: "Datastore.Allocate", Why: "use the snippets on the storage"}, needCloudInit, needAudit},
+		Needs: []Need{{Path: snippetsPath, Privilege: "Datastore.AllocateSpace", Alternative: "Datastore.Allocate", Why: "use the snippets on the storage"}, needCloudInit, NeedAudit},
 	},
 	{
 		Name: "vm.cdrom", Doc: "Put an ISO image into a VM's drive",
-		Needs: []Need{needCDROM, needImage, needAudit},
+		Needs: []Need{needCDROM, needImage, NeedAudit},
 	},
 	{
 		Name: "vm.host-cdrom", Doc: "Give a VM the node's optical drive",
-		Needs: []Need{needCDROM, {Path: rootPath, Privilege: "Sys.Console", Why: "pass the node's optical drive through"}, needAudit},
+		Needs: []Need{needCDROM, {Path: rootPath, Privilege: "Sys.Console", Why: "pass the node's optical drive through"}, NeedAudit},
 	},
 	{
 		Name: "vm.seed", Doc: "Attach a VM's `seed`, a cloud-init ISO image, to its CD-ROM drive",
-		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, needAudit},
+		Needs: []Need{needCDROM, {Path: guestPath, Privilege: "VM.Config.Cloudinit", OnlyFor: "seed", Why: "replace the template's cloud-init drive with the seed"}, needImage, NeedAudit},
 	},
 	{
 		Name: "vm.hardware", Doc: "Set a VM's hardware: machine, display, controllers, serial ports, random number generator",
-		Needs: []Need{needHardware, needAudit},
+		Needs: []Need{needHardware, NeedAudit},
 	},
 	{
 		Name: "vm.usb", Doc: "Give a VM a USB device by its resource mapping",
-		Needs: []Need{needHardware, needMapping(usbPath), needAudit},
+		Needs: []Need{needHardware, needMapping(usbPath), NeedAudit},
 	},
 	{
 		Name: "vm.pci", Doc: "Give a VM a PCI device by its resource mapping",
-		Needs: []Need{needHardware, needMapping(pciPath), needAudit},
+		Needs: []Need{needHardware, needMapping(pciPath), NeedAudit},
 	},
 	{
 		Name: "vm.virtiofs", Doc: "Share a node's directory with a VM by its resource mapping",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.Disk", Why: "share a directory with the guest"},
-			needMapping(dirPath), needAudit,
+			needMapping(dirPath), NeedAudit,
 		},
 	},
 	{
@@ -186,24 +186,24 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.CPU", Why: needCPU.Why},
 			{Path: cpuPath, Privilege: "Mapping.Use", Path8: "/nodes", Privilege8: "Sys.Audit", SinceMinor: 2, Why: "use the custom CPU model"},
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "vm.hwrng", Doc: "Give a VM the node's hardware random number generator: `rng.source = \"/dev/hwrng\"`",
-		Needs: []Need{needHardware, {Path: rngPath, Privilege: "Mapping.Use", Why: "use the node's source of random numbers"}, needAudit},
+		Needs: []Need{needHardware, {Path: rngPath, Privilege: "Mapping.Use", Why: "use the node's source of random numbers"}, NeedAudit},
 	},
 	{
 		Name: "vm.startup-order", Doc: "Set a VM's startup order on its node",
 		Needs: []Need{
 			{Path: guestPath, Privilege: "VM.Config.Options", Why: "set the startup order"},
 			{Path: rootPath, Privilege: "Sys.Modify", Why: "change how the node starts its guests"},
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "vm.migrate", Doc: "Migrate a VM to another node when `node` changes",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, NeedAudit},
 	},
 	{
 		Name: "vm.create-elsewhere", Doc: "Create a VM on a different node than its template, when not all of their storages are shared",
@@ -211,19 +211,19 @@ var capabilities = []Capability{
 			{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"},
 			{Path: guestPath, Privilege: "VM.Config.Disk", Why: "choose the storage that its disks are copied to"},
 			{Path: imagesPath, Privilege: "Datastore.AllocateSpace", Why: "create disks on the storage"},
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "vm.addresses", Doc: "Read a VM's addresses from its agent, and wait for the agent",
-		Needs: []Need{needAgent, needAudit},
+		Needs: []Need{needAgent, NeedAudit},
 	},
 	{
 		Name: "vm.cloud-init-status", Doc: "Wait until cloud-init has finished in a VM, which also needs `vm.addresses`",
 		Needs: []Need{{
 			Path: guestPath, Privilege: "VM.GuestAgent.FileRead", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted",
 			Why: "read cloud-init's result through the agent",
-		}, needAudit},
+		}, NeedAudit},
 	},
 	{
 		Name: "id-ledger", Doc: "Reserve VMIDs in the pool of `defaults.pool`, so that none is reused",
@@ -237,7 +237,7 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: poolPath, Privilege: "Pool.Allocate", Why: "move a guest out of its pool and into another"},
 			{Path: poolPath, Privilege: "Pool.Audit", Why: "see which pool a guest is in"},
-			NeedAllocate, needAudit,
+			NeedAllocate, NeedAudit,
 		},
 	},
 	{
@@ -249,7 +249,7 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: templatePath, Privilege: "VM.Clone", Why: "clone the guest"},
 			{Path: templatePath, Privilege: "VM.Audit", Why: "read the guest to clone"},
-			NeedAllocate, needAudit,
+			NeedAllocate, NeedAudit,
 			{Path: rootdirPath, Privilege: "Datastore.AllocateSpace", Why: "create volumes on the storage"},
 			needBridge,
 		},
@@ -266,15 +266,15 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "container.migrate", Doc: "Migrate a container to another node when `node` changes",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Migrate", Why: "migrate the guest to another node"}, NeedAudit},
 	},
 	{
 		Name: "snapshot", Doc: "Create and delete snapshots of guests: `proxmox_snapshot`",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot", Why: "create and delete the guest's snapshots"}, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot", Why: "create and delete the guest's snapshots"}, NeedAudit},
 	},
 	{
 		Name: "snapshot.rollback", Doc: "Roll a guest back to a snapshot, and start it again: the action `proxmox_rollback`",
-		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Alternative: "VM.Snapshot", Why: "roll the guest back to a snapshot"}, NeedPower, needAudit},
+		Needs: []Need{{Path: guestPath, Privilege: "VM.Snapshot.Rollback", Alternative: "VM.Snapshot", Why: "roll the guest back to a snapshot"}, NeedPower, NeedAudit},
 	},
 	{
 		Name: "backup", Doc: "Back up a guest: the action `proxmox_backup`",
@@ -290,7 +290,7 @@ var capabilities = []Capability{
 			{Path: isoPath, Privilege: "Datastore.AllocateTemplate", Why: "upload ISO images"},
 			{Path: isoPath, Privilege: "Datastore.Audit", Why: "verify the uploaded image"},
 			{Path: isoPath, Privilege: "Datastore.Allocate", Why: "delete ISO images; Datastore.AllocateSpace is not enough for it"},
-			needCDROM, needAudit,
+			needCDROM, NeedAudit,
 		},
 	},
 	{
@@ -343,31 +343,31 @@ var capabilities = []Capability{
 		Needs: []Need{
 			{Path: rootPath, Privilege: "Sys.Console", Why: "add a guest to HA, or remove it"},
 			{Path: rootPath, Privilege: "Sys.Audit", Why: "read a guest's HA status"},
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "guest.replication", Doc: "Replicate a guest's volumes to other nodes: `replication`",
 		Needs: []Need{
 			needReplicate,
-			needAudit,
+			NeedAudit,
 		},
 	},
 	{
 		Name: "vm.stop", Doc: "Stop a VM, and verify that it stays stopped",
-		Needs: []Need{NeedPower, needAudit, needHA},
+		Needs: []Need{NeedPower, NeedAudit, needHA},
 	},
 	{
 		Name: "vm.start", Doc: "Start a VM",
-		Needs: []Need{NeedPower, needAudit},
+		Needs: []Need{NeedPower, NeedAudit},
 	},
 	{
 		Name: "vm.link-down", Doc: "Take a VM's network link down",
-		Needs: []Need{needLink, needAudit, needLinkBridge},
+		Needs: []Need{needLink, NeedAudit, needLinkBridge},
 	},
 	{
 		Name: "vm.link-up", Doc: "Bring a VM's network link up again",
-		Needs: []Need{needLink, needAudit, needLinkBridge},
+		Needs: []Need{needLink, NeedAudit, needLinkBridge},
 	},
 	{
 		Name: "node.stop-guests", Doc: "Stop all guests of a node",
@@ -389,22 +389,22 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "probe.agent-ping", Doc: "Check whether a VM's agent responds",
-		Needs: []Need{needAgent, needAudit},
+		Needs: []Need{needAgent, NeedAudit},
 	},
 	{
 		Name: "probe.service", Doc: "Query the state of a service, or run `ready_command`, through a VM's agent",
-		Needs: []Need{needCommand, needAudit},
+		Needs: []Need{needCommand, NeedAudit},
 	},
 	{
 		Name: "guest.file", Doc: "Read a file through a VM's agent: `proxmox_guest_file`",
 		Needs: []Need{{
 			Path: guestPath, Privilege: "VM.GuestAgent.FileRead", Privilege8: "VM.Monitor", Alternative: "VM.GuestAgent.Unrestricted",
 			Why: "read a file in the guest through its agent",
-		}, needAudit},
+		}, NeedAudit},
 	},
 	{
 		Name: "guest.command", Doc: "Run a command through a VM's agent: `proxmox_guest_command`",
-		Needs: []Need{needCommand, needAudit},
+		Needs: []Need{needCommand, NeedAudit},
 	},
 	{
 		Name: "node.status", Doc: "Read a node's status and clock: `proxmox_node`",
@@ -424,6 +424,6 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "vm.nics", Doc: "Read a VM's network devices",
-		Needs: []Need{needAudit},
+		Needs: []Need{NeedAudit},
 	},
 }

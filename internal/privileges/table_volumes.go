@@ -6,22 +6,22 @@ import "terraform-provider-proxmox/internal/proxmox/records"
 var volumes = []Capability{
 	{
 		Name: "volume", Doc: "Create, grow and delete volumes that outlive their VMs: `proxmox_volume`",
-		Needs: []Need{NeedAllocate, needAudit, needOptions, needAddDisk, needNewDisk},
+		Needs: []Need{NeedAllocate, NeedAudit, needOptions, needAddDisk, needNewDisk},
 	},
 	{
 		Name: "volume.guard", Doc: "Keep bulk actions from starting or migrating the holder VM of a `proxmox_volume`",
-		Needs: []Need{needHardware, {Path: records.GuardMappingPath, Privilege: "Mapping.Use", Why: "keep the holder of a local volume on its node"}, needAudit},
+		Needs: []Need{needHardware, {Path: records.GuardMappingPath, Privilege: "Mapping.Use", Why: "keep the holder of a local volume on its node"}, NeedAudit},
 	},
 	{
 		Name: "volume.attach", Doc: "Attach a volume that another guest owns, such as a `proxmox_volume`",
 		Needs: []Need{
 			{Path: sourcePath, Privilege: "VM.Config.Disk", Why: "use a volume of the guest that owns it"},
 			{Path: imagesPath, Privilege: "Datastore.Audit", Why: "use another guest's volume on the storage"},
-			needAddDisk, needAudit,
+			needAddDisk, NeedAudit,
 		},
 	},
 	{
 		Name: "vm.lun", Doc: "Attach an iSCSI LUN to a VM, or change the options of that disk",
-		Needs: []Need{{Path: imagesPath, Privilege: "Datastore.Allocate", Why: "use a LUN, which no guest owns"}, needAddDisk, needAudit},
+		Needs: []Need{{Path: imagesPath, Privilege: "Datastore.Allocate", Why: "use a LUN, which no guest owns"}, needAddDisk, NeedAudit},
 	},
 }

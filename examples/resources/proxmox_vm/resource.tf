@@ -1,3 +1,12 @@
+# Example: Clone a template
+
+resource "proxmox_vm" "first" {
+  name     = "first"
+  template = 9000
+  memory   = { mib = 1024 }
+  disks    = { scsi0 = { size_gib = 20 } }
+}
+
 # Example: Clone a template, with cloud-init
 
 variable "ssh_key" {

@@ -99,7 +99,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 			}},
 		},
 		MACAddressesName: computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
-		"ipv4_address":   computed.String("The first IPv4 address in `addresses`, or null."),
+		"ipv4_address":   computed.String("The first IPv4 address in `addresses`, or null. After a change of a VM's cloud-init, it keeps the old address until the next boot."),
 		"ipv6_address":   computed.String("The first IPv6 address in `addresses`, or null."),
 		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start. " +
 			"For a VM these include changes of cloud-init, such as `ipconfig0`, and `seed`."),
@@ -156,5 +156,5 @@ const RevertedName = "reverted"
 func Reverted() schema.Attribute {
 	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/vm-settings.md#removing-a-setting), " +
 		"by path, such as `memory.mib`. The diff shows such a setting as `-> null`, and its real new value here, except for `args`, `entrypoint` and `environment`. " +
-		"The apply writes no others. They are not refreshed. Null if there are none.")
+		"Null if there are none.")
 }

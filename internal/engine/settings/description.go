@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -13,17 +14,38 @@ import (
 // default.
 const NoDefault = "-"
 
-// Description returns the setting's documentation with its default appended, unless Doc already
-// says "defaults to".
-func (s *Setting) Description() string {
+// Description returns the setting's documentation, with its allowed values and its default.
+func (s *Setting) Description() string { return s.Doc + s.allowedValuesNote() + s.defaultNote() }
+
+// allowedValuesNote returns a sentence with the allowed values, unless Doc names them all.
+func (s *Setting) allowedValuesNote() string {
+	var words []string
+	var opening string
+	switch form := s.Form.(type) {
+	case Text:
+		words, opening = form.Words, " One of `"
+	case TextSet:
+		words, opening = form.Words, " Any of `"
+	}
+	isMissing := func(word string) bool { return !strings.Contains(s.Doc, "`"+word+"`") }
+	if !slices.ContainsFunc(words, isMissing) {
+		return ""
+	}
+	return opening + strings.Join(words, "`, `") + "`."
+}
+
+// defaultNote returns a sentence with the default, unless Doc already says "defaults to".
+func (s *Setting) defaultNote() string {
 	value := s.Default
 	if value == "" && IsKnown(s.Absent) {
 		value = literal(s.Absent)
 	}
-	if value == "" || value == NoDefault || s.Source == Required || s.Source == Reported || strings.Contains(strings.ToLower(s.Doc), "defaults to") {
-		return s.Doc
+	hasDefault := value != "" && value != NoDefault
+	isOptional := s.Source != Required && s.Source != Reported
+	if !hasDefault || !isOptional || strings.Contains(strings.ToLower(s.Doc), "defaults to") {
+		return ""
 	}
-	return s.Doc + " Defaults to " + value + "."
+	return " Defaults to " + value + "."
 }
 
 var sentenceEnd = lazyregexp.New("\\.(\\s*\n| +[A-Z`*])")

@@ -76,7 +76,7 @@ func (s *Setting) effects() []effect {
 	}
 	effects := []effect{restartEffect("A change", s.Live)}
 	if s.Returns {
-		effects = append(effects, effect{"Removing the attribute keeps the current value if that of a new guest is not known.", "remov"})
+		effects = append(effects, effect{"If you remove it and no earlier or default value is known, the guest keeps the current value.", "remov"})
 	} else if s.Kept && s.Source == Configured {
 		effects = append(effects, effect{"Removing the attribute keeps the current value.", "remov"})
 	}

@@ -249,7 +249,8 @@ var (
 var PCIGroup = &settings.Group{
 	Name: "pci", Slots: settings.Numbered("hostpci"), InDevices: true,
 	Uses: []settings.Use{hardware, mapped("vm.pci", "give the VM PCI devices", "pci")},
-	Doc:  "PCI passthrough devices, by slot (`hostpci0` to `hostpci15`). Slots that are not listed are left unchanged.",
+	Doc: "PCI passthrough devices, by slot (`hostpci0` to `hostpci15`). Slots that are not listed are left unchanged. " +
+		"Move a device, such as a GPU, to another VM in two applies: the second VM cannot start while the first still runs with it.",
 	Settings: []settings.Setting{
 		{
 			Name: "mapping", Place: settings.Prop{Name: "mapping"}, Form: settings.Text{Validators: []validator.String{mappingName}},
