@@ -95,13 +95,16 @@ func (r *run) waitsInContainer(key string, current, value Value) Fact {
 	return Yes
 }
 
-// mountWaits tells whether a change of a mount point stays pending. Since PVE 9.3, backup and replicate change at once.
+// liveMountOptions change at once in a running container, since PVE 9.3.
+var liveMountOptions = []string{"backup", "replicate"}
+
+// mountWaits tells whether a change of a mount point stays pending.
 func (r *run) mountWaits(current, value Value) Fact {
 	if current.Exists() != Yes || value.Exists() != Yes {
 		return current.Exists()
 	}
 	isBefore93 := r.steps.Major < 9 || r.steps.Major == 9 && r.steps.Minor < 3
-	remounts := current.differsIn(value, func(property string) bool { return property != "backup" && property != "replicate" })
+	remounts := current.differsIn(value, func(property string) bool { return !slices.Contains(liveMountOptions, property) })
 	return max(remounts, Known(isBefore93).Unless(r.steps.Major == 0))
 }
 

@@ -110,6 +110,9 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	case waits == Maybe && !guestconfig.IsDrive(key):
 		r.Current.Set(key, current.or(value))
 		r.Pending[key] = Maybe
+	case waits == Maybe && guestconfig.IsMount(key) && current.Exists() == Yes:
+		r.Current.Set(key, current.Without(liveMountOptions...))
+		r.Pending[key] = Maybe
 	default:
 		r.Pending[key] = isPending
 	}

@@ -123,3 +123,14 @@ func TestReplacedInterfaceHasLostItsStaleMTU(t *testing.T) {
 		},
 	}})
 }
+
+func TestMountPointJoinsTheBackupAtOnce(t *testing.T) {
+	const c = "proxmox_container.c"
+	replay(t, history{Version: "9.3", Storage: "local-lvm", Steps: []step{
+		{Edits: []edit{
+			{Of: c, Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
+			{Of: c, Path: "mount_points.mp1", Value: `{"path":"/mp1","size_gib":2}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: c, Path: "mount_points.mp1.backup", Value: "true"}}, Want: succeeded},
+	}})
+}
