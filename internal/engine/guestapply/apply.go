@@ -250,13 +250,13 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	case errors.As(err, &waited) && onlyWarns && !a.Unprovisioned:
 		a.Diags.AddWarning("The guest was started, but the provider "+waited.outcome(),
 			fmt.Sprintf("%s %d was started, but the provider %s. ", a.Kind.Title(), a.Guest.VMID, waited.outcome())+
-				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.Err.Error())
+				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+waited.cause())
 		return true
 	case errors.As(err, &waited) && onlyWarns:
 		a.Diags.AddWarning("The guest is not fully provisioned: "+waited.outcome(),
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
-					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.Err))
+					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.cause()))
 	case begun && onlyWarns && a.IsAsCopied() && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+

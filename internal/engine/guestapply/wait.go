@@ -39,35 +39,44 @@ const pollInterval = time.Second
 // unavailable. A permission error or a command that the agent rejects ends the wait with a
 // [WaitError], which keeps the guest.
 func (a *Apply) poll(ctx context.Context, what string, ask func() (bool, error)) error {
-	last, isSilent := "", true
-	for {
+	waited := &WaitError{What: what, IsSilent: true}
+	var lastErr error
+	for waited.Err == nil {
 		done, err := ask()
 		switch {
 		case err == nil && done:
 			return nil
 		case ctx.Err() != nil:
-			return &WaitError{What: what, Err: ctx.Err(), IsSilent: isSilent, last: last, limit: a.Turn.waitLimit()} // The request that it ended is not the cause.
+			waited.Err = ctx.Err() // The request that it ended is not the cause.
+			continue
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
-		case err != nil && !mayStillRespond(err):
+		case isUnexplained(err) && !mayBeSilentAgent(err):
 			return err
 		}
-		isSilent = isSilent && err != nil
-		if result := rolling.WaitResult(a.Plan.WaitFor(), err); result != last {
-			last = result
+		lastErr = err
+		waited.IsSilent = waited.IsSilent && err != nil
+		if result := rolling.WaitResult(a.Plan.WaitFor(), err); result != waited.last {
+			waited.last = result
 			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", a.Kind, a.Guest.VMID, result))
 		}
-		if err := a.Client.Clock.Sleep(ctx, pollInterval); err != nil {
-			return &WaitError{What: what, Err: err, IsSilent: isSilent, last: last, limit: a.Turn.waitLimit()}
-		}
+		waited.Err = a.Client.Clock.Sleep(ctx, pollInterval)
 	}
+	// An unknown error that lasts fails an update. It would taint a new guest, which stays unprovisioned instead.
+	if isUnexplained(lastErr) && !a.Unprovisioned {
+		return lastErr
+	}
+	waited.limit = a.Turn.waitLimit()
+	return waited
 }
 
-// mayStillRespond reports whether a wait goes on after an error. An unknown internal error may be a silent agent in other words.
-func mayStillRespond(err error) bool {
-	if apierrors.IsAgentUnavailable(err) || apierrors.IsUnavailable(err) {
-		return true
-	}
+// isUnexplained reports whether a check has failed, and not for an unavailable agent or node.
+func isUnexplained(err error) bool {
+	return err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err)
+}
+
+// mayBeSilentAgent reports whether an unexplained error may say in other words that the agent does not respond yet.
+func mayBeSilentAgent(err error) bool {
 	return apierrors.CanKeepPolling(err) && !apierrors.IsNotFound(err)
 }
 

@@ -20,6 +20,17 @@ func TestWaitOutlastsUnknownErrors(t *testing.T) {
 	story(t, vm, rewords(".*/agent/ping", 2), applied("agent.enabled", true, "wait_for", "agent"), has("provisioned", "true"), isSettled)
 }
 
+func TestLastingUnknownErrorOfAWaitIsShown(t *testing.T) {
+	t.Parallel()
+	waits := set("agent.enabled", true, "wait_for", "agent", "timeouts", object{"create": "1m", "update": "1m"})
+	story(t, vm, waits, rewords(".*/agent/ping", -1), func(u *user) {
+		said := u.finish(u.plan())
+		u.must(said)
+		said.WantContains(u.t, "not fully provisioned", unknownText)
+	})
+	story(t, vm, waits, stopped, apply, rewords(".*/agent/ping", -1), set("power", "running"), failsInApply(unknownText))
+}
+
 func TestUnknownErrorHidesNoDeletedGuest(t *testing.T) {
 	t.Parallel()
 	for _, s := range []subject{vm, template, container} {
