@@ -68,6 +68,11 @@ func (a allocationCalls) IsFree(ctx context.Context, vmid int) (bool, error) {
 	return a.c.Cluster.VMIDAvailable(a.c.withQuorum(ctx), vmid)
 }
 
+func (a allocationCalls) SeemsFree(ctx context.Context, vmid int) (bool, error) {
+	isTaken, err := a.c.Cluster.isTaken(ctx, vmid)
+	return !isTaken && err == nil, err
+}
+
 func (a allocationCalls) MayForbid(ctx context.Context) (bool, error) {
 	return a.c.Cluster.mayEnforceNextID(ctx)
 }

@@ -108,8 +108,8 @@ func renewals(calls []Call) (again []Call) {
 }
 
 // ExcludingPolls returns the number of requests, excluding task polls, whose number depends on the
-// task's duration, and the calls that a run makes once for all resources: the login check and the
-// cluster-wide lists.
+// task's duration, and the calls that a run makes once for all resources: the login check, the
+// cluster-wide lists, the nodes' versions, and the check of next-id.
 func (c Count) ExcludingPolls() int {
 	calls, logins := c.Total, c.Requests["GET /version"]
 	for _, call := range []string{"GET /cluster/status", "GET /nodes/{node}/certificates/info"} {
@@ -117,9 +117,12 @@ func (c Count) ExcludingPolls() int {
 	}
 	for _, call := range []string{
 		"GET /nodes/{node}/tasks/{upid}/status", "GET /nodes/{node}/tasks/{upid}/log",
-		"GET /version", "GET /nodes", "GET /cluster/resources", "GET /storage",
+		"GET /version", "GET /nodes", "GET /cluster/resources", "GET /storage", "GET /nodes/{node}/version",
 	} {
 		calls -= c.Requests[call]
+	}
+	if c.Requests["GET /cluster/options"] > 0 && c.Requests["GET /cluster/nextid"] > 0 {
+		calls -= 2
 	}
 	return calls
 }

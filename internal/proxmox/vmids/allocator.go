@@ -18,6 +18,8 @@ type Cluster interface {
 	InUse(ctx context.Context) (InUse, error)
 	// IsFree also knows the guests that the token cannot see. It returns PVE's error for a forbidden VMID.
 	IsFree(ctx context.Context, vmid int) (bool, error)
+	// SeemsFree is IsFree without a check of the quorum, which a forecast does not need.
+	SeemsFree(ctx context.Context, vmid int) (bool, error)
 	// MayForbid reports whether the cluster's version can forbid a VMID that no guest has.
 	MayForbid(ctx context.Context) (bool, error)
 	// Pools returns the names of the pools that the token can see.

@@ -94,7 +94,7 @@ func (a *Allocator) findAllowed(ctx context.Context) (int, error) {
 		if vmid == 0 {
 			return 0, err
 		}
-		isFree, err := a.cluster.IsFree(ctx, vmid)
+		isFree, err := a.cluster.SeemsFree(ctx, vmid)
 		switch {
 		case a.noteForbidden(vmid, err):
 		case err != nil:

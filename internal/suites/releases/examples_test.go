@@ -2,6 +2,7 @@ package releases
 
 import (
 	"archive/zip"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -41,8 +42,9 @@ func TestAccReleasedExamples(t *testing.T) {
 					t.Skip("a short run plans only testdata/configurations of an older release")
 				}
 
+				e.Version = cmp.Or(e.Version, "9.2") // It was recorded there, whatever PVE_TEST_VERSION says.
 				target, workspace := e.open(t)
-				if release == latest && e.Version == "" {
+				if release == latest && e.Version == "9.2" {
 					acctest.Must(t, target.Lab.Faults().UpgradeTo93())
 				}
 				problem := planUpgraded(t, workspace, release)
@@ -101,6 +103,7 @@ func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 		switch {
 		case afterRead[path] != recorded[path]:
 			t.Errorf("reading the state changes %s from %s to %q", path, recorded[path], afterRead[path])
+		case recorded[path] == `"9.2.11"` && afterRefresh[path] == `"9.3.1"`: // The lab was upgraded.
 		case afterRefresh[path] != recorded[path] && !volatile.MatchString(path) && !migrated.MatchString(path):
 			t.Errorf("a refresh changes %s from %s to %q", path, recorded[path], afterRefresh[path])
 		}

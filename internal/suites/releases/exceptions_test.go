@@ -12,6 +12,13 @@ var exceptions = map[string]string{
 	"2d28bcfb configurations/whole-guests.tf": "without changing any real infrastructure",
 	"3128b596 configurations/whole-guests.tf": "without changing any real infrastructure",
 	"157bd295 configurations/whole-guests.tf": "+ reverted",
+	// Only the type of that output changes, by a new attribute of agent.
+	"92a7cd11 configurations/whole-guests.tf": "No changes.",
+	"cf7fba03 configurations/whole-guests.tf": "No changes.",
+	"06d6fcd5 configurations/whole-guests.tf": "No changes.",
+	// The outputs show the version of the upgraded lab.
+	"06d6fcd5 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
+	"06d6fcd5 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
 	// Each lab generates other SSH host keys, which these outputs show.
 	"3128b596 first-fleet/main.tf":                            "~ known_hosts =",
 	"3128b596 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
