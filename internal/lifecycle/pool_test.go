@@ -22,7 +22,8 @@ func TestMoveToPool(t *testing.T) {
 	}{
 		"from another pool": {steps: pvetest.Steps(in("old"), read, join)},
 		"already a member":  {steps: pvetest.Steps(in("new"))},
-		"response lost":     {steps: pvetest.Steps(in("old"), read, join.Cut(), read, in("new"))},
+		"response lost":     {steps: pvetest.Steps(in("old"), read, join.Cut(), in("new"))},
+		"request lost":      {steps: pvetest.Steps(in("old"), read, join.Cut(), in("old"), read, join)},
 		"rejected":          {steps: pvetest.Steps(in("old"), read, join.Fail(500, "update pools failed: pool 'new' does not exist"), in("old")), fails: true},
 		"unmanaged guest":   {steps: pvetest.Steps(in("old"), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000}))), fails: true},
 	} {

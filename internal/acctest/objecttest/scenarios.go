@@ -226,6 +226,9 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 			if c.Kind == "proxmox_sdn_zone" && c.version.AtLeast(9, 3) {
 				rights["/sdn"] = "SDN.Use" // For the capability sdn_zone.references.
 			}
+			if c.Kind == "proxmox_user_token" && c.version.AtLeast(9, 3) {
+				rights["/"] = "Permissions.Modify Realm.AllocateUser" // For the capability user_token.unseparated.
+			}
 			lab.Restrict(t, rights)
 			object := lab.Manage(t, c.Kind)
 			diagnostics := object.Apply(t, c.Config)

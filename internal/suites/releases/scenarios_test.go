@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -162,7 +163,11 @@ func recoverVM(t *testing.T, s *stage) {
 // restoreByHand checks that the VM stays managed when it gets back the uid that it had before its recovery.
 func restoreByHand(t *testing.T, s *stage) {
 	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu/20000/status/stop", "")
-	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu", "vmid=20000&force=1&archive="+url.QueryEscape(onlyVolume(t, s, "local:backup/").ID))
+	overwrite := "vmid=20000&force=1&archive=" + url.QueryEscape(onlyVolume(t, s, "local:backup/").ID)
+	if labtest.Version() == "9.3" {
+		overwrite += "&allow-identity-mismatch=1"
+	}
+	s.byHand(t, http.MethodPost, "/nodes/pve1/qemu", overwrite)
 	acctest.OutputContains(t, s.apply(t), "0 added", "0 destroyed")
 
 	want := strings.Trim(valuesOf(t, s.example.State)["proxmox_vm.db.earlier_uids.0"], `"`)
