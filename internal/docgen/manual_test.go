@@ -103,6 +103,7 @@ func TestDescriptionsNameEachAllowedValueOnce(t *testing.T) {
 	found := descriptions(read(t))
 	for path, value := range map[string]string{
 		"proxmox_vm.network.model": "`vmxnet3`", "proxmox_vm.scsi_controller": "`pvscsi`", "proxmox_container.architecture": "`armhf`", "proxmox_zfs_pool.raid_level": "`raidz3`",
+		"proxmox_firewall.options.policy_in": "`REJECT`", "proxmox_firewall.options.log_level_in": "`nolog`",
 	} {
 		if strings.Count(found[path], value) != 1 {
 			t.Errorf("%s has %q, want %s once", path, found[path], value)

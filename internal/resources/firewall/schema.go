@@ -3,6 +3,7 @@ package firewall
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -137,6 +138,7 @@ func optionAttributes() map[string]schema.Attribute {
 			attribute := schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: about}
 			if len(o.values) > 0 {
 				attribute.Validators = []validator.String{stringvalidator.OneOf(o.values...)}
+				attribute.MarkdownDescription += " One of `" + strings.Join(o.values, "`, `") + "`."
 			}
 			attributes[o.name] = attribute
 		}
