@@ -120,6 +120,16 @@ var (
 	UploadsSharedSeed runfacts.Set[struct{}]
 )
 
+func readsUserDataOnce(system seed.System) bool {
+	return system == seed.Talos || system == seed.Ignition
+}
+
+// IsOnlyForSetup reports whether a seed is known to have user data that is read only once, and no network.
+func (m Model) IsOnlyForSetup() bool {
+	userData, err := m.userData()
+	return err == nil && readsUserDataOnce(seed.SystemOf(userData)) && !m.hasNetwork()
+}
+
 // Warn adds the warnings about the guest's next boot.
 func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	files, err := c.Config.files()
@@ -127,7 +137,7 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 		return
 	}
 	boot, system := c.nextBoot(ctx, files), seed.SystemOf(files.UserData)
-	readsOnce := system == seed.Talos || system == seed.Ignition
+	readsOnce := readsUserDataOnce(system)
 	switch {
 	case !readsOnce:
 		boot.Warn(diags)

@@ -60,6 +60,16 @@ func TestARemovedSeed(t *testing.T) {
 	story(t, vm, seeded, set("storage", "shared-nfs", "ha", object{}), planSays("the seed is missing", "Clusters without shared storage"))
 }
 
+func TestARemovedSeedOfTalosOrIgnition(t *testing.T) {
+	t.Parallel()
+	const nextBoot = "Without its seed"
+	for _, userData := range []string{"version: v1alpha1\nmachine:\n  type: worker\n", `{"ignition": {"version": "3.4.0"}}`} {
+		seeded := set("seed.storage", "local", "seed.user_data", userData)
+		story(t, vm, seeded, apply, omit("seed"), isNotTold(nextBoot), ends)
+		story(t, vm, seeded, addressIn("seed", "10.20.0.10/24"), apply, omit("seed"), planSays(nextBoot))
+	}
+}
+
 func TestATimeoutNamesAnOldCPU(t *testing.T) {
 	t.Parallel()
 	const silent, unfinished = "QEMU guest agent is not running", "Agent error: failed to open file '/run/cloud-init/result.json' (mode: 'r'): No such file or directory"

@@ -40,7 +40,7 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	case vmmodel.DriveInState(c.State).Slot != "" || !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]):
 		v.describeOwnDrive(c, &boot)
 	case losesSeed(c):
-		warnOfRemovedSeed(c, f)
+		warnOfRemovedSeed(ctx, c, f)
 	}
 	boot.Warn(&f.Diagnostics)
 }
@@ -52,7 +52,10 @@ func losesSeed(c *guestplan.Change) bool {
 }
 
 // warnOfRemovedSeed warns of a boot without a datasource. That is harmless once the user data has disabled cloud-init.
-func warnOfRemovedSeed(c *guestplan.Change, f *guestplan.Findings) {
+func warnOfRemovedSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics); prior.IsOnlyForSetup() {
+		return
+	}
 	const disablingFile = "/etc/cloud/cloud-init.disabled"
 	guest := vmmodel.Kind.Describe(c.State)
 	disables := strings.Contains(settings.TextOf(c.State.Seed()["user_data"]), disablingFile)
