@@ -78,6 +78,7 @@ var checks = guestplan.Checks{
 		guestcheck.Backups,
 		guestcheck.TakenVMID,
 		guestcheck.Namesake,
+		guestcheck.EnoughVMIDsInRange,
 		guestcheck.EnoughAllowedVMIDs,
 	},
 }

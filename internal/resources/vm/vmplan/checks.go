@@ -111,6 +111,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.TakenVMID,
 			warnOfTakenVolumes,
 			guestcheck.Namesake,
+			guestcheck.EnoughVMIDsInRange,
 			guestcheck.EnoughAllowedVMIDs,
 		},
 	}
