@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/resources/fenceaction"
 	"terraform-provider-proxmox/internal/server/clusters"
+	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -37,6 +38,8 @@ type connectedCluster struct {
 	// destroys is set in a destroy, which takes no cluster for rebuilt. The CLI shows no warning of its refresh,
 	// so a wrong endpoint would empty the state in silence.
 	destroys bool
+	// trusted returns the certificates of ca_file or ca_pem.
+	trusted func() []proxmox.CA
 
 	mu        sync.Mutex
 	status    proxmox.ClusterStatus
@@ -47,6 +50,18 @@ type connectedCluster struct {
 	reread bool
 	// warned is set once the run has warned of a node's address.
 	warned bool
+}
+
+// trustedCAs returns a function that reads the certificates of ca_file or ca_pem at most once.
+func trustedCAs(connection proxmox.Connection) func() []proxmox.CA {
+	return sync.OnceValue(func() []proxmox.CA {
+		text := string(connection.CAPEM)
+		if connection.CAFile != "" {
+			text, _ = textfile.Read(connection.CAFile) // The client has read it.
+		}
+		certificates, _ := textfile.Certificates(text) // There are none if neither is set.
+		return proxmox.CAsIn(certificates)
+	})
 }
 
 func shortened(fingerprint string) string { return fingerprint[:min(len(fingerprint), caLength)] }
@@ -62,7 +77,7 @@ func (c *connectedCluster) hasCA(recorded clusters.Identity) bool {
 		return recorded.CAKey == shortened(c.authority.Key)
 	}
 	// Earlier releases recorded no key, but ca_file may still have the recorded certificate.
-	return slices.ContainsFunc(c.client.TrustedCAs(), func(trusted proxmox.CA) bool {
+	return slices.ContainsFunc(c.trusted(), func(trusted proxmox.CA) bool {
 		return shortened(trusted.Fingerprint) == recorded.CA && trusted.Key == c.authority.Key
 	})
 }

@@ -152,6 +152,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Timeouts = settings.timeouts(&resp.Diagnostics)
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read, destroys: data.Command.Destroys}
+	cluster.trusted = trustedCAs(options.Connection)
 	cluster.status, cluster.statusErr = client.StatusAtLogin(ctx)
 	cluster.authority, cluster.caErr = client.CAAtLogin(ctx)
 	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {

@@ -2,14 +2,11 @@ package proxmox
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
-	"strings"
 
-	"terraform-provider-proxmox/internal/textfile"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
 // PVE creates a CA when a node is installed. The node keeps it when it founds a cluster, and gets the
@@ -26,28 +23,14 @@ type CA struct {
 	Key string
 }
 
-// casIn returns the readable certificates of a PEM text.
-func casIn(text string) (all []CA) {
+// CAsIn returns the readable certificates of a PEM text.
+func CAsIn(text string) (all []CA) {
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
-			all = append(all, CA{Fingerprint: fingerprintOf(certificate.Raw), Key: fingerprintOf(certificate.RawSubjectPublicKeyInfo)})
+			all = append(all, CA{Fingerprint: codec.Fingerprint(certificate.Raw), Key: codec.Fingerprint(certificate.RawSubjectPublicKeyInfo)})
 		}
 	}
 	return all
-}
-
-func fingerprintOf(der []byte) string {
-	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(der)), " ", ":")
-}
-
-// TrustedCAs returns the certificates of ca_file or ca_pem.
-func (c *Client) TrustedCAs() []CA {
-	text := string(c.options.CAPEM)
-	if c.options.CAFile != "" {
-		text, _ = textfile.Read(c.options.CAFile) // The client was created from it without an error.
-	}
-	certificates, _ := textfile.Certificates(text) // There are none if neither is set.
-	return casIn(certificates)
 }
 
 type certificateFiles []struct {
@@ -62,7 +45,7 @@ func (files certificateFiles) ca() (CA, error) {
 			continue
 		}
 		ca := CA{Fingerprint: file.Fingerprint}
-		if parsed := casIn(file.PEM); len(parsed) > 0 {
+		if parsed := CAsIn(file.PEM); len(parsed) > 0 {
 			ca.Key = parsed[0].Key
 		}
 		return ca, nil

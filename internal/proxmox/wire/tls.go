@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -84,22 +85,22 @@ func pin(config *tls.Config, want [][sha256.Size]byte) {
 		if len(state.PeerCertificates) == 0 {
 			return errors.New("the server sent no certificate")
 		}
-		got := sha256.Sum256(state.PeerCertificates[0].Raw)
-		if !slices.Contains(want, got) {
-			return &fingerprintError{got: got, several: len(want) > 1}
+		leaf := state.PeerCertificates[0].Raw
+		if !slices.Contains(want, sha256.Sum256(leaf)) {
+			return &fingerprintError{got: codec.Fingerprint(leaf), several: len(want) > 1}
 		}
 		return nil
 	}
 }
 
 type fingerprintError struct {
-	got [sha256.Size]byte
+	got string
 	// several is set if more than one certificate is pinned.
 	several bool
 }
 
 func (e *fingerprintError) Error() string {
-	return "the certificate's SHA-256 fingerprint is " + formatFingerprint(e.got)
+	return "the certificate's SHA-256 fingerprint is " + e.got
 }
 
 // parseFingerprints parses fingerprints separated by commas or line breaks.
@@ -131,15 +132,6 @@ func parseFingerprint(s string) ([sha256.Size]byte, error) {
 		return sum, errors.New("must be a SHA-256 fingerprint: 32 bytes in hex, with or without colons; separate multiple fingerprints with commas")
 	}
 	return [sha256.Size]byte(raw), nil
-}
-
-// formatFingerprint formats a fingerprint like PVE and openssl.
-func formatFingerprint(sum [sha256.Size]byte) string {
-	pairs := make([]string, len(sum))
-	for i, b := range sum {
-		pairs[i] = fmt.Sprintf("%02X", b)
-	}
-	return strings.Join(pairs, ":")
 }
 
 // asTLSError explains a failed handshake. It returns nil for other errors.
@@ -189,7 +181,7 @@ func fingerprintOf(err error) string {
 	if !errors.As(err, &verify) || len(verify.UnverifiedCertificates) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (SHA-256 %s)", formatFingerprint(sha256.Sum256(verify.UnverifiedCertificates[0].Raw)))
+	return fmt.Sprintf(" (SHA-256 %s)", codec.Fingerprint(verify.UnverifiedCertificates[0].Raw))
 }
 
 func dates(cert *x509.Certificate) string {

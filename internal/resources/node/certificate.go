@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -132,7 +131,7 @@ func fingerprintOf(chain string) string {
 	if block == nil {
 		return ""
 	}
-	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(block.Bytes)), " ", ":")
+	return codec.Fingerprint(block.Bytes)
 }
 
 // checkCertificate rejects an invalid certificate, and warns of one that the provider would not

@@ -22,7 +22,7 @@ var localAccess = map[string][]string{
 	`/internal/runfacts/notes"`: {
 		"lifecycle/volumes", "provider", "proxmox", "proxmox/wire", "resources/firewall", "resources/guestcommand", "runfacts", "server/claims", "server/repeats",
 	},
-	`\btextfile\.Read\(`: {"provider", "proxmox", "proxmox/wire"},
+	`\btextfile\.Read\(`: {"provider", "proxmox/wire"},
 	`\b(net\.(Dial|Listen|Lookup)|http\.(Client\{|Transport\{|Default|Get\(|Post\(|Head\())`: {"proxmox", "proxmox/wire", "resources/image/download", "rolling"},
 }
 
