@@ -74,7 +74,7 @@ func (a allocationCalls) SeemsFree(ctx context.Context, vmid int) (bool, error) 
 }
 
 func (a allocationCalls) MayForbid(ctx context.Context) (bool, error) {
-	return a.c.Cluster.mayEnforceNextID(ctx)
+	return a.c.Cluster.mayHaveOptionsOf93(ctx)
 }
 
 func (a allocationCalls) Pools(ctx context.Context) ([]string, error) {

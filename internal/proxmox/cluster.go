@@ -139,18 +139,6 @@ func (s *ClusterStatus) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// TagsKeepCase reports whether the cluster's tag-style is case-sensitive. Otherwise PVE stores tags
-// in lower case. Any authenticated user may read this.
-func (s *ClusterService) TagsKeepCase(ctx context.Context) (bool, error) {
-	var options struct {
-		TagStyle struct {
-			CaseSensitive codec.Bool `json:"case-sensitive"`
-		} `json:"tag-style"`
-	}
-	err := s.c.get(ctx, at("cluster", "options"), nil, &options)
-	return bool(options.TagStyle.CaseSensitive), err
-}
-
 // Resource is an entry of /cluster/resources. It reflects pvestatd's last broadcast, which can be
 // about ten seconds old, so a new guest may have no name yet.
 type Resource struct {

@@ -45,13 +45,6 @@ func (s *ClusterService) isTaken(ctx context.Context, vmid int) (bool, error) {
 	return false, err
 }
 
-// mayEnforceNextID reports whether next-id can have the flag enforce, which came with an update after 9.2.11.
-func (s *ClusterService) mayEnforceNextID(ctx context.Context) (bool, error) {
-	version, err := s.Version(ctx)
-	isUpdated92 := version.AtLeast(9, 2) && version.Patch > 11
-	return isUpdated92 || version.AtLeast(9, 3), err
-}
-
 // nextID is the cluster option next-id.
 type nextID struct {
 	Lower   codec.Int  `json:"lower"`
@@ -66,20 +59,14 @@ const (
 	defaultNextIDUpper = 1_000_000
 )
 
-func (s *ClusterService) nextID(ctx context.Context) (nextID, error) {
-	var options struct {
-		NextID nextID `json:"next-id"`
-	}
-	mayEnforce, err := s.mayEnforceNextID(ctx)
-	if mayEnforce {
-		err = s.c.get(ctx, at("cluster", "options"), nil, &options)
-	}
-	return options.NextID, err
-}
-
 // nextID reads the option once in a run.
 func (v *View) nextID(ctx context.Context) (nextID, error) {
-	return Remember(ctx, v, "next-id", v.c.Cluster.nextID)
+	return Remember(ctx, v, "next-id", func(ctx context.Context) (nextID, error) {
+		if mayEnforce, err := v.c.Cluster.mayHaveOptionsOf93(ctx); !mayEnforce {
+			return nextID{}, err
+		}
+		return clusterOption[nextID](ctx, v, "next-id")
+	})
 }
 
 // EnforcesNextID reports whether next-id is known to have the flag enforce.

@@ -193,20 +193,6 @@ func (v *View) haModes(ctx context.Context) HAStatus {
 	return modes
 }
 
-// Balances reports whether HA migrates running guests to even out the load of the nodes.
-func (v *View) Balances(ctx context.Context) (bool, error) {
-	return shared(ctx, v, viewKey[bool]{viewID{what: objectsRead, id: "balancing"}}, func(ctx context.Context) (bool, error) {
-		var options struct {
-			CRS struct {
-				Scheduler string     `json:"ha"`
-				Balances  codec.Bool `json:"ha-auto-rebalance"`
-			} `json:"crs"`
-		}
-		err := v.c.get(ctx, at("cluster", "options"), nil, &options)
-		return bool(options.CRS.Balances) && cmp.Or(options.CRS.Scheduler, "basic") != "basic", err
-	})
-}
-
 // FullStatus is [HAService.Status] with each resource's auto-rebalance, which the status of PVE 9 may omit.
 func (s *HAService) FullStatus(ctx context.Context) (HAStatus, error) {
 	status, err := s.Status(ctx)

@@ -138,14 +138,6 @@ func (v *View) Nodes(ctx context.Context) ([]Node, error) {
 	return shared(ctx, v, viewKey[[]Node]{viewID{what: "nodes"}}, v.c.Nodes.List)
 }
 
-// tagStyleTTL is the cache lifetime of the cluster's tag-style, which rarely changes.
-const tagStyleTTL = time.Hour
-
-// TagsKeepCase is the cached form of [ClusterService.TagsKeepCase].
-func (v *View) TagsKeepCase(ctx context.Context) (bool, error) {
-	return shared(ctx, v, viewKey[bool]{viewID{what: "tag style", ttl: tagStyleTTL}}, v.c.Cluster.TagsKeepCase)
-}
-
 // StorageConfigs lists the storages that the token can see, on all nodes.
 func (v *View) StorageConfigs(ctx context.Context) ([]StorageConfig, error) {
 	configs, err := shared(ctx, v, viewKey[[]StorageConfig]{viewID{what: "storage configs"}}, v.c.Storage.Configs)

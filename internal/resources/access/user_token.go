@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -139,16 +138,9 @@ func keepDefaultExpiry(ctx context.Context, c *objects.Change) {
 	if !removesExpiry {
 		return
 	}
-	found, err := c.Client.View.List(ctx, "/cluster/options", nil, nil) // Every user can read the policy.
-	if err != nil || len(found) != 1 {
-		explain.AddError(c.Diags, "read the cluster's token policy", err)
-		return
-	}
-	options := maps.Clone(found[0])
-	options.FlattenProperties()
-	fills, _ := settings.Prop{Name: "default-to-max-lifetime"}.Get(options["token-policy"])
-	_, hasLifetime := settings.Prop{Name: "max-lifetime"}.Get(options["token-policy"])
-	if fills == "1" && hasLifetime {
+	fills, err := c.Client.View.FillsTokenExpiry(ctx)
+	explain.AddWarningAs(c.Diags, "An API token keeps its expiry until the token policy can be read", "read the cluster's token policy", err)
+	if fills || err != nil {
 		c.Plan.Values["expires_at"] = c.State.Values["expires_at"]
 	}
 }

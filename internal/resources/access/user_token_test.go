@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 var deployToken = protocol.Object{"user_id": "terraform@pve", "name": "deploy"}
@@ -77,4 +78,31 @@ func TestPrivilegesForATokenWithoutSeparation(t *testing.T) {
 	objecttest.Put(t, lab, "/access/acl", byhand.Params{"path": "/access", "roles": "PVEUserAdmin", "users": "terraform@pve"})
 	lab.Reconfigure(t, protocol.Object{"token_id": nil, "token_secret": nil, "username": "terraform@pve", "password": "in person"})
 	objecttest.Settle(t, lab, token, unseparated.With(t, "comment", "By its own user"))
+}
+
+func TestUnreadableTokenPolicyFailsNoPlan(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	objecttest.Put(t, lab, "/cluster/options", byhand.Params{"token-policy": "max-lifetime=864000,default-to-max-lifetime=1"})
+	token := objecttest.Created(t, lab, "proxmox_user_token", deployToken)
+	lab.NextRun(t)
+	lab.InjectFault(t, pvelab.Fault{Path: "/cluster/options", Status: 500, Text: "unreadable", Times: -1})
+	saved := token.Save(t, protocol.Step{Config: deployToken})
+	if saved.Verb != protocol.NoOp {
+		t.Fatalf("got %s: %s", saved.Verb, saved.Planning)
+	}
+	saved.Planning.Single(t, "keeps its expiry", "unreadable")
+}
+
+func TestOlderVersionsAreNotAskedForATokenPolicy(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"8.4", "9.2"} {
+		lab := objecttest.LabOf(t, version)
+		token := objecttest.Created(t, lab, "proxmox_user_token", deployToken.With(t, "expires_at", "2099-01-01T00:00:00Z"))
+		objecttest.Settle(t, lab, token, deployToken)
+		token.State.Want(t, protocol.Object{"expires_at": nil})
+		if reads := lab.Counters().Snapshot().Requests["GET /cluster/options"]; reads != 0 {
+			t.Errorf("%s: the cluster's options were read %d times", version, reads)
+		}
+	}
 }
