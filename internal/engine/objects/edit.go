@@ -19,6 +19,8 @@ type edit struct {
 	// restores is set if PVE has removed a replaced guest from the object. Settings that the plan
 	// does not change are then written too.
 	restores bool
+	// displaced is [Request.Displaced].
+	displaced string
 	// sent is [Request.Sent].
 	sent map[string]bool
 }

@@ -85,6 +85,9 @@ type Kind struct {
 	Gradual *Gradual
 	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.
 	ShownSecrets []string
+	// Displaced names a [settings.Setting.OnlyIfSet] text that Encode deletes when other settings take its place. The refresh
+	// records its value, so that the plan can name it and the apply deletes no other.
+	Displaced string
 	// Decode converts an object of a response to the keys of the Settings.
 	Decode func(proxmox.Object)
 	// Reconcile completes an incomplete or ambiguous response from the known state or plan.
@@ -157,6 +160,8 @@ type Request struct {
 	IsUpdate bool
 	// Found is the object before an update. It is nil for a kind with Sections.
 	Found proxmox.Object
+	// Displaced is the value of [Kind.Displaced] at the last refresh, or "" if the state has it.
+	Displaced string
 	// Sent gets the keys of the top-level secrets that [Kind.Encode] has sent itself in an update. The state
 	// records their versions even if the rest fails.
 	Sent map[string]bool
@@ -209,6 +214,8 @@ type Change struct {
 	Deletes bool
 	// Rechecks is set if the apply repeats a check of the deletion.
 	Rechecks bool
+	// Displaced is the value of [Kind.Displaced] at the last refresh, or "" if the state has it.
+	Displaced string
 	// RequiresReplace is where [Kind.Adjust] adds the changed attributes that this version of PVE cannot update.
 	RequiresReplace path.Paths
 

@@ -47,6 +47,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
 	change.Config, change.Plan = config, config.Clone()
+	change.Displaced = privateDisplaced.Get(ctx, req.Private, change.Diags)
 	var mayKeep path.Paths
 	planner := settings.Planner{Applied: r.Kind.managedPaths(ctx, change.State, req.Private, change.Diags), MayKeep: &mayKeep}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))

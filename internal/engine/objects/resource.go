@@ -159,6 +159,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		if imported {
 			privateUnmanaged.SetOrDrop(ctx, resp.Private, r.Kind.onlyIfSetPaths(state), &resp.Diagnostics)
 		}
+		privateDisplaced.SetOrDrop(ctx, resp.Private, r.Kind.displacedValue(state, found), &resp.Diagnostics)
 		r.Kind.checkForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)
 		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		if r.Kind.Inspect != nil {
@@ -187,6 +188,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a, e := applier{r.Kind, client}, edit{managed: decided.Configured.Select(plan, writeOnly), plan: plan, state: state, sent: map[string]bool{}}
+	e.displaced = privateDisplaced.Get(ctx, req.Private, &resp.Diagnostics)
 	err := r.updateOrRestore(ctx, a, e)
 	switch {
 	case !apierrors.IsLostResponse(err):

@@ -185,7 +185,7 @@ func (a applier) params(ctx context.Context, at proxmox.ObjectPath, found proxmo
 		}
 	}
 	if a.Encode != nil {
-		return params, a.Encode(ctx, Request{Client: a.client, Names: a.names(plan), Params: params, IsUpdate: found != nil, Found: found, Sent: e.sent})
+		return params, a.Encode(ctx, Request{Client: a.client, Names: a.names(plan), Params: params, IsUpdate: found != nil, Found: found, Displaced: e.displaced, Sent: e.sent})
 	}
 	return params, nil
 }

@@ -1,7 +1,6 @@
 package datacenter
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/textfile"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // expression names both the attribute and PVE's key. PVE rejects it beside any of the [conditions].
@@ -77,30 +75,38 @@ func planExpression(config, planned, _ map[string]attr.Value) {
 }
 
 // warnOfRemovedExpression warns if a condition replaces an expression that the diff does not show.
-func warnOfRemovedExpression(ctx context.Context, c *objects.Change) {
+func warnOfRemovedExpression(c *objects.Change) {
 	isChanged := func(name string) bool { return !settings.IsSame(c.Plan.Values[name], c.State.Values[name]) }
 	writesCondition := slices.ContainsFunc(conditionsIn(c.Plan.Values), isChanged)
-	if !writesCondition || !c.State.Exists() || c.Deletes || c.State.Text(expression) != "" {
-		return
-	}
-	found, err := c.Current(ctx)
-	explain.AddError(c.Diags, "read notification matcher "+c.State.Text("name"), err)
-	if found[expression] != "" {
+	isUpdate := c.State.Exists() && !c.Deletes
+	if isUpdate && writesCondition && c.Displaced != "" {
 		c.Diags.AddWarning("The apply removes the expression of a notification matcher",
-			fmt.Sprintf("To keep it, configure it as expression in place of the conditions. Matcher %s has this expression in Proxmox VE:\n  %s", c.State.Text("name"), found[expression]))
+			fmt.Sprintf("To keep it, configure it as expression in place of the conditions. Matcher %s has this expression in Proxmox VE:\n  %s", c.State.Text("name"), c.Displaced))
 	}
 }
 
-// deleteExcluded deletes the stored keys that PVE rejects beside those of an update. The state may lack them: it has
-// neither a default such as the mode "all", nor an expression that was never configured.
-func deleteExcluded(req objects.Request) {
-	exclude := func(sent, stored string) {
-		if req.Params.Has(sent) && req.Found[stored] != "" && !slices.Contains(req.Params["delete"], stored) {
-			req.Params.Add("delete", stored)
+// deleteExcluded deletes the stored keys that PVE rejects beside those of an update, and that the state lacks: a default
+// such as the mode "all", or the expression of which the plan has warned. Any other was set after the plan, and is an error.
+func deleteExcluded(req objects.Request) error {
+	var excluded []settings.Setting
+	switch {
+	case req.Params.Has(expression):
+		excluded = conditions
+	case slices.ContainsFunc(conditions, func(row settings.Setting) bool { return req.Params.Has(row.Key) }):
+		excluded = []settings.Setting{matcherExpression}
+	}
+	for _, row := range excluded {
+		stored := req.Found[row.Key]
+		if stored == "" || slices.Contains(req.Params["delete"], row.Key) {
+			continue
 		}
+		isDefault := row.Absent != nil && stored == row.Form.Print(row.Absent)
+		isAnnounced := row.Key == expression && stored == req.Displaced
+		if !isDefault && !isAnnounced {
+			return fmt.Errorf("the notification matcher has changed since the plan, and the update would remove what the plan did not show: %s. "+
+				"Plan again with a refresh, and add to the configuration what should stay", row.Name)
+		}
+		req.Params.Add("delete", row.Key)
 	}
-	for _, row := range conditions {
-		exclude(row.Key, expression)
-		exclude(expression, row.Key)
-	}
+	return nil
 }

@@ -1,10 +1,12 @@
 package datacenter_test
 
 import (
+	"reflect"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
 const (
@@ -62,4 +64,41 @@ func TestExpressionReplacesConditions(t *testing.T) {
 	matcher.Validate(t, config.With(t, "expression", "{")).Single(t, "JSON")
 	older := objecttest.LabOf(t, "9.2")
 	objecttest.PlanOf(t, older, older.Manage(t, matcherType), config).Single(t, "needs Proxmox VE 9.3")
+}
+
+func TestMatcherKeepsWhatWasSetAfterThePlan(t *testing.T) {
+	t.Parallel()
+	const warningsOnly = `{"match":{"type":"severity","severities":["warning"]}}`
+	withCondition := plainMatcher.With(t, "match_severities", []any{"error"})
+	withExpression := plainMatcher.With(t, "expression", errorsOnly)
+	for name, each := range map[string]struct {
+		config      o
+		early, late byhand.Params
+		want        string
+	}{
+		"a new expression":   {config: withCondition, late: byhand.Params{"expression": errorsOnly}, want: "expression"},
+		"another expression": {config: withCondition, early: byhand.Params{"expression": warningsOnly}, late: byhand.Params{"expression": errorsOnly}, want: "expression"},
+		"a severity":         {config: withExpression, late: byhand.Params{"match-severity": "info"}, want: "match_severities"},
+		"an inversion":       {config: withExpression, late: byhand.Params{"invert-match": 1}, want: "invert"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := objecttest.LabOf(t, "9.3")
+			matcher := objecttest.Created(t, lab, matcherType, plainMatcher)
+			if each.early != nil {
+				objecttest.Put(t, lab, matcherPath, each.early)
+			}
+			step := protocol.Step{Config: each.config}
+			saved := matcher.Save(t, step)
+			objecttest.Put(t, lab, matcherPath, each.late)
+			before := objecttest.StoredObject(t, lab, matcherPath)
+			saved.Apply(t).Errors().Single(t, "changed since the plan", each.want)
+			if after := objecttest.StoredObject(t, lab, matcherPath); !reflect.DeepEqual(after, before) {
+				t.Errorf("PVE has %v, want %v", after, before)
+			}
+
+			matcher.Run(t, step)
+			matcher.WantSettled(t, step)
+		})
+	}
 }

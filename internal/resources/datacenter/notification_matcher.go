@@ -22,7 +22,7 @@ var notificationMatcher = objects.Kind{
 	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
 	List: matchersPath, Item: matchersPath + "/{name}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Decode: decodeMatcher, Encode: encodeMatcher, Validate: validateExpression, Check: checkMatcher,
-	Deletion: objects.Deletion{Options: objects.Keys(expression)},
+	Displaced: expression, Deletion: objects.Deletion{Options: objects.Keys(expression)},
 	Settings: settings.Group{Arrange: planExpression, Settings: append(slices.Concat(notificationSettings(), conditions),
 		stringSet("targets", "target", "The names of the notification targets that receive the matching notifications, such as `mail-to-root`.", settings.Matching(`[A-Za-z][\w-]+`, "a set of names of notification targets")),
 		matcherExpression,
@@ -85,13 +85,12 @@ func encodeMatcher(_ context.Context, req objects.Request) error {
 		req.Params.Del("match-severity")
 	}
 	repeatDelete(req.Params)
-	deleteExcluded(req)
-	return nil
+	return deleteExcluded(req)
 }
 
 // checkMatcher warns of a removed expression, and of conditions that look like alternatives but must all match.
-func checkMatcher(ctx context.Context, c *objects.Change) {
-	warnOfRemovedExpression(ctx, c)
+func checkMatcher(_ context.Context, c *objects.Change) {
+	warnOfRemovedExpression(c)
 	if mode := c.Plan.Values["mode"]; !c.Plan.Exists() || mode.IsUnknown() || settings.TextOf(mode) == "any" {
 		return
 	}
