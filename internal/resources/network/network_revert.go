@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // revertTimeout is the timeout for reverting a change, independent of the apply's own.
@@ -109,7 +110,9 @@ func (w *interfaceChange) recreate(ctx context.Context, was proxmox.Object) erro
 		}
 	}
 	err := w.send(ctx, http.MethodPost, whole)
-	if err != nil && len(whole) > len(basic) {
+	_, hasResponse := apierrors.AsResponse(err)
+	isRejected := hasResponse && !apierrors.IsLostResponse(err) && !apierrors.IsUnavailable(err)
+	if isRejected && len(whole) > len(basic) {
 		return w.send(ctx, http.MethodPost, basic)
 	}
 	return err

@@ -160,3 +160,16 @@ func TestChangeDuringTheReloadIsLeftPending(t *testing.T) {
 		})
 	}
 }
+
+func TestLostResponseDoesNotRestoreAnInterfaceOutsideItsVRF(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	object := newInterface(t, lab, named("vmbr5", o{"bridge": o{}}))
+	objecttest.Put(t, lab, objecttest.NetworkPath+"/vmbr5", byhand.Params{"type": "bridge", "vrf": "red"})
+	objecttest.Reload.Send(t, lab)
+
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true})
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: objecttest.NetworkPath, Drop: pvelab.DropBefore})
+	object.Run(t, protocol.Step{}).Applying.Single(t, "Reverting the change failed too", "System > Network")
+	wantRun(t, object, nil)
+}
