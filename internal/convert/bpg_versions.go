@@ -114,6 +114,11 @@ func (r *run) reportNewerBPG() {
 	r.findings = append(r.findings, Finding{File: lockFile, Line: 1, Level: Differs, Message: message})
 }
 
+// UsesBPGBefore implements [mapping.Source].
+func (t translation) UsesBPGBefore(version string) bool {
+	return t.run.bpg.isBefore(releaseOf(version))
+}
+
 // usesEarlyRows reports whether [mapping.Row.Early] applies.
 func (t translation) usesEarlyRows() bool {
 	if t.owner.provider == mapping.BPG {

@@ -116,3 +116,18 @@ func TestErasureCodingInAVariable(t *testing.T) {
 		expect(t, run(t, withBPG("", "", text), options("")).files["main.tf"], want)
 	}
 }
+
+func TestErasureCodingOfAnUnknownType(t *testing.T) {
+	t.Parallel()
+	const parsed, copied = "k = try(regex(", "erasure_coding = var.x }"
+	text := "variable \"x\" {}\n" + block("proxmox_ceph_pool", "a", "erasure_coding = var.x")
+	for _, test := range []struct{ locked, stored, want string }{
+		{"0.118.0", "null", parsed},
+		{"0.119.0", "null", copied},
+		{"", `"k=2,m=1"`, parsed},
+		{"", `{"k": 2, "m": 1}`, copied},
+	} {
+		state := guestState("proxmox_ceph_pool", `"erasure_coding": `+test.stored)
+		expect(t, run(t, withBPG("", test.locked, text), options(state)).files["main.tf"], test.want)
+	}
+}

@@ -24,6 +24,11 @@ func (t translation) Outlines() []string {
 
 // IsText implements [mapping.Source].
 func (t translation) IsText() bool {
+	for _, stored := range t.stored {
+		if _, isText := stored.get(t.own.name).Text(); isText {
+			return true
+		}
+	}
 	return slices.ContainsFunc(t.facts().Of(t.Get("").Parse()), func(origin expr.Origin) bool { return origin.Value.Type() == cty.String })
 }
 

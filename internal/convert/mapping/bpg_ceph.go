@@ -32,7 +32,8 @@ var bpgCeph = []Type{
 // erasureCoding copies an object, and turns a property string into one.
 func erasureCoding(s Source) expr.Expr {
 	coding := s.Get("")
-	if !s.IsText() {
+	isPropertyString := s.IsText() || s.UsesBPGBefore("0.119")
+	if !isPropertyString {
 		return coding
 	}
 	keys := []string{"k", "m", "profile", "device-class", "failure-domain"}

@@ -227,8 +227,10 @@ type Source interface {
 	Examples() []expr.Expr
 	// Outlines returns the texts that the configuration and the state have for it, with [expr.Gap] for unknown parts.
 	Outlines() []string
-	// IsText reports whether the configuration shows the row's argument to be a string.
+	// IsText reports whether the configuration or the state shows the row's argument to be a string.
 	IsText() bool
+	// UsesBPGBefore reports whether bpg/proxmox is known to be older than a version.
+	UsesBPGBefore(version string) bool
 	// Exists reports whether the state has the resource.
 	Exists() bool
 	// IsInISO reports whether the row's argument may come from a file of the content type iso.
