@@ -83,3 +83,15 @@ func TestBackupJobWithValuesOf93(t *testing.T) {
 		objecttest.PlanOf(t, older, older.Manage(t, "proxmox_backup_job"), config).Single(t, value+" needs Proxmox VE 9.3")
 	}
 }
+
+func TestAnUpdateManagesTheConfiguredOptionsOfAnImportedJob(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	limited := plainJob.With(t, "bandwidth_kib", 500)
+	objecttest.Created(t, lab, "proxmox_backup_job", limited.With(t, "prune", false))
+	job := objecttest.ImportInNextRun(t, lab, "proxmox_backup_job", "nightly")
+	objecttest.WantSettled(t, lab, job, limited)
+	objecttest.Settle(t, lab, job, limited.With(t, "comment", "Edited"))
+	objecttest.Settle(t, lab, job, plainJob)
+	job.State.Want(t, protocol.Object{"bandwidth_kib": nil, "prune": false})
+}

@@ -31,3 +31,21 @@ func TestReplacedReplicationJobNamesItsOption(t *testing.T) {
 	objecttest.Put(t, lab, "/cluster/replication/110-0", byhand.Params{"skip-freeze-fs": 1})
 	objecttest.PlanOf(t, lab, job, o{"id": "110-0", "target": "pve3"}).Single(t, "drops options", "skip-freeze-fs: 1")
 }
+
+func TestUnknownESXiServer(t *testing.T) {
+	t.Parallel()
+	labtest.EachVersion(t, func(t *testing.T, version string) {
+		config := o{"name": "old", "esxi": o{"server": "a.example.com", "username": "root", "password_wo": "secret"}}
+		storage := objecttest.Created(t, objecttest.LabOf(t, version), "proxmox_storage", config)
+		for _, server := range []string{"a.example.com", "b.example.com"} {
+			known := config.With(t, "esxi.server", server)
+			saved := storage.Run(t, protocol.Step{Config: known, Unknown: []string{"esxi.server"}})
+			if version == "9.3" {
+				saved.Planning.Single(t, "An unknown value forces replacement", "esxi.server", "-target")
+			} else if saved.Verb != protocol.Update {
+				t.Errorf("got %s, want an update", saved.Verb)
+			}
+			storage.WantSettled(t, protocol.Step{Config: known})
+		}
+	})
+}
