@@ -13,7 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -256,9 +255,8 @@ func (k *creator) leftover(cause error) (outcome, error) {
 // stubWarning returns the warning about the stub that PVE writes before it starts the worker, and never
 // removes if the worker fails to start. Its lock prevents any token from destroying it.
 func (k *creator) stubWarning(s proxmox.Observation) string {
-	tool := map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "pct"}[k.kind]
 	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d and left an empty, locked entry behind: to remove it, run \"%[3]s unlock "+
-		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.candidate, tool, s.Node())
+		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.candidate, k.kind.Tool(), s.Node())
 }
 
 // remainderRemedy explains how to remove the empty, locked guest by which PVE reserves the VMID of leftover volumes.
