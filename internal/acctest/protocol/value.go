@@ -43,6 +43,9 @@ func (o Object) Want(t testing.TB, attributes Object) {
 	}
 }
 
+// As converts the object to a value of a type, for a test that calls the provider's functions directly.
+func (o Object) As(t testing.TB, typ tftypes.Type) tftypes.Value { return value(t, typ, o) }
+
 func encode(t testing.TB, as tftypes.Type, given any) *tfprotov6.DynamicValue {
 	t.Helper()
 

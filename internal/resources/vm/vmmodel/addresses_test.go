@@ -1,0 +1,31 @@
+package vmmodel_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+)
+
+func TestWhereADevicesAddressingComesFrom(t *testing.T) {
+	t.Parallel()
+	vm := keys{"net0": "virtio", "ipconfig0": "ip=dhcp", "net1": "virtio", "net2": "virtio,link_down=1", "ipconfig2": "ip=dhcp"}
+	devices := object{"addresses": object{"net0": object{}, "net1": object{}}}
+	dhcp := object{"ipv4": object{"method": "dhcp"}}
+	for name, test := range map[string]struct {
+		plan                 object
+		configured, fallback string
+	}{
+		"cloud_init":               {configured: "net0"},
+		"a seed with interfaces":   {plan: object{"seed": object{"interfaces": object{"net1": dhcp, "net2": dhcp}}}, configured: "net1"},
+		"a seed without a network": {plan: object{"seed": object{}}, fallback: "net0"},
+	} {
+		plan := document(t, devices, test.plan)
+		configured := strings.Join(slices.Sorted(maps.Keys(vmmodel.Addressing(vm, plan))), " ")
+		if fallback := vmmodel.FallbackDevice(plan, plan); configured != test.configured || fallback != test.fallback {
+			t.Errorf("%s: %q is configured, and %q falls back to DHCP", name, configured, fallback)
+		}
+	}
+}
