@@ -170,7 +170,8 @@ func (d *drift) keepLateTags(w *settings.Writer) {
 	if d.shown == nil || settings.IsNull(d.State.Values[guests.TagsName]) || !d.writes().Has(proxmox.OpStop) {
 		return
 	}
-	if late := d.unshownTags(w.Actual[guests.TagsName]); len(late) > 0 && w.Desired[guests.TagsName] != w.Actual[guests.TagsName] {
+	if w.Desired[guests.TagsName] != w.Actual[guests.TagsName] {
+		late := d.unshownTags(w.Actual[guests.TagsName])
 		w.Desired[guests.TagsName] = strings.Join(append(codec.SplitList(w.Desired[guests.TagsName]), late...), ";")
 	}
 }
