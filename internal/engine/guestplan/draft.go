@@ -242,7 +242,8 @@ func (d *Draft) planTable(keepLocal bool) {
 // reportLostMarker reports a guest that has lost its marker, unless the plan restores it. The refresh cannot, because
 // it does not see the configuration.
 func (d *Draft) reportLostMarker() {
-	if d.ownership != proxmox.Damaged.String() || d.writesMarker() {
+	adoptsTemplate := d.Kind.OnlyTemplates && d.Adopting != "" // A template has no attribute marked.
+	if d.ownership != proxmox.Damaged.String() || d.writesMarker() || adoptsTemplate {
 		return
 	}
 	vmid := d.State.VMID()
