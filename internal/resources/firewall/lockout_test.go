@@ -166,7 +166,7 @@ func TestParseID(t *testing.T) {
 			}
 		}
 	}
-	for _, id := range []string{"", "vm", "vm/", "vm/x", "20001", "cluster/x", "node/", "vm/1:Bad Tag", "group/web"} {
+	for _, id := range []string{"", "vm", "vm/", "vm/x", "vm/020001", "20001", "cluster/x", "node/", "vm/1:Bad Tag", "group/web"} {
 		if scope, _, err := parseID(id); err == nil {
 			t.Errorf("%q is parsed as %+v, want an error", id, scope)
 		}
