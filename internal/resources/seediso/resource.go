@@ -127,7 +127,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 
 	k := imageStore{client: client, diags: &resp.Diagnostics, through: cmp.Or(decided.Through, plan.Node.ValueString())}
-	outdated = k.deleteUnused(ctx, outdated)
+	outdated = k.deleteUnused(ctx, state, outdated)
 	if plan.VolumeID.IsUnknown() {
 		k.former = state.former(ctx, req.Private, &resp.Diagnostics)
 		k.isRelocated = state.VolumeID.IsNull() || !plan.Node.Equal(state.Node) || !plan.Storage.Equal(state.Storage)

@@ -82,8 +82,11 @@ func (k *imageStore) replace(ctx context.Context, from seedconfig.Model, state m
 }
 
 // deleteUnused deletes the outdated images that no VM or snapshot refers to, and returns the rest.
-func (k *imageStore) deleteUnused(ctx context.Context, outdated []image) []image {
+func (k *imageStore) deleteUnused(ctx context.Context, state model, outdated []image) []image {
 	return slices.DeleteFunc(outdated, func(each image) bool {
+		if k.mayBeCurrent(ctx, state, each) {
+			return false
+		}
 		users, err := k.users(ctx, each)
 		unused := err == nil && len(users) == 0
 		if unused {
@@ -102,6 +105,17 @@ func (k *imageStore) deleteUnused(ctx context.Context, outdated []image) []image
 		explain.AddWarningAs(k.diags, "Cannot delete an outdated seed", "delete the outdated seed "+each.VolID, err)
 		return unused && err == nil
 	})
+}
+
+// mayBeCurrent reports whether an outdated image may be the same file as the one in the state. On a shared
+// storage, it is after a change of only the node.
+func (k imageStore) mayBeCurrent(ctx context.Context, state model, outdated image) bool {
+	current, _ := state.current()
+	if outdated.VolID != current.VolID {
+		return false
+	}
+	shared, err := k.client.View.IsShared(ctx, current.Node, state.Storage.ValueString())
+	return shared || err != nil
 }
 
 // isOutOfReach reports whether an image is on a local storage of an offline node.
