@@ -142,7 +142,7 @@ func checkImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	for slot, drive := range c.Elements("cdrom") {
 		volume := drive["volume_id"]
 		prior := settings.Fields(c.State.CDROMs()[slot])["volume_id"]
-		if !settings.IsKnown(volume) || !vmsettings.IsImage(settings.TextOf(volume)) || volume.Equal(prior) {
+		if !vmsettings.IsImage(settings.TextOf(volume)) || volume.Equal(prior) {
 			continue
 		}
 		checkImage(ctx, c, f, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), settings.TextOf(volume))
