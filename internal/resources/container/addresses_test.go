@@ -40,16 +40,31 @@ func TestOnlyInterfacesHaveAddresses(t *testing.T) {
 	guest.State.Want(t, object{"ipv4_address": guest.State.Get(t, "addresses.net0.ipv4[0]")})
 }
 
-func TestContainerWithoutALeaseIsNotProvisioned(t *testing.T) {
+func TestContainerIsProvisionedOnceItHasAnAddress(t *testing.T) {
 	t.Parallel()
-	protocol.OnFakeClock(t, func(t *testing.T) {
-		lab := protocolLab(t, object{"node": "pve1"})
-		lab.Faults().LateLeases(fast * time.Minute)
-		guest := lab.Manage(t, "proxmox_container")
-		given := placed(object{"wait_for": "addresses", "timeouts": object{"create": protocol.ShortTimeout}})
-		guest.Apply(t, given.With(t, "network.net0.ipv4.method", "dhcp")).WantContains(t, "the container's addresses")
-		guest.State.Want(t, object{"provisioned": false})
-	})
+	given := placed(object{"wait_for": "addresses", "timeouts": object{"create": protocol.ShortTimeout}})
+	static := given.With(t, "network.net0.ipv4.address", "10.0.0.5/24")
+	for name, test := range map[string]struct {
+		config        object
+		isProvisioned bool
+	}{
+		"no address":       {given, false},
+		"a late lease":     {given.With(t, "network.net0.ipv4.method", "dhcp"), false},
+		"a static address": {static, true},
+		"a variable that reads like an interface": {static.With(t, "environment", []any{"PEER=a,ip=dhcp"}), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := protocolLab(t, object{"node": "pve1"})
+				lab.Faults().LateLeases(fast * time.Minute)
+				guest := lab.Manage(t, "proxmox_container")
+				if said := guest.Apply(t, test.config); said.Contains("the container's addresses") == test.isProvisioned {
+					t.Errorf("want a timeout only without an address, got: %s", said)
+				}
+				guest.State.Want(t, object{"provisioned": test.isProvisioned})
+			})
+		})
+	}
 }
 
 func TestUpdateLeavesAGatewayThatIsRemovedAfterThePlan(t *testing.T) {
