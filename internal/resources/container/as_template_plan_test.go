@@ -55,3 +55,18 @@ func TestContainerTemplateIsImportedAsOne(t *testing.T) {
 		imported.State.Want(t, object{"as_template": true})
 	}
 }
+
+func TestUnfinishedTemplateDoesNotMoveToThickLVM(t *testing.T) {
+	t.Parallel()
+	lab := templateLab(t)
+	guest, thick := lab.Manage(t, "proxmox_container"), lab.DiskStorage("lvm")
+	accept := rejectCalls(t, lab, http.MethodPost, "/nodes/pve1/lxc/8000/template")
+	guest.Apply(t, golden("local-lvm", nil)).WantContains(t, "not now")
+	accept()
+
+	saved := guest.Run(t, protocol.Step{Config: golden(thick, nil)})
+	if !saved.Planning.Errors().Contains("cannot hold a container template") {
+		t.Fatalf("the plan is %s, want it refused: %s", saved.Verb, saved.Diagnostics())
+	}
+	run(t, guest, protocol.Step{Config: golden("local-zfs", nil)})
+}

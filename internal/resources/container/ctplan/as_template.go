@@ -82,7 +82,7 @@ func checkAsTemplate(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 
 // checkTemplateStorages rejects storages on which Proxmox VE cannot create a template.
 func checkTemplateStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !ctmodel.IsTemplate(c.Config) || !c.Creates() {
+	if !ctmodel.IsTemplate(c.Config) {
 		return
 	}
 	wanted := storagesOf(c)
