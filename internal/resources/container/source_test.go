@@ -36,6 +36,7 @@ func TestCloneIsCheckedAgainstItsSourceAndNode(t *testing.T) {
 		"a node without the storage":   {config: onPVE3, verb: protocol.Refused, says: "Container 9100 cannot be cloned to pve3"},
 		"a storage of both nodes":      {config: onPVE3.With(t, "root_volume.storage", "shared-nfs"), verb: protocol.Create},
 		"a storage of the target only": {config: onPVE3.With(t, "root_volume.storage", "local-zfs"), verb: protocol.Refused, says: "pve1"},
+		"an unknown storage":           {config: onPVE3.With(t, "root_volume.storage", protocol.Unknown), verb: protocol.Create},
 	})
 }
 
@@ -104,13 +105,14 @@ func TestRestoreIsCheckedAgainstItsBackup(t *testing.T) {
 	wantRefused(t, guest, given, "restore_from", "can restore a container with bind mounts or devices: mp1")
 
 	lab.LoginAsRoot(t)
+	unplaced := given.With(t, "clone_from", 9100).With(t, "node", nil).With(t, "allowed_nodes", []any{"pve1"})
 	wantPlans(t, lab, guest, planCases{
 		"unprivileged like its backup": {config: given.With(t, "unprivileged", true), verb: protocol.Create},
 		"privileged":                   {config: given.With(t, "unprivileged", false), verb: protocol.Refused, says: "Cannot change unprivileged"},
 		"a volume of the backup":       {config: given.With(t, "mount_points.mp0.path", "/data"), verb: protocol.Create},
 		"with reinstall":               {config: given.With(t, "reinstall", object{}), verb: protocol.Create},
 		"its clone source is gone":     {config: given.With(t, "clone_from", 9109), verb: protocol.Create},
-		"on an allowed node":           {config: given.With(t, "clone_from", 9100).With(t, "node", nil).With(t, "allowed_nodes", []any{"pve1"}), verb: protocol.Create, shows: object{"node": "pve1"}},
+		"on an allowed node":           {config: unplaced, verb: protocol.Create, shows: object{"node": "pve1"}},
 		"a new volume without a size":  {config: given.With(t, "mount_points.mp2.path", "/new"), verb: protocol.Refused, says: "mp2 would be a new volume and needs a size"},
 	})
 }

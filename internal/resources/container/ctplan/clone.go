@@ -174,8 +174,10 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		return
 	}
 	storage, mounts := ctmodel.StorageOfClone(c.Config, c.Defaults), c.Source.Mounts()
+	root := c.Config.Values["root_volume"]
+	knowsStorage := !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))
 	refusal := firstBindMount(mounts)
-	if refusal == "" && storage == "" {
+	if refusal == "" && storage == "" && knowsStorage {
 		_, refusal = volumesToCopy(mounts, storages, nil)
 	}
 	if refusal != "" && f.Forecast(forecast.Storage.Finds(settings.At("clone_from"), fmt.Sprintf("Container %d cannot be cloned to %s", c.Source.VMID, c.Node),
@@ -185,8 +187,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if ctmodel.IsLinked(c.Config) {
 		checkLinked(ctx, c, f)
 	}
-	root := c.Config.Values["root_volume"]
-	isKnown := !c.HasUnknown("linked_clone") && !settings.IsUnknown(root) && !settings.IsUnknown(settings.Field(root, "storage"))
+	isKnown := knowsStorage && !c.HasUnknown("linked_clone")
 	if c.Node == c.Source.Node {
 		if isKnown && !ctmodel.IsLinked(c.Config) {
 			guestcheck.RoomBesideSource(ctx, c, f, storage, "root_volume.storage")
