@@ -12,11 +12,22 @@ import (
 func TestReinstallWithUnknownKeptVolumes(t *testing.T) {
 	t.Parallel()
 	lab, guest := labWithContainer(t, keeping(nil))
-	next, open := keeping(object{"template": newTemplate}), object{"reinstallation": protocol.Unknown}
-	wantPlans(t, lab, guest, planCases{
-		"reinstall": {config: next.With(t, "reinstall", protocol.Unknown), verb: protocol.Update, shows: open},
-		"keep":      {config: next.With(t, "reinstall.keep", protocol.Unknown), verb: protocol.Update, shows: open},
-	})
+	for _, path := range []string{"reinstall", "reinstall.keep", "reinstall.keep[0]", "mount_points"} {
+		t.Run(path, func(t *testing.T) {
+			next := keeping(object{"template": newTemplate}).With(t, "reinstall.trigger", path)
+			before := lab.Contents(20000)
+			mistyped := guest.Run(t, protocol.Step{Config: next.With(t, "reinstall.keep[0]", "mp5"), Unknown: []string{path}})
+			mistyped.Applying.Errors().WantContains(t, "mp5 is not in mount_points")
+			wantData(t, lab, before)
+
+			saved := guest.Run(t, protocol.Step{Config: next, Unknown: []string{path}})
+			if failed := saved.Diagnostics().Errors(); len(failed) > 0 {
+				t.Fatal(failed)
+			}
+			saved.After.Want(t, object{"reinstallation": protocol.Unknown})
+			wantRebuilt(t, lab, before)
+		})
+	}
 }
 
 func TestReinstallNamesTheSettingsThatRequireRoot(t *testing.T) {

@@ -52,9 +52,11 @@ const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, a
 func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At("reinstall").AtName("keep")
 	configured := c.Config.MountPoints()
+	knowsSlots := settings.IsFullyKnown(c.Plan.At(here)) && !settings.IsUnknown(c.Config.Values["mount_points"])
 	for _, slot := range ctmodel.KeptSlots(c.Plan) {
 		mount, listed := configured[slot]
 		switch {
+		case !listed && !knowsSlots: // The repeated plan checks it.
 		case !listed:
 			rejectUnlistedKept(slot, &f.Diagnostics)
 		case deviceOf(c, slot) == "":
