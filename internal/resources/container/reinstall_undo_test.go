@@ -9,6 +9,7 @@ import (
 )
 
 func TestPowerStateAfterAnUndoneReinstall(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		first, reverted object
@@ -79,6 +80,7 @@ func TestFailedUndoIsRepeated(t *testing.T) {
 }
 
 func TestUndoReportsAFailedFirstStart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab, guest := labWithContainer(t, keeping(nil))
 	failReinstall(t, lab, guest, keeping(nil), destroyingOld)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -121,6 +122,7 @@ func editHolderNotes(t *testing.T, lab *protocol.Lab, isRemoved func(line string
 }
 
 func TestHolderWithoutARecordOfTheOldContainer(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	old, next := keeping(nil), keeping(object{"template": newTemplate})
 	lab, guest := labWithContainer(t, old)
@@ -140,6 +142,7 @@ func TestHolderWithoutARecordOfTheOldContainer(t *testing.T) {
 }
 
 func TestVolumeThatOnlyTheFailedReinstallHasConfigured(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	old := keeping(nil)
 	lab, guest := labWithContainer(t, old)
@@ -157,6 +160,7 @@ func TestVolumeThatOnlyTheFailedReinstallHasConfigured(t *testing.T) {
 }
 
 func TestEmptyHolderFollowsOnlyAResumedReinstall(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const follows = "and follows it from pve1 to pve2"
 	lab, guest := labWithContainer(t, keeping(nil))
@@ -169,6 +173,7 @@ func TestEmptyHolderFollowsOnlyAResumedReinstall(t *testing.T) {
 }
 
 func TestHolderThatCannotFollowFailsThePlan(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const cannot = "migrate the temporary container 20001 from pve1 to pve2"
 	lab, guest := labWithContainer(t, keeping(nil))
@@ -228,6 +233,7 @@ func TestRecreatedContainerIsReinstalledOnlyForAnotherTemplate(t *testing.T) {
 }
 
 func TestRawLinesStopOnlyAnotherReinstall(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab, guest := labWithContainer(t, keeping(nil))
 	before := lab.Contents(20000)
