@@ -117,6 +117,24 @@ func TestInterfaceOfARemovedDeviceIsRejectedOnlyForTheFirst(t *testing.T) {
 	})
 }
 
+func TestSeedsInterfaceOfARemovedDeviceIsRejected(t *testing.T) {
+	t.Parallel()
+	nic, dhcp := block{"bridge": "vmbr0"}, block{"ipv4": block{"method": "dhcp"}}
+	base := fresh(block{
+		"disks": blankDisk, "network": block{"net0": nic, "net1": nic},
+		"seed": block{"storage": "local", "interfaces": block{"net0": dhcp, "net1": dhcp}},
+	})
+	d := newCheckedVM(t, base)
+	d.checkEdits(t, base, []checkedEdit{
+		{name: "the second", edit: block{"network.net1": protocol.Omitted}, rejects: "remove net1 from seed.interfaces"},
+	})
+
+	base["network"] = block{"net0": nic}
+	base["seed"] = block{"storage": "local", "interfaces": block{"net0": dhcp}}
+	mustRun(t, d.Resource, base)
+	d.WantSettled(t, protocol.Step{Config: base})
+}
+
 func TestHostDeviceNeedsRootOnlyForItsOptions(t *testing.T) {
 	t.Parallel()
 	d, base := newDevice(t, "9.2"), config(block{"disks": block{"scsi1": block{"host_device": "/dev/sdb"}}})

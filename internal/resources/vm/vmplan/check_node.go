@@ -132,7 +132,7 @@ func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 }
 
 // checkInterfaces rejects an interface of cloud-init or of a seed for a network device that the VM neither has nor gets, or
-// for its first one if the plan removes that.
+// for one that the plan removes and the data needs.
 func checkInterfaces(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var first string
 	if slots := guestnet.SortedSlots(c.State.Addresses()); len(slots) > 0 {
@@ -143,8 +143,9 @@ func checkInterfaces(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 			continue // Its image stays as it is.
 		}
 		for slot := range settings.Entries(settings.Field(c.Config.Values[name], "interfaces")) {
-			// The address of another removed device is left unused, as in earlier releases.
-			if c.After().Wanted.Get(slot).Exists() == predict.No && (c.Device(slot) == "" || slot == first) {
+			// PVE leaves the address of another removed device unused, but a seed needs each device's MAC address.
+			isNeeded := c.Device(slot) == "" || slot == first || name == "seed"
+			if isNeeded && c.After().Wanted.Get(slot).Exists() == predict.No {
 				f.AddAttributeError(settings.At(name).AtName("interfaces").AtMapKey(slot), "The VM has no network device "+slot,
 					fmt.Sprintf("Configure network.%s, or remove %[1]s from %s.interfaces.", slot, name))
 			}
