@@ -43,10 +43,14 @@ demo: build ## Create VMs on the embedded lab, correct drift, and destroy them
 GO_TEST := GOGC=400 go test -vet=off -timeout $(TIMEOUT)
 AT_ONCE := -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
+# Each suite links the whole provider, so only two of them run by default. .ci/run adds the others.
+ALL_BUT_SUITES = $(shell go list -e -find ./... | grep -v /internal/suites/)
+TEST_PKG       = $(if $(filter ./...,$(PKG)),$(ALL_BUT_SUITES) ./internal/suites/contract ./internal/suites/tree,$(PKG))
+
 # Several packages are linked and tested at once, so further threads in each would only spin.
 .PHONY: test
 test: ## Run the short tests, which cover every resource; .ci/run and .ci/full have the others
-	TF_ACC= GOMAXPROCS=1 $(GO_TEST) -short $(AT_ONCE) $(TESTFLAGS) $(PKG)
+	@TF_ACC= GOMAXPROCS=1 $(GO_TEST) -short $(AT_ONCE) $(TESTFLAGS) $(TEST_PKG)
 
 # A real node gets one package at a time, and REAL_PARALLEL of its tests at once.
 REAL_PARALLEL ?= 2

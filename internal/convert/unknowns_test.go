@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
 
@@ -147,6 +148,7 @@ func TestEachEditDoesWhatItDidOrIsReported(t *testing.T) {
 
 // TestIgnoredArgumentHidesNoOther ignores one of each two arguments that become the same attribute.
 func TestIgnoredArgumentHidesNoOther(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	all := guestArguments()
 	for _, ignored := range all {

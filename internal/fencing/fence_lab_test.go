@@ -332,6 +332,7 @@ func TestProveVMRequestCount(t *testing.T) {
 // manager treats it as the newer one. If the stop has not happened yet, the guest is still running
 // when it is unfenced.
 func TestUnfenceRepeatsHARequest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

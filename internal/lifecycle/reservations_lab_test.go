@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -130,6 +131,7 @@ func TestVMIDIsReusedWithoutReservations(t *testing.T) {
 
 // TestReservationsAreUniqueUnderConcurrency has two processes create and destroy guests concurrently.
 func TestReservationsAreUniqueUnderConcurrency(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	const processes, workers, rounds = 2, 6, 4

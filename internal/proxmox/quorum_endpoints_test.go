@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -58,6 +59,7 @@ var absenceProofs = map[string]func(context.Context, *proxmox.Client, int) (isAb
 // TestProofsFollowTheClustersHealth keeps clients of each kind of endpoint while nodes leave and join. After each
 // change, the majority creates a guest and its pool, of which the lost node knows nothing.
 func TestProofsFollowTheClustersHealth(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	for endpoint, hosts := range map[string][]string{"single": {"pve1"}, "fallbacks": {"pve1", "pve2", "pve3"}, "balancer": {"balancer"}} {

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -93,6 +94,7 @@ func TestMalformedJobCausesAWarning(t *testing.T) {
 // TestFailingReplicationIsNotReady checks that a job that failed since its last success is not ready,
 // regardless of its lag.
 func TestFailingReplicationIsNotReady(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	labtest.EachVersion(t, func(t *testing.T, version string) {

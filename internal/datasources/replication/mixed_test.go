@@ -8,10 +8,12 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 )
 
 func TestReadyRequiresEverySelectedJob(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 
 	server := protocol.New(t, provider.New("test")())

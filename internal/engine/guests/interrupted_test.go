@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -80,6 +81,7 @@ func (c interruptedCreation) wantAsNew(t *testing.T, lab *protocol.Lab, r *proto
 }
 
 func TestLinesDeletedAfterAnInterruptedCreationLeaveTheGuest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, c := range interruptedCreations(t) {
 		t.Run(name, func(t *testing.T) {
@@ -94,6 +96,7 @@ func TestLinesDeletedAfterAnInterruptedCreationLeaveTheGuest(t *testing.T) {
 }
 
 func TestDeletedLinesOutlastASecondTimeout(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, name := range []string{"copied clone", "VM", "template", "container"} {
 		t.Run(name, func(t *testing.T) {
@@ -152,6 +155,7 @@ func TestRemovedDiskOfAnInterruptedCreationIsComparedWithThePlan(t *testing.T) {
 }
 
 func TestLinesDeletedWhileTheCreationsTaskRunsLeaveTheGuest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	cases := interruptedCreations(t)
 	for name, at := range map[string]string{"configured clone": "disks", "VM": "disks", "container": "mount_points"} {
@@ -185,6 +189,7 @@ func TestLinesDeletedWhileTheCreationsTaskRunsLeaveTheGuest(t *testing.T) {
 }
 
 func TestPlanWarnsOfARemovedDiskThatIsStillBeingCreated(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, slot := range map[string]string{"configured clone": "scsi1", "VM": "scsi1", "container": "mp0"} {
 		t.Run(name, func(t *testing.T) {

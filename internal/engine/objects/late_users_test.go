@@ -7,9 +7,11 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	grant := func(path, role, to, principal string) objecttest.Call {
 		return objecttest.Call{Method: http.MethodPut, Path: "/access/acl", Params: byhand.Params{"path": path, "roles": role, to: principal}}

@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 type configured struct {
@@ -15,6 +16,7 @@ type configured struct {
 }
 
 func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	vm := func(more o) configured {
 		return configured{"vm", objecttest.With(o{"name": "web", "template": 9000, "power": "stopped"}, more)}

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -29,6 +30,7 @@ func runAs(t *testing.T, lab *protocol.Lab, user string, byGroup bool) {
 }
 
 func TestRealmSyncDoesNotLockTheProviderOut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	whole := pvelab.Directory{Users: []string{"bot"}, Groups: map[string][]string{"admins": {"bot"}}}
 	noUser, noGroup := pvelab.Directory{Groups: map[string][]string{"admins": nil}}, pvelab.Directory{Users: []string{"bot"}}

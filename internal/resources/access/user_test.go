@@ -12,6 +12,7 @@ import (
 )
 
 func TestUnusualUserIDsRoundTrip(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	// This user stays, and no other id may corrupt it.

@@ -6,9 +6,11 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func TestLaterBackupsAreAnnounced(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const prunes, interrupts = "A shorter retention prunes backups: ", "A backup job interrupts its guests at each run: nightly"
 	last := func(count any) o { return o{"retention": o{"keep_last": count}} }

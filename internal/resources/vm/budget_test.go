@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -36,6 +37,7 @@ func (n busyNode) RoundTrip(req *http.Request) (*http.Response, error) {
 // linked clones at real pace, ten at a time. That includes both logins, the plan that the apply repeats,
 // shared lists and polls.
 func TestConcurrentClonesBudget(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const vms, budget = 30, 12
 	for _, token := range []string{"full", "least"} {

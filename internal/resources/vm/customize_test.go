@@ -73,6 +73,7 @@ func (d *device) boots() (count int) {
 
 // TestCustomize checks that a customized template is configured exactly like a plain one.
 func TestCustomize(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for name, more := range map[string]block{

@@ -62,6 +62,7 @@ func (d *device) wantDestroyed(t *testing.T) {
 }
 
 func TestReinstallAddsADiskOfTheNewTemplate(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		slot, size  string

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -28,6 +29,7 @@ func callsBetween(requests []pvelab.Request, from, to string) (calls []string) {
 }
 
 func TestCallsWhileAReinstallHasTheVMDown(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const fixedCalls = 3 // The gate reads the VM before the swap and before the start.
 	for kind, perDisk := range map[string]int{"lvm": 0, "lvmthin": 0, "dir": 1, "btrfs": 1, "zfspool": 1, "rbd": 1} {

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -33,6 +34,7 @@ func mustRun(t *testing.T, r *protocol.Resource, config block) *protocol.Saved {
 }
 
 func TestReinstallOfALinkedCloneWithAnEFIDisk(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		lab := labWithTemplates(t, version)

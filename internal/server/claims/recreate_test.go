@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -58,6 +59,7 @@ func wantSilence(t *testing.T, diagnostics protocol.Diagnostics) {
 }
 
 func TestNewKeyRecreatesInAnyOrder(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "disk.raw")
 	protocol.Must(t, os.WriteFile(file, bytes.Repeat([]byte{1}, 1<<16), 0o600))

@@ -6,11 +6,13 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // TestUnknownSeedDataKeepsTheVM covers replace_on_change for a VM with a seed, and for one that
 // keeps its snippet.
 func TestUnknownSeedDataKeepsTheVM(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	seeded := func(command string, unknown ...string) protocol.Step {
 		seed := object{"storage": "seeds", "user_data": "#cloud-config\nruncmd: [" + command + "]\n", "replace_on_change": true}

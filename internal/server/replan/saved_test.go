@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -72,6 +73,7 @@ func applyElsewhere(t *testing.T, lab *protocol.Lab, r *protocol.Resource, s ste
 func list(items ...any) []any { return items }
 
 func TestOtherSpellingBesideAnUnknownElementAppliesElsewhere(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	firewall := object{"scope": object{"security_group": "web"}, "foreign": true}
 	cluster := object{"scope": object{"cluster": true}, "foreign": true}

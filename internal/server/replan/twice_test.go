@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // TestPlannedTwiceInOneRun makes the calls of -minimal-refresh: a plan without a refresh and, since
 // that shows a change, a refresh and another plan.
 func TestPlannedTwiceInOneRun(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "one.iso")
 	protocol.Must(t, os.WriteFile(file, []byte("one"), 0o600))

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/resources/image/download"
 )
 
@@ -119,6 +120,7 @@ func unpacked(t *testing.T, source Source) (string, error) {
 }
 
 func TestFilesThatVendorsShip(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	gz, half := fixture(t, "disk.raw.gz"), len(rawDisk)/2
 	for name, packed := range map[string]string{
@@ -221,6 +223,7 @@ func TestOVAIsTakenOutOfItsWrapper(t *testing.T) {
 }
 
 func TestArchiveCutAnywhereIsRejected(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, whole := range []string{
 		fixture(t, "disk.raw.gz"), fixture(t, "disk.raw.xz"), fixture(t, "disk.raw.zst"), fixture(t, "disk.raw.bz2"),
