@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -41,6 +42,28 @@ func failEachCall(t *testing.T, lab *protocol.Lab, operation func() protocol.Dia
 			t.Errorf("want only the failure of call %d, got: %s", fault.Skip+1, said)
 		}
 		check(said)
+	}
+}
+
+// wantNoWriteWhicheverReadFails repeats an apply that must be refused, and fails another of its reads each time.
+// In the last round no read fails, and the error must name the reason.
+func wantNoWriteWhicheverReadFails(t *testing.T, lab *protocol.Lab, plan *protocol.Plan, reason string) {
+	t.Helper()
+	before := lab.Counters().Snapshot()
+	for fault := failing(http.MethodGet, ".*"); ; fault.Skip++ {
+		lab.NextRun(t)
+		id, err := lab.Faults().Add(fault)
+		protocol.Must(t, err)
+		said := plan.Apply(t).Errors()
+		hits := lab.Faults().Hits(id)
+		lab.Faults().Remove(id)
+		if writes := mutations(lab.Counters().Snapshot().Sub(before).Requests); writes > 0 || len(said) == 0 {
+			t.Fatalf("want an error and no writes if read %d fails, got %d writes and: %s", fault.Skip+1, writes, said)
+		}
+		if hits == 0 {
+			said.WantContains(t, reason)
+			return
+		}
 	}
 }
 
@@ -118,6 +141,38 @@ func TestUpdateIsRolledBackWhicheverCallFails(t *testing.T) {
 		}
 	})
 	wantEmpty(t, lab, wall, after)
+}
+
+func TestLockoutIsPreventedWhicheverReadFails(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	disabled := ofCluster(object{"options": object{"enabled": false, "policy_in": "DROP"}})
+	enabled := disabled.With(t, "options.enabled", true)
+	wantNoWriteWhicheverReadFails(t, lab, mustPlan(t, lab.Manage(t, "proxmox_firewall"), enabled), "would lock the provider out")
+	wantNoWriteWhicheverReadFails(t, lab, mustPlan(t, applied(t, lab, disabled), enabled), "would lock the provider out")
+}
+
+func TestLockoutSinceThePlanIsPreventedWhicheverReadFails(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	disabled := ofCluster(object{
+		"options": object{"enabled": false, "policy_in": "DROP"},
+		"rules":   []any{port("8006", nil), port("22", nil)},
+	})
+	plan := mustPlan(t, applied(t, lab, disabled), disabled.With(t, "options.enabled", true))
+	byHand(t, lab.Hand, http.MethodDelete, clusterFirewall+"/rules/0", nil)
+	wantNoWriteWhicheverReadFails(t, lab, plan, "would lock the provider out")
+}
+
+func TestNewOwnerOfAVMIDKeepsItsFirewallWhicheverReadFails(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	config := of(20000, object{"rules": []any{port("22", nil)}})
+	plan := mustPlan(t, applied(t, lab, config), config.With(t, "rules", []any{port("80", nil)}))
+	protocol.Must(t, lab.Hand.Destroy(t.Context(), 20000))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 20000, byhand.Params{"name": "theirs"}))
+	wantNoWriteWhicheverReadFails(t, lab, plan, "marker")
 }
 
 func TestGroupStaysWhicheverCallFails(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -41,6 +42,32 @@ func TestSeedIsKeptIfItsUsersCannotBeRead(t *testing.T) {
 		seed.Apply(t, nil).Errors().WantContains(t, "delete the seed "+second, "out of order")
 		wantImages(t, lab, first, second)
 	}
+}
+
+func TestSeedOfAnUnmanagedVMStaysWhicheverReadFails(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	lab := newLab(t)
+	seed := lab.Manage(t, "proxmox_seed_iso")
+	image := apply(t, seed, wanted("one", nil))
+	destroy, said := seed.Plan(t, nil)
+	if destroy == nil {
+		t.Fatal(said)
+	}
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"ide2": image + ",media=cdrom"}))
+	fault := unreadable(".*")
+	fault.Times = 1
+	for hits := 1; hits > 0 && !t.Failed(); fault.Skip++ {
+		lab.NextRun(t)
+		id, err := lab.Faults().Add(fault)
+		protocol.Must(t, err)
+		said = destroy.Apply(t).Errors()
+		hits = lab.Faults().Hits(id)
+		lab.Faults().Remove(id)
+		said.WantContains(t, image)
+		wantImages(t, lab, image)
+	}
+	said.Single(t, "VM 300")
 }
 
 func TestSeedIsNotUploadedWithoutItsNameServers(t *testing.T) {
