@@ -255,5 +255,6 @@ func TestReinstallNeedsTheVolumesInTheState(t *testing.T) {
 	next := old.With(t, "template", newTemplate)
 	lab.NextRun(t)
 	planCase{config: next, verb: protocol.Refused, says: unseen}.check(t, guest)
+	planCase{config: next.With(t, "vmid", 20005), verb: protocol.Replace, omits: unseen}.check(t, guest)
 	wantPlans(t, lab, guest, planCases{"refreshed": {config: next, verb: protocol.Update, says: "local-lvm:vm-20000-disk-0"}})
 }

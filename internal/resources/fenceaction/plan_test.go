@@ -59,6 +59,12 @@ func TestUnknownTargetIsNotRejected(t *testing.T) {
 	}
 }
 
+func TestNullActionIsTheOnlyError(t *testing.T) {
+	t.Parallel()
+	plan := fencePlanner(t, clienttest.NewCluster())
+	plan(plannedShutdown.With(t, "action", nil)).Single(t, "Missing Configuration for Required Attribute")
+}
+
 func TestAttestationIsCheckedOnceItsTargetIsKnown(t *testing.T) {
 	t.Parallel()
 	cluster := clienttest.NewCluster()

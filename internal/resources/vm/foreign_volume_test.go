@@ -187,3 +187,14 @@ func TestRestoreThatKeepsTheOriginalVolume(t *testing.T) {
 		t.Errorf("the restored VM is %s (%v), want stopped", status, err)
 	}
 }
+
+func TestForeignBootDiskStaysWithoutItsEntry(t *testing.T) {
+	t.Parallel()
+	d, volid := withForeignDisk(t, "dir")
+	base := config(block{"boot_order": []any{"scsi1"}})
+	mustRun(t, d.Resource, base.With(t, "disks.scsi1.backup", false))
+	d.run(t, protocol.Step{Config: base})
+	if got := volumeIn(d.real(t)["scsi1"]); got != volid {
+		t.Errorf("scsi1 has %q, want %s", got, volid)
+	}
+}

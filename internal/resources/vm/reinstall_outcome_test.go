@@ -175,6 +175,23 @@ func TestPlanOfAnUnfinishedReinstall(t *testing.T) {
 	})
 }
 
+func TestPlanOfARevertKnowsTheStorageOfTheOldDisk(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	base := awaitedVM("1", block{"storage": "local-zfs", "disks": block{"scsi1": block{"size_gib": 1}}})
+	mustRun(t, d.Resource, base)
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/move_disk",
+		byhand.Params{"disk": "scsi0", "storage": "local-lvm", "delete": 1}))
+	next := base.With(t, "reinstall.trigger", "2").With(t, "disks.scsi0.storage", "local-zfs")
+	d.applyUnready(t, next)
+	replicated := base.With(t, "replication.pve2", block{})
+	d.wantOutcomes(t, planOutcomes{
+		"the old disk stays there": {config: replicated, verb: protocol.Refused, says: "Volumes on local-lvm cannot be replicated"},
+		"the old disk moves":       {config: replicated.With(t, "disks.scsi0.storage", "local-zfs"), verb: protocol.Update},
+	})
+}
+
 func TestPlanOfAReinstallThatHasKeptItsOldDisks(t *testing.T) {
 	t.Parallel()
 	const lateKeep = "scsi2: kept. This is the new disk"

@@ -193,7 +193,7 @@ func TestSeedThatDisplacesAnEarlierOneWaitsForABoot(t *testing.T) {
 		mustRun(t, d.Resource, second)
 		d.operate(t, "POST /nodes/pve1/qemu/20000/snapshot/first/rollback")
 		d.operate(t, "POST /nodes/pve1/qemu/20000/status/start")
-		d.settle(t, second)
+		d.settle(t, second).WantContains(t, "Changes may be pending until the VM is rebooted")
 		d.State.Want(t, block{"reboot_required": []any{"seed"}})
 	})
 }

@@ -55,8 +55,11 @@ func TestPlanOfASeedThatHidesTheTemplatesLogin(t *testing.T) {
 	t.Parallel()
 	const lost = "A VM does not get the login of its template"
 	d := newDevice(t, "9.2")
-	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9000, byhand.Params{"sshkeys": strings.NewReplacer(" ", "%20", "@", "%40").Replace(publicKey)}))
 	base := seeded(block{"user_data": "#cloud-config\npackages: [nginx]\n"}, nil)
+	d.wantOutcomes(t, planOutcomes{
+		"template without a login": {config: base, verb: protocol.Create, omits: lost},
+	})
+	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 9000, byhand.Params{"sshkeys": strings.NewReplacer(" ", "%20", "@", "%40").Replace(publicKey)}))
 	d.wantOutcomes(t, planOutcomes{
 		"new VM":       {config: base, verb: protocol.Create, says: "gets neither an SSH key nor a password"},
 		"refused":      {config: base.With(t, "seed.storage", "local-lvm"), verb: protocol.Refused, says: "iso", omits: lost},
