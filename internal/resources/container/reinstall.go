@@ -27,6 +27,10 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	made.Pool, err = a.currentPool(ctx)
+	if err != nil {
+		return err
+	}
 	if err := a.Turn.Take(ctx); err != nil {
 		return err
 	}
@@ -70,13 +74,29 @@ func (a *containerApply) newContainer(ctx context.Context, had map[string]string
 	if err := a.keepLateChanges(&made, had); err != nil {
 		return made, err
 	}
-	if listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID); err == nil && exists {
-		made.Pool = listed.Pool
-	}
 	for _, slot := range ctmodel.KeptSlots(a.Plan) {
 		delete(made.Settings, slot)
 	}
 	return made, nil
+}
+
+// currentPool returns the pool of the container. If an interrupted run has already destroyed the container,
+// only its holder shows a pool that is not configured.
+func (a *containerApply) currentPool(ctx context.Context) (string, error) {
+	listed, exists, err := a.Client.View.Guest(ctx, a.Guest.VMID)
+	if err != nil || exists {
+		return listed.Pool, err
+	}
+	planned := a.Location.Pool()
+	if !settings.IsNull(a.Plan.Values[guests.PoolName]) {
+		return planned, nil
+	}
+	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
+	if len(holders) == 0 {
+		return planned, err
+	}
+	listed, _, err = a.Client.View.Guest(ctx, holders[0].Guest.VMID)
+	return listed.Pool, err
 }
 
 // renew gives the new container the settings that somebody has changed while the container waited for its turn

@@ -258,3 +258,21 @@ func TestReinstallNeedsTheVolumesInTheState(t *testing.T) {
 	planCase{config: next.With(t, "vmid", 20005), verb: protocol.Replace, omits: unseen}.check(t, guest)
 	wantPlans(t, lab, guest, planCases{"refreshed": {config: next, verb: protocol.Update, says: "local-lvm:vm-20000-disk-0"}})
 }
+
+func TestResumedReinstallKeepsAnUnmanagedPool(t *testing.T) {
+	t.Parallel()
+	lab, guest := labWithContainer(t, keeping(nil))
+	do(t, lab, "POST", "/pools", "poolid", "nightly")
+	do(t, lab, "PUT", "/pools", "poolid", "nightly", "vms", "20000")
+	lab.NextRun(t)
+	failReinstall(t, lab, guest, keeping(nil), creatingNew)
+
+	step := protocol.Step{Config: keeping(object{"template": newTemplate})}
+	run(t, guest, step)
+	guest.WantSettled(t, step)
+	pool, err := lab.Hand.Pool(t.Context(), 20000)
+	protocol.Must(t, err)
+	if pool != "nightly" {
+		t.Errorf("the container is in pool %q, want nightly", pool)
+	}
+}
