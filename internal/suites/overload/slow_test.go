@@ -26,16 +26,20 @@ var renewed = regexp.MustCompile(`^GET (/access/permissions|/storage|/nodes|/clu
 // cacheTime is how long the provider keeps a list.
 const cacheTime = 30 * time.Second
 
-// slowly delays each call, and fails the test if one is in flight twice.
+// slowly delays each call, and fails the test if a process has one in flight twice.
 func (w *world) slowly() func(call) handler {
 	var inFlight sync.Map
 	return func(c call) handler {
 		return func(nodes http.RoundTripper, req *http.Request) (*http.Response, error) {
 			key := req.Method + " " + req.URL.RequestURI()
-			if _, isCopy := inFlight.LoadOrStore(key, true); isCopy {
+			if _, isCopy := inFlight.LoadOrStore(key, req); isCopy {
 				w.t.Errorf("%s is in flight twice", key)
 			}
-			defer inFlight.Delete(key)
+			defer inFlight.CompareAndDelete(key, req)
+			if c.route == "GET /version" {
+				// A new process logs in. Only in a test do the reads of a plan that timed out outlive their process.
+				defer inFlight.Clear()
+			}
 			return after(delayOf(c), http.RoundTripper.RoundTrip)(nodes, req)
 		}
 	}
