@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -120,14 +121,28 @@ func applySeed(files map[string]string) *guestSeed {
 	s.network(files["network-config"])
 	_ = about.Keys.Decode(&s.keys) // The lab reads only a list.
 	for _, name := range []string{"vendor-data", "user-data"} {
-		if name == "vendor-data" && disablesVendorData(files["user-data"]) {
+		if name == "vendor-data" && disablesVendorData(unpacked(files["user-data"])) {
 			continue
 		}
-		for _, part := range mimeParts(files[name]) {
+		for _, part := range mimeParts(unpacked(files[name])) {
 			s.config(name, part)
 		}
 	}
 	return s
+}
+
+// unpacked returns what gzip has compressed. Like cloud-init, it returns any other data as it is.
+func unpacked(data string) string {
+	const limit = 64 << 20
+	r, err := gzip.NewReader(strings.NewReader(data))
+	if err != nil {
+		return data
+	}
+	content, err := io.ReadAll(io.LimitReader(r, limit))
+	if err != nil {
+		return data
+	}
+	return string(content)
 }
 
 // cloudConfig has the keys of a cloud-config that decide what happens once, and what at each boot.
@@ -158,7 +173,7 @@ func (s *guestSeed) config(what, content string) {
 	if !strings.HasPrefix(content, "#cloud-config") || strings.HasPrefix(content, "#cloud-config-") {
 		if !strings.HasPrefix(content, "#") && !strings.Contains(content, "MIME-Version:") {
 			s.errors = append(s.errors, fmt.Sprintf("Unhandled non-multipart (text/x-not-multipart) userdata in %s", what))
-			s.otherSystem = !strings.HasPrefix(content, "\x1f\x8b") // The lab does not unpack gzip.
+			s.otherSystem = !strings.HasPrefix(content, "\x1f\x8b") // Damaged gzip is still meant for cloud-init.
 		}
 		return
 	}

@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"bytes"
+	"compress/gzip"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,6 +39,10 @@ func TestGuestReadsItsSeed(t *testing.T) {
 		good    = "#cloud-config\nhostname: from-user\n"
 		network = `{"version": 2, "ethernets": {"eth0": {"match": {"macaddress": "bc:24:11:00:00:01"}, "addresses": ["10.0.0.11/24"]}}}`
 	)
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, _ = w.Write([]byte(good)) // A buffer does not fail.
+	_ = w.Close()
 	withNetwork := func(config string) map[string]string {
 		return map[string]string{"user-data": good, "meta-data": meta, "network-config": config}
 	}
@@ -49,6 +54,7 @@ func TestGuestReadsItsSeed(t *testing.T) {
 	}{
 		{"good", "cidata", map[string]string{"user-data": good, "meta-data": meta, "network-config": network}, "from-user", "10.0.0.11/24", "[]"},
 		{"host name in the meta data", "cidata", map[string]string{"user-data": "#!/bin/sh\n", "meta-data": meta, "network-config": network}, "from-meta", "10.0.0.11/24", "[]"},
+		{"compressed user data", "cidata", map[string]string{"user-data": compressed.String(), "meta-data": meta}, "from-user", "dhcp", "[]"},
 		{"bad user data", "cidata", map[string]string{"user-data": "#cloud-config\nhostname: [x\n", "meta-data": meta, "network-config": network}, "from-meta", "10.0.0.11/24", "Failed loading yaml blob in user-data"},
 		{"bad meta data", "cidata", map[string]string{"user-data": good, "meta-data": "instance-id: [x\n"}, "vm", "dhcp", "No datasource found"},
 		{"no meta data", "cidata", map[string]string{"user-data": good}, "vm", "dhcp", "No datasource found"},
