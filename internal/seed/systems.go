@@ -26,12 +26,25 @@ var (
 	talosData     = lazyregexp.New(`(?m)^"?(machine|cluster)"?:|^"?(apiVersion|version)"?:\s*"?v1alpha|"machine"\s*:`)
 )
 
-// SystemOf returns the system that user data is meant for. It defaults to [CloudInit].
-func SystemOf(userData string) System {
+// DisablingFile turns cloud-init off in a guest.
+const DisablingFile = "/etc/cloud/cloud-init.disabled"
+
+// DisablesCloudInit reports whether user data names [DisablingFile].
+func DisablesCloudInit(userData string) bool {
+	return strings.Contains(plainText(userData), DisablingFile)
+}
+
+// plainText returns the text of user data, which may be compressed.
+func plainText(userData string) string {
 	if isGzip(userData) {
 		userData, _ = gunzip(userData, MaxContent) // [InspectUserData] reports damage.
 	}
-	switch text := textfile.Decode(userData); {
+	return textfile.Decode(userData)
+}
+
+// SystemOf returns the system that user data is meant for. It defaults to [CloudInit].
+func SystemOf(userData string) System {
+	switch text := plainText(userData); {
 	case isForCloudInit(text):
 	case cloudbaseData.MatchString(text):
 		return Cloudbase

@@ -130,6 +130,12 @@ func (m Model) IsOnlyForSetup() bool {
 	return err == nil && readsUserDataOnce(seed.SystemOf(userData)) && !m.hasNetwork()
 }
 
+// DisablesCloudInit reports whether a seed is known to have user data that turns cloud-init off.
+func (m Model) DisablesCloudInit() bool {
+	userData, err := m.userData()
+	return err == nil && seed.DisablesCloudInit(userData)
+}
+
 // Warn adds the warnings about the guest's next boot.
 func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	files, err := c.Config.files()

@@ -1,6 +1,7 @@
 package remedies
 
 import (
+	"encoding/base64"
 	"net/http"
 	"testing"
 
@@ -51,6 +52,9 @@ func TestARemovedSeed(t *testing.T) {
 		set("cloud_init.user", "ops"), isNotTold(nextBoot), isNotTold(waits))
 	story(t, vm, seeded, applied("seed.user_data", disables), omit("seed"), isNotTold(nextBoot), planSays(waits), set("wait_for", "agent"), isNotTold(waits),
 		ends, applied("power", "stopped"), set("power", "running"), ends)
+	compressed := base64.StdEncoding.EncodeToString(gzipped(t, []byte(disables)))
+	story(t, vm, seeded, applied("seed.user_data_base64", compressed), omit("seed"), isNotTold(nextBoot))
+	story(t, vm, seeded, applied("os_type", "win11", "wait_for", "agent"), omit("seed"), isNotTold(nextBoot))
 	// The VM has not booted with the user data that disables cloud-init.
 	story(t, vm, seeded, apply, applied("seed.user_data", disables), omit("seed"), planSays(nextBoot))
 	story(t, vm, func(u *user) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -16,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
+	"terraform-provider-proxmox/internal/seed"
 )
 
 // warnNextBoot warns of what cloud-init does with the update at the next boot of the VM's present system.
@@ -53,15 +53,15 @@ func losesSeed(c *guestplan.Change) bool {
 
 // warnOfRemovedSeed warns of a boot without a datasource. That is harmless once the user data has disabled cloud-init.
 func warnOfRemovedSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics); prior.IsOnlyForSetup() {
+	prior, _ := vmmodel.SeedOf(ctx, c.State.Values["seed"], &f.Diagnostics)
+	if prior.IsOnlyForSetup() || plansWindows(c) {
 		return
 	}
-	const disablingFile = "/etc/cloud/cloud-init.disabled"
 	guest := vmmodel.Kind.Describe(c.State)
-	disables := strings.Contains(settings.TextOf(c.State.Seed()["user_data"]), disablingFile)
-	if isUnread := slices.Contains(c.State.RebootRequired(), guests.SeedKey); !disables || isUnread {
+	isUnread := slices.Contains(c.State.RebootRequired(), guests.SeedKey)
+	if !prior.DisablesCloudInit() || isUnread {
 		f.AddWarning("Without its seed, a VM may lose its address and SSH host keys",
-			"Keep the seed, or make sure that "+guest+" has the file "+disablingFile+" before its next boot. Otherwise, depending on the image, "+
+			"If "+guest+" uses cloud-init, keep the seed, or make sure that the VM has the file "+seed.DisablingFile+" before its next boot. Otherwise, depending on the image, "+
 				"cloud-init either stays off, or creates new host keys and the default user, and replaces a static address with DHCP. "+
 				"See "+failover.SeedRecipe+".")
 	}
@@ -96,13 +96,13 @@ func loginIn(fields map[string]attr.Value) seedconfig.Login {
 
 // describeFirstSeed describes the boot of a VM that had no seed.
 func describeFirstSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, boot *seedconfig.NextBoot) {
-	seed := c.Config.Seed()
-	hasLogin := !settings.IsNull(seed["user"]) || !settings.IsNull(seed["ssh_keys"]) // Otherwise it may be in the user data.
+	configured := c.Config.Seed()
+	hasLogin := !settings.IsNull(configured["user"]) || !settings.IsNull(configured["ssh_keys"]) // Otherwise it may be in the user data.
 	if vmmodel.DriveInState(c.State).Slot != "" && hasLogin {
 		given, _ := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
 		boot.Before, boot.After = loginIn(settings.Fields(c.State.Values[vmmodel.EffectiveName])), given.Login()
 	}
-	if slices.ContainsFunc([]string{"instance_id", "meta_data", "meta_data_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) }) {
+	if slices.ContainsFunc([]string{"instance_id", "meta_data", "meta_data_wo_version"}, func(name string) bool { return !settings.IsNull(configured[name]) }) {
 		boot.Instance = seedconfig.MaybeNewInstance
 		boot.KeepHostKeys += " With the guest's current id, which is in its /var/lib/cloud/data/instance-id, nothing runs again, and the seed's network arrives at the second boot."
 		return
