@@ -3,6 +3,7 @@ package vm_test
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -99,4 +100,34 @@ func TestRoomForACloneWaitsForUnknownValues(t *testing.T) {
 		{name: "a choice of nodes and an unknown storage", edit: block{"storage": protocol.Unknown}, omits: beside},
 		{name: "a choice of nodes and an unknown linked_clone", edit: block{"linked_clone": protocol.Unknown}, omits: beside},
 	})
+}
+
+func TestDisabledStorageIsRejectedOnlyForANewDisk(t *testing.T) {
+	t.Parallel()
+	base := config(block{"storage": "local-zfs", "disks": block{"scsi1": block{"size_gib": 1}}})
+	d := newCheckedVM(t, base)
+	protocol.Must(t, d.lab.Hand.Call(t.Context(), http.MethodPut, "/storage/local-zfs", byhand.Params{"disable": 1}, nil))
+	d.checkEdits(t, base, []checkedEdit{
+		{name: "another edit", edit: block{"description": "new"}},
+		{name: "a new disk", edit: block{"disks.scsi2.size_gib": 1}, rejects: "local-zfs"},
+	})
+}
+
+func TestChangedStorageOfAnUnfinishedVMWarnsUnlessItMigrates(t *testing.T) {
+	t.Parallel()
+	const stays = "Changing storage does not move existing disks"
+	d := newDevice(t, "9.2")
+	base := config(block{"storage": "local-lvm", "node": "pve1", "power": "running"})
+	d.createUntilStart(t, base)
+	d.Tainted = false
+	storage := d.lab.DiskStorage("dir")
+	next := base.With(t, "storage", storage)
+	d.wantOutcomes(t, planOutcomes{
+		"same node":    {config: next, verb: protocol.Update, says: stays},
+		"another node": {config: next.With(t, "node", "pve2"), verb: protocol.Update, omits: stays},
+	})
+	mustRun(t, d.Resource, next.With(t, "node", "pve2"))
+	if disk := d.real(t)["scsi0"]; !strings.HasPrefix(disk, storage+":") {
+		t.Errorf("scsi0 is %s, want it on %s", disk, storage)
+	}
 }

@@ -22,14 +22,15 @@ import (
 
 // warnOfEditsWithoutEffect names the edits that an update records, although they do not change what the VM has.
 func warnOfEditsWithoutEffect(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.State.Provisioned() || len(c.Replaces) > 0 {
+	if c.Creates() || len(c.Replaces) > 0 {
 		return
 	}
 	guestcheck.WarnOfUnusedSource(c, f, "template", "linked_clone")
-	if settings.IsKnown(c.Plan.Values["storage"]) && c.Differs("storage") {
+	migratesToStorage := c.Unfinished() && c.Moves()
+	if settings.IsKnown(c.Plan.Values["storage"]) && c.Differs("storage") && !migratesToStorage {
 		warnOfUnmovedVolumes(c, f)
 	}
-	if c.Imported || c.RunsReinstall {
+	if !c.State.Provisioned() || c.Imported || c.RunsReinstall {
 		return
 	}
 	for slot, disk := range c.Elements("disks") {
