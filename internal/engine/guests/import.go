@@ -43,7 +43,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	defer cancel()
 	id := req.ID
 	var uid types.String
-	if id == "" && req.Identity != nil {
+	if id == "" {
 		var vmid types.Int64
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("vmid"), &vmid)...)
 		resp.Diagnostics.Append(req.Identity.GetAttribute(ctx, settings.At("uid"), &uid)...)

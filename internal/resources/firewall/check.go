@@ -52,7 +52,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.inUse(ctx)
 	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
-	if creates || !c.state.ruleset().managed {
+	if !c.state.ruleset().managed {
 		c.takeover(ctx)
 	} else if c.planned.Scope.Equal(c.state.Scope) {
 		c.addedRules()

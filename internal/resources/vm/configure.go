@@ -207,8 +207,8 @@ func (a *vmApply) syncDiskSizes(config *guestconfig.Config, values map[string]st
 			continue
 		}
 		disk, err := codec.ParseDisk(values[slot])
-		actual, exists := disks[slot]
-		if err != nil || disk.Size == nil || !exists || disk.Volume != actual.Volume {
+		actual := disks[slot]
+		if err != nil || disk.Size == nil || disk.Volume != actual.Volume {
 			continue
 		}
 		size := max(*disk.Size, a.Volumes.Grown[slot])

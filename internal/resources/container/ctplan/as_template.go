@@ -52,7 +52,7 @@ func (d *containerDraft) planTemplateVolumes() {
 
 // expectsTemplate reports whether this run creates a template with the VMID.
 func expectsTemplate(c *guestplan.Change, vmid int) bool {
-	return c.Client != nil && c.Data.Run().Guest(vmid).Template.IsExpected
+	return c.Data.Run().Guest(vmid).Template.IsExpected
 }
 
 // checkAsTemplate rejects settings that a template cannot have.

@@ -76,14 +76,13 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (_
 	if c.Unfinished() && !c.Kind.OnlyTemplates {
 		landing = targetStorage(c)
 	}
+	stopped := migration
+	stopped.Running = false
 	refusal := migration.Refusal(target, landing)
 	if removed := removedAmong(c, migration.LocalResources); refusal != "" && len(removed) > 0 {
 		refusal += fmt.Sprintf(`. The running VM keeps %s during the migration: set power = "stopped" for this apply, or change node in a later one`, strings.Join(removed, ", "))
-	}
-	if stopped := migration; refusal != "" && len(removedAmong(c, migration.LocalResources)) == 0 && len(migration.MappedResources) > 0 {
-		if stopped.Running = false; stopped.Refusal(target, landing) == "" {
-			refusal += `. A mapped device can follow only a stopped VM: set power = "stopped" for this apply`
-		}
+	} else if refusal != "" && stopped.Refusal(target, landing) == "" {
+		refusal += `. A mapped device can follow only a stopped VM: set power = "stopped" for this apply`
 	}
 	if lacks := migration.Refused[target]; refusal != "" && len(lacks.UnavailableStorages) > 0 && !c.Kind.OnlyTemplates {
 		refusal += ". " + guestcheck.HowToLeaveStorage

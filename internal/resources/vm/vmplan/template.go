@@ -52,8 +52,7 @@ func (d *vmDraft) planTemplatePlace(ctx context.Context) {
 		d.Plan.Values["storage"] = d.Config.Values["storage"]
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
-	awaitsMarker := d.State.Exists() && settings.IsNull(d.State.Values["uid"])
-	if awaitsMarker && d.Adopting != "" {
+	if d.Adopting != "" {
 		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
 	}
 }
