@@ -42,8 +42,8 @@ var clusterOptions = objects.Kind{
 			option("description", rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), "The notes of the cluster."),
 			option("email_from", rows.Formatted(settings.OneLine|settings.ASCII, rows.MailAddress), "The sender address of emails from Proxmox VE."),
 			option("http_proxy", rows.Formatted(settings.OneLine|settings.Bytes, settings.Matching(`http://.*`, "a URL that begins with http://")), "The HTTP proxy for downloads of updates and images, such as `http://proxy.example.com:3128`."),
-			option("keyboard", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard layout of VM consoles, such as `de` or `en-us`."),
-			option("language", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface."),
+			option("keyboard", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2}(-[a-z]{2})?`, `a layout such as "de" or "en-us"`)), "The keyboard layout of VM consoles, such as `de` or `en-us`. It takes the values of a VM's `keyboard`."),
+			option("language", rows.Formatted(settings.OneLine, settings.Matching(`[a-z]{2,3}(_[A-Z]{2})?`, `a language such as "de" or "pt_BR"`)), "The language of the web interface, such as `en`, `de` or `pt_BR`."),
 			option("mac_prefix", settings.Text{Stored: settings.NotEmpty, Fold: strings.ToUpper, Formats: []settings.Format{macPrefix}}, "The prefix of generated MAC addresses. Defaults to `BC:24:11`."),
 			option("max_workers", settings.Integer{Least: 1}, "The maximum number of guests that a bulk action on a node, such as Bulk "+
 				"Migrate or Bulk Shutdown, handles in parallel."),
