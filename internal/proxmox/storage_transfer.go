@@ -143,10 +143,10 @@ func (e *StoppedError) Unwrap() error { return e.Err }
 // taken, it leaves that file alone and returns a [*FileExistsError]. It needs
 // Datastore.AllocateTemplate, and Datastore.Audit to list files.
 //
-// If the context ends first, Load stops the task and returns a [*StoppedError], and PVE removes the
-// partial file. progress may be nil.
+// If the context ends first, Transfer stops the task and returns a [*StoppedError], and PVE removes
+// the partial file. progress may be nil.
 //
-// Load returns the task that created the file, which [StorageService.IsCreatedBy] uses to identify it.
+// Transfer returns the task that created the file, which [StorageService.IsCreatedBy] uses to identify it.
 func (s *StorageService) Transfer(ctx context.Context, to File, from Source, progress func(line string)) (codec.UPID, error) {
 	only := to
 	if shared, err := s.c.View.IsShared(ctx, to.Node, to.Storage); err == nil && shared {

@@ -97,11 +97,13 @@ func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorage
 			if other.sizes[place] == 0 || isSeen(other.ended) {
 				continue
 			}
-			if isInUse = true; !isSeen(other.grown) {
+			isInUse = true
+			if !isSeen(other.grown) {
 				needed += other.sizes[place]
 			}
 		}
-		if own.sizes[place] = size; s.Total > 0 && needed > codec.Size(s.Avail) {
+		own.sizes[place] = size
+		if s.Total > 0 && needed > codec.Size(s.Avail) {
 			return nil, isInUse, fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
 		}
 	}

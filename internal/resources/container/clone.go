@@ -39,8 +39,7 @@ func (a *containerApply) clone(ctx context.Context) error {
 	}))
 }
 
-// storageOfNew returns the storage that a volume is created on, or "" if it has none. The plan and the
-// apply both ask it.
+// storageOfNew returns the storage that a volume is created on, or "" if it has none.
 func storageOfNew(volume map[string]attr.Value, defaults tfbase.Defaults) string {
 	return cmp.Or(settings.TextOf(volume["storage"]), defaults.Storage)
 }
