@@ -114,6 +114,22 @@ func TestProxyRefusalIsNoLostTarget(t *testing.T) {
 	}
 }
 
+func TestMinorityNamesTheOfflineNodeThatHasTheTargetNow(t *testing.T) {
+	t.Parallel()
+
+	ctx, _, client := newSite(t, func(s *site) {
+		s.vm.node = "pve3"
+		s.cluster.Lose("pve3")
+		loseTarget(s)
+		s.afterCall["/cluster/resources"] = func() { s.cluster.Find("/cluster/status", "lab")["quorate"] = 0 }
+	})
+	cause := CheckReachable(client.ForFence(ctx), client, stopVM)
+	if cause == nil {
+		t.Fatal("the target counts as reachable")
+	}
+	wantError(t, cause.Err, "node pve3 is offline")
+}
+
 func TestInterruptedCheckAttestsNothing(t *testing.T) {
 	t.Parallel()
 

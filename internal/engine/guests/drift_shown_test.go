@@ -126,3 +126,16 @@ func TestLateTagDoesNotStopAResumedReinstall(t *testing.T) {
 		wantStatus(t, lab, 20000, "running")
 	})
 }
+
+func TestGuestThatWasStartedAfterThePlanGetsASettingThatNeedsNoStop(t *testing.T) {
+	t.Parallel()
+	onEachStoppedGuest(t, nil, func(t *testing.T, g stoppedGuest) {
+		plan := g.Save(t, protocol.Step{Config: g.config.With(t, "description", "new")})
+		protocol.Must(t, g.lab.Hand.Task(t.Context(), http.MethodPost, apiPathOf(t, g.lab, 20000)+"/status/start", nil))
+		if failed := plan.Apply(t).Errors(); len(failed) != 0 {
+			t.Fatal(failed)
+		}
+		g.State.Want(t, protocol.Object{"description": "new"})
+		wantStatus(t, g.lab, 20000, "running")
+	})
+}

@@ -31,3 +31,17 @@ func TestPasswordIsKeptNowhere(t *testing.T) {
 		}
 	}
 }
+
+func TestNewerPasswordHashWarnsOnlyWhenItIsSet(t *testing.T) {
+	t.Parallel()
+	const rehashed = "would take the hash for the password"
+	config := placed(object{"node": "pve1", "password_wo": "$y$j9T$salt$hash", "reinstall": object{"trigger": "1"}})
+	lab, guest := labWithContainer(t, config)
+	wantPlans(t, lab, guest, planCases{
+		"reinstall":    {config: config.With(t, "reinstall.trigger", "2"), verb: protocol.Update, says: rehashed},
+		"another edit": {config: config.With(t, "description", "new"), verb: protocol.Update, omits: rehashed},
+	})
+	wantPlans(t, lab, lab.Manage(t, "proxmox_container"), planCases{
+		"new container": {config: config.With(t, "hostname", "web"), verb: protocol.Create, says: rehashed},
+	})
+}

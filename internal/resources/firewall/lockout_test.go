@@ -75,6 +75,17 @@ func TestLockout(t *testing.T) {
 	}
 }
 
+func TestEmptyItemOfAPortListDoesNotOpenTheAPI(t *testing.T) {
+	t.Parallel()
+	api := connection{from: netip.MustParseAddr("10.0.0.5"), port: 8006, macro: "PMG"}
+	for ports, want := range map[string]bool{"80,": false, "8006,": true} {
+		rule := traffic.Rule("in ACCEPT tcp " + ports)
+		if got := api.allowedBy([]proxmox.FirewallRule{rule}, "DROP"); got != want {
+			t.Errorf("%s: allowed is %t, want %t", ports, got, want)
+		}
+	}
+}
+
 // TestLockoutOfTaggedPlans checks the list that results from the plan, including unmanaged rules.
 func TestLockoutOfTaggedPlans(t *testing.T) {
 	t.Parallel()

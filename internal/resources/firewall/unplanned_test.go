@@ -170,3 +170,17 @@ func TestOtherSpellingBesideAnUnknownValue(t *testing.T) {
 	}
 	wall.WantSettled(t, step)
 }
+
+func TestUnknownValuesAreNotTakenForEmptyOnes(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	createManagedVM(t, lab, 20000, filtered)
+	wall := lab.Manage(t, "proxmox_firewall")
+	shared := of(20000, object{"ownership": "tagged", "tag": "web", "rules": []any{port("22", nil)}})
+	wall.Save(t, protocol.Step{Config: shared, Unknown: []string{"tag"}}).After.Want(t, object{"id": protocol.Unknown})
+
+	apply(t, wall, of(20000, object{"aliases": object{}}))
+	step := protocol.Step{Config: of(20000, object{"aliases": object{"lan": "10.0.0.0/8"}}), Unknown: []string{"aliases"}}
+	wall.Run(t, step).After.Want(t, object{"aliases": protocol.Unknown})
+	wall.WantSettled(t, step)
+}

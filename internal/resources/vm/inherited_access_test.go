@@ -72,3 +72,29 @@ func TestPlanChecksPrivilegesOnWhatAVMHas(t *testing.T) {
 	d.wantPlanError(t, given(block{"network": block{"net0": block{"vlan": 7}}}), "SDN.Use on "+bridgePath+"/7")
 	protocol.Must(t, d.applyWithoutErrors(t, given(block{"description": "needs neither", "network": block{"net0": block{}}})))
 }
+
+func TestAttachingAVolumeNeedsNoSpaceOnTheVMsStorage(t *testing.T) {
+	t.Parallel()
+	base := config(block{"storage": "local-zfs"})
+	d := newCheckedVM(t, base)
+	d.byHand(t, byhand.Params{"scsi5": "local-lvm:1"}, byhand.Params{"delete": "scsi5"})
+	d.restrict(t, map[string]string{"/storage/local-zfs": "Datastore.Audit"})
+	d.wantPlanError(t, base.With(t, "disks.scsi1.size_gib", 1), "Datastore.AllocateSpace", "/storage/local-zfs")
+	volid := d.real(t)["unused0"]
+	mustRun(t, d.Resource, base.With(t, "disks.scsi1.attach", volid))
+	if got := volumeIn(d.real(t)["scsi1"]); got != volid {
+		t.Errorf("scsi1 has %q, want %s", got, volid)
+	}
+}
+
+func TestDroppingAnInheritedImageNeedsNoAccessToItsStorage(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.template(t, 9002, byhand.Params{"scsi0": "local-lvm:1", "ide0": "local:iso/debian-13.1.0-amd64-netinst.iso,media=cdrom"})
+	dropping := config(block{"template": 9002, "drop_inherited": []any{"ide0"}})
+	d.restrict(t, nil)
+	d.wantPlanError(t, dropping, "remove the inherited ide0", "VM.Config.CDROM")
+	d.restrict(t, map[string]string{"/vms": vmPrivileges + " VM.Config.CDROM"})
+	mustRun(t, d.Resource, dropping)
+	d.has(t, map[string]string{"ide0": ""})
+}

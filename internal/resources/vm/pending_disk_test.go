@@ -132,3 +132,19 @@ func TestPendingDiskOfAStoppedVM(t *testing.T) {
 	d.run(t, protocol.Step{Config: config(block{"disks": block{"scsi1": block{"size_gib": 30, "storage": "local-lvm"}}})})
 	d.wantGrown(t, "scsi1")
 }
+
+func TestPendingDiskGetsItsRealSizeOnlyWithItsOwnEdit(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	mustRun(t, d.Resource, withDisk("scsi0", nil))
+	cached := withDisk("scsi0", block{"cache": "writeback"})
+	mustRun(t, d.Resource, cached)
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPut, "/nodes/pve1/qemu/20000/resize", byhand.Params{"disk": "scsi0", "size": "30G"}))
+	before := d.real(t)["scsi0"]
+
+	mustRun(t, d.Resource, cached.With(t, "description", "new"))
+	d.has(t, map[string]string{"scsi0": before})
+
+	mustRun(t, d.Resource, cached.With(t, "disks.scsi0.ssd", true).With(t, "reboot", "auto"))
+	d.wantGrown(t, "scsi0")
+}

@@ -265,3 +265,37 @@ func TestImageThatHadTheSeedsDriveOutlivesTheSeedsReturn(t *testing.T) {
 		wantImages(t, d.lab, installer, d.image(t))
 	})
 }
+
+func TestRestoredCopyDeletesASeedOnlyIfNoSnapshotOfItsOwnerHasIt(t *testing.T) {
+	t.Parallel()
+	for name, hasSnapshot := range map[string]bool{"snapshot": true, "no snapshot": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withDisturbedVM(t, func(t *testing.T, d *disturbedVM) {
+				mustRun(t, d.Resource, seeded(nil, block{"storage": "local-lvm"}))
+				copied := d.lab.Manage(t, "proxmox_vm")
+				mustRun(t, copied, block{"name": "copy", "vmid": 20001, "node": "pve1", "power": "stopped", "restore_from": d.backUp(t, 20000)})
+				var kept []string
+				if hasSnapshot {
+					d.snapshot(t, "first")
+					kept = []string{d.image(t)}
+				}
+				d.byHand(t, byhand.Params{"delete": "ide2"})
+				wantUndisturbed(t, mustRun(t, copied, nil).Applying)
+				wantImages(t, d.lab, kept...)
+			})
+		})
+	}
+}
+
+func TestSeedForAnotherMACAddressWaitsForABoot(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	withMAC := func(mac string) block {
+		interfaces := block{"net1": block{"ipv4": block{"method": "dhcp"}}}
+		return seeded(block{"interfaces": interfaces}, block{"power": "running", "network": block{"net1": block{"bridge": "vmbr0", "mac_address": mac}}})
+	}
+	mustRun(t, d.Resource, withMAC("BC:24:11:00:00:01"))
+	mustRun(t, d.Resource, withMAC("BC:24:11:00:00:02")).Planning.WantContains(t, "pending until the VM is rebooted", "seed")
+	d.State.Want(t, block{"reboot_required": []any{"seed"}})
+}

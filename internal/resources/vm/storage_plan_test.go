@@ -56,6 +56,10 @@ func TestReinstallOfALinkedCloneWithAnEFIDisk(t *testing.T) {
 			vm.Save(t, protocol.Step{Config: final}).Planning.Errors().WantContains(t, "efidisk0", "this run destroys")
 			final = clone(9101, block{"efi_disk": block{"storage": "local-lvm"}})
 		}
+		lab.Restart(t)
+		if said := vm.Save(t, protocol.Step{Config: final}).Planning; said.Contains("stays linked") {
+			t.Errorf("the EFI disk is copied or moved, but the plan warns: %s", said)
+		}
 		// The new template's VMID is unknown in the plan that replaces the old one.
 		if failed := vm.Run(t, protocol.Step{Config: final, Unknown: []string{"template"}}).Diagnostics().Errors(); len(failed) > 0 {
 			t.Fatal(failed)

@@ -12,10 +12,10 @@ import (
 
 // leaveHolderBehind lets a reinstall fail once its holder has mp0, and migrates the container to pve2 without that volume.
 // It returns the container, and its configuration by trigger and node.
-func leaveHolderBehind(t *testing.T, lab *protocol.Lab, storage string, gib int) (*protocol.Resource, func(trigger, node string) protocol.Step) {
+func leaveHolderBehind(t *testing.T, lab *protocol.Lab, rootStorage, storage string, gib int) (*protocol.Resource, func(trigger, node string) protocol.Step) {
 	t.Helper()
 	release := func(trigger, node string) protocol.Step {
-		return mountsOf(2, gib).with(o{"reinstall": o{"keep": []any{"mp0"}, "trigger": trigger}}).at(node + " local-lvm " + storage)
+		return mountsOf(2, gib).with(o{"reinstall": o{"keep": []any{"mp0"}, "trigger": trigger}}).at(node + " " + rootStorage + " " + storage)
 	}
 	guest, path := lab.Manage(t, "proxmox_container"), twoMounts.onFirstNode().Path()
 	settle(t, lab, guest, release("old", "pve1"))
@@ -31,7 +31,7 @@ func TestPlanShowsTheMigrationOfAHolder(t *testing.T) {
 	for _, trigger := range []string{"old", "new"} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			lab := twoNodes(t)
-			guest, release := leaveHolderBehind(t, lab, "local-lvm", 50)
+			guest, release := leaveHolderBehind(t, lab, "local-lvm", "local-lvm", 50)
 			settle(t, lab, guest, release(trigger, "pve2")).WantContains(t, "from pve1 to pve2. Its volumes on storages that are not shared are copied: local-lvm:vm-20001-disk-")
 		})
 	}
@@ -54,7 +54,7 @@ func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
 				lab := twoNodes(t)
 				objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "pair", "type": "dir", "path": "/mnt/pair", "nodes": "pve1,pve2", "content": "rootdir"})
 				occupy(t, lab, "pve2", lab.DiskStorage("lvm"), 501, 200)
-				guest, release := leaveHolderBehind(t, lab, each.storage, each.gib)
+				guest, release := leaveHolderBehind(t, lab, "local-lvm", each.storage, each.gib)
 				refused := guest.Save(t, release("old", each.node)).Planning.Errors()
 				if each.node == "pve3" {
 					refused.Single(t, each.refusal, `configure node = "pve2"`)
@@ -72,4 +72,16 @@ func TestPlanChecksTheMigrationOfAHolder(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The configuration has mp0 on that storage, but not the holder's own root volume.
+func TestPlanChecksTheRoomForAHoldersRootVolume(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := twoNodes(t)
+		thick := lab.DiskStorage("lvm")
+		occupy(t, lab, "pve2", thick, 501, 200)
+		guest, release := leaveHolderBehind(t, lab, thick, thick, 300)
+		guest.Save(t, release("old", "pve2")).Planning.Errors().Single(t, "local-thick on pve2 has no room", "rootfs")
+	})
 }

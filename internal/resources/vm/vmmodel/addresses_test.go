@@ -14,6 +14,7 @@ func TestWhereADevicesAddressingComesFrom(t *testing.T) {
 	vm := keys{"net0": "virtio", "ipconfig0": "ip=dhcp", "net1": "virtio", "net2": "virtio,link_down=1", "ipconfig2": "ip=dhcp"}
 	devices := object{"addresses": object{"net0": object{}, "net1": object{}}}
 	dhcp := object{"ipv4": object{"method": "dhcp"}}
+	sharedSeed := seedOf("11111111-1111-4111-8111-111111111111", "a").String()
 	for name, test := range map[string]struct {
 		plan                 object
 		configured, fallback string
@@ -21,6 +22,7 @@ func TestWhereADevicesAddressingComesFrom(t *testing.T) {
 		"cloud_init":               {configured: "net0"},
 		"a seed with interfaces":   {plan: object{"seed": object{"interfaces": object{"net1": dhcp, "net2": dhcp}}}, configured: "net1"},
 		"a seed without a network": {plan: object{"seed": object{}}, fallback: "net0"},
+		"a shared seed":            {plan: object{"cdrom": object{"ide0": object{"volume_id": sharedSeed}}}, configured: "net0", fallback: "net0"},
 	} {
 		plan := document(t, devices, test.plan)
 		configured := strings.Join(slices.Sorted(maps.Keys(vmmodel.Addressing(vm, plan))), " ")
