@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 )
@@ -121,13 +122,16 @@ func TestMinorityNamesTheOfflineNodeThatHasTheTargetNow(t *testing.T) {
 		s.vm.node = "pve3"
 		s.cluster.Lose("pve3")
 		loseTarget(s)
-		s.afterCall["/cluster/resources"] = func() { s.cluster.Find("/cluster/status", "lab")["quorate"] = 0 }
+		s.afterCall["/cluster/resources"] = func() {
+			s.cluster.Find("/cluster/status", "lab")["quorate"] = 0
+			_ = s.IdleClock.Sleep(t.Context(), time.Minute) // The client checks the quorum again.
+		}
 	})
 	cause := CheckReachable(client.ForFence(ctx), client, stopVM)
 	if cause == nil {
 		t.Fatal("the target counts as reachable")
 	}
-	wantError(t, cause.Err, "node pve3 is offline")
+	wantError(t, cause.Err, "node pve3 is offline, and the node at")
 }
 
 func TestInterruptedCheckAttestsNothing(t *testing.T) {

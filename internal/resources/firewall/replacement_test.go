@@ -100,3 +100,25 @@ func TestReplacementNamesOwnDataDisks(t *testing.T) {
 		t.Errorf("a destroy warns of a configured disk: %s", said)
 	}
 }
+
+func TestDestroyWarnsOfRulesUnlessTheirOnlyOwnerIsDestroyedToo(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		ownership object
+		warns     bool
+	}{
+		"exclusive": {object{}, false},
+		"tagged":    {object{"ownership": "tagged", "tag": "web"}, true},
+	} {
+		lab := newLab(t)
+		vm, wall := lab.Manage(t, "proxmox_vm"), lab.Manage(t, "proxmox_firewall")
+		mustApply(t, vm, fixedVM(object{"network": object{"net0": object{"bridge": "vmbr0", "firewall": true}}}))
+		byHand(t, lab.Hand, http.MethodPost, "/nodes/pve1/qemu/20000/firewall/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1})
+		mustApply(t, wall, of(20000, test.ownership.With(t, "rules", []any{port("22", nil)})))
+		lab.NextRun(t)
+		planned(t, wall, nil)
+		if said := planned(t, vm, nil); said.Contains("rules: ") != test.warns {
+			t.Errorf("%s: want a warning: %t, got %s", name, test.warns, said)
+		}
+	}
+}

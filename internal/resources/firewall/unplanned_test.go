@@ -88,6 +88,7 @@ func TestRuleThatAcceptsAll(t *testing.T) {
 		"out under REJECT":   {object{"policy_out": "REJECT"}, out, true},
 		"under ACCEPT":       {object{"policy_in": "ACCEPT"}, nil, false},
 		"out by default":     {nil, out, false},
+		"enabled":            {nil, object{"enabled": true}, true},
 		"disabled":           {nil, object{"enabled": false}, false},
 		"firewall disabled":  {object{"enabled": false}, nil, false},
 		"with a condition":   {nil, object{"interface": "net0"}, false},

@@ -142,6 +142,7 @@ func TestTakeoverWarnsOfALostException(t *testing.T) {
 	applied(t, lab, admins("!10.0.0.1"))
 	planCases{
 		"it stays":            {admins("!10.0.0.1"), ""},
+		"it may stay":         {ofCluster(object{"ip_sets": object{"admins": []any{protocol.Unknown}}}), ""},
 		"it becomes a member": {admins("10.0.0.1"), "10.0.0.1 in IP set admins"},
 	}.check(t, lab, lab.Manage(t, "proxmox_firewall"))
 }

@@ -91,7 +91,7 @@ func deleteInheritedSeeds(ctx context.Context, d *guestapply.Deletion) {
 
 func deleteInheritedSeed(ctx context.Context, client *proxmox.Client, uid string, image vmmodel.SeedImage) error {
 	owner, found, err := client.View.VMWithUID(ctx, uid)
-	if err != nil || !found {
+	if !found {
 		return err
 	}
 	snapshots, err := client.VMs.SnapshotsByVolume(ctx, owner.Node, owner.VMID)
