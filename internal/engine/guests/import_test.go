@@ -66,6 +66,7 @@ func TestImportTakesOnlyTheRequestedGuest(t *testing.T) {
 			{id: uidOfNoGuest, refusal: "with the uid " + uidOfNoGuest},
 			{id: "pve2/20000", refusal: "is on node pve1, not on pve2"},
 			{id: "adopt:20000", refusal: "already has a marker, uid " + uid},
+			{identity: protocol.Object{"vmid": 20000, "uid": "adopt"}, refusal: "already has a marker, uid " + uid},
 			{id: "adopt:" + uid, refusal: "is not a valid import ID"},
 			{id: "100", refusal: "outside the provider's vmid_range"},
 		} {
@@ -76,6 +77,19 @@ func TestImportTakesOnlyTheRequestedGuest(t *testing.T) {
 				t.Errorf("%+v does not import the guest: %s", test, said)
 			}
 		}
+	})
+}
+
+func TestImportNamesAnotherKindOfGuestAndAHiddenOne(t *testing.T) {
+	t.Parallel()
+	other := map[string]string{"proxmox_vm": "proxmox_container", "proxmox_container": "proxmox_vm"}
+	onEachStoppedGuest(t, nil, func(t *testing.T, g stoppedGuest) {
+		_, said := g.lab.Import(t, other[g.resource], "20000", nil)
+		said.Errors().Single(t, "guest 20000 is a ", ", not a ")
+
+		g.lab.Restrict(t, map[string]string{"/vms/20001": "VM.Audit"})
+		_, said = g.lab.Import(t, g.resource, "20000", nil)
+		said.Errors().Single(t, "the token cannot see it", "VM.Audit on /vms/20000")
 	})
 }
 

@@ -2,7 +2,9 @@ package guests_test
 
 import (
 	"maps"
+	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -222,4 +224,28 @@ func TestUpdateWaitsForTheTaskThatConfiguresANewClone(t *testing.T) {
 			t.Errorf("the VM is %q, want no net1, and scsi1 as an unused disk", config)
 		}
 	})
+}
+
+func TestUnfinishedGuestThatRunsIsStoppedToMoveAVolume(t *testing.T) {
+	t.Parallel()
+	for resource, moved := range map[string]struct{ attribute, slot string }{
+		"proxmox_vm":        {"tpm.storage", "tpmstate0"},
+		"proxmox_container": {"root_volume.storage", "rootfs"},
+	} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := leftoversLab(t, resource)
+			guest := lab.Manage(t, resource)
+			config := withAll(withVolume(resource, "local-lvm"), protocol.Object{"power": "running", "reboot": "auto"}).With(t, moved.attribute, "local-lvm")
+			lab.InjectFault(t, pvelab.Fault{Path: ".*/status/start", Status: http.StatusBadRequest, Text: "no start"})
+			guest.Apply(t, config).WantContains(t, "no start")
+			guest.Tainted = false
+			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, apiPathOf(t, lab, 20000)+"/status/start", nil))
+
+			converge(t, guest, config.With(t, moved.attribute, "local-zfs"))
+			if volume := configOf(t, lab, 20000)[moved.slot]; !strings.HasPrefix(string(volume), "local-zfs:") {
+				t.Errorf("%s of the %s is %s, want it on local-zfs", moved.slot, resource, volume)
+			}
+			guest.State.Want(t, protocol.Object{"provisioned": true, "status": "running"})
+		})
+	}
 }

@@ -276,3 +276,15 @@ func TestResumedReinstallKeepsAnUnmanagedPool(t *testing.T) {
 		t.Errorf("the container is in pool %q, want nightly", pool)
 	}
 }
+
+func TestResumedReinstallTakesAPoolThatIsConfiguredMeanwhile(t *testing.T) {
+	t.Parallel()
+	lab, guest := labWithContainer(t, keeping(nil))
+	do(t, lab, "POST", "/pools", "poolid", "nightly")
+	failReinstall(t, lab, guest, keeping(nil), creatingNew)
+
+	step := protocol.Step{Config: keeping(object{"template": newTemplate, "pool": "nightly"})}
+	run(t, guest, step)
+	guest.WantSettled(t, step)
+	guest.State.Want(t, object{"pool": "nightly"})
+}

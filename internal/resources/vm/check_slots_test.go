@@ -149,3 +149,17 @@ func TestHostDeviceNeedsRootOnlyForItsOptions(t *testing.T) {
 		{name: "a size, which root cannot set either", edit: block{"disks.scsi1.size_gib": 2}, rejects: "does not support size_gib"},
 	})
 }
+
+func TestSlotThatHasADiskTakesNeitherADriveNorAnImage(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	base := config(nil)
+	d.checkEdits(t, base, []checkedEdit{
+		{name: "a drive", edit: block{"cdrom.scsi0.volume_id": "none"}, rejects: "scsi0 is a disk"},
+	})
+	mustRun(t, d.Resource, base)
+	d.byHand(t, byhand.Params{"scsi1": "local-lvm:1"})
+	d.checkEdits(t, base, []checkedEdit{
+		{name: "an image", edit: block{"disks.scsi1.import_from": cloudImage}, warns: "import_from only creates new disks"},
+	})
+}

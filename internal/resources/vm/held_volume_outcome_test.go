@@ -200,3 +200,15 @@ func TestPlanOfAHeldVolumeThatIsAnUnusedDisk(t *testing.T) {
 		},
 	})
 }
+
+func TestPlanOfAnAttachedLocalVolume(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	_, volid := d.createDataVolume(t, "local-zfs")
+	base := userOfHeldVolume(volid, block{"storage": "local-zfs"})
+	mustRun(t, d.Resource, base)
+	d.wantOutcomes(t, planOutcomes{
+		"other node":  {config: base.With(t, "node", "pve2"), verb: protocol.Refused, says: "on a local storage with node pve2"},
+		"replication": {config: base.With(t, "replication.pve2", block{}), verb: protocol.Refused, says: "on a local storage with replication"},
+	})
+}

@@ -283,3 +283,15 @@ func TestPlanOfASeedThroughItsLife(t *testing.T) {
 		d.runAsPredicted(t, step)
 	}
 }
+
+func TestPlanOfASeedThatReplacesItsVMOnAChange(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	base := seeded(block{"replace_on_change": true}, nil)
+	mustRun(t, d.Resource, base)
+	d.wantOutcomes(t, planOutcomes{
+		"other user data":   {config: base.With(t, "seed.user_data", script+"true"), verb: protocol.Replace},
+		"unknown user data": {config: base.With(t, "seed.user_data", protocol.Unknown), verb: protocol.Update, says: "user_data"},
+		"other host name":   {config: base.With(t, "name", "renamed"), verb: protocol.Update},
+	})
+}
