@@ -31,7 +31,9 @@ func (r *run) checkContents() {
 	}
 	for _, v := range r.lab.LostSince(r.before.volumes) {
 		isSpareCopy := !r.before.isAttached(v) && r.now.has(v.Contents.Disk)
-		if v.Contents.Write == 0 || isSpareCopy {
+		// The lab lists an old replica as a volume only while a guest with its VMID is on its node.
+		isReplicaAgain := !r.before.isAttached(v) && find(r.lab.Replicas(), v.Node, v.ID).Contents == v.Contents
+		if v.Contents.Write == 0 || isSpareCopy || isReplicaAgain {
 			continue
 		}
 		_, isApproved := approved[v.Contents.Disk]

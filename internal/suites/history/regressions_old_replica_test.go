@@ -73,3 +73,16 @@ func TestMigrationDeletesTheReplicaOfAMovedDisk(t *testing.T) {
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}})
 }
+
+func TestOldReplicaOutlivesANewGuestOnItsNode(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", IgnoreChecks: true, Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
+			{Of: "proxmox_vm.a", Path: "node", Value: `"pve3"`},
+		}, Want: succeeded},
+		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "node", Value: `"pve2"`}}, Want: failed + "Cannot update VM"},
+		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}, Want: refused + "Cannot replicate the VM to its own node, pve2"},
+	}, Obstacles: []outcome{refused + "Cannot replicate the VM to its own node, pve2"}})
+}
