@@ -5,6 +5,10 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 TOOL    := go tool -modfile=tools/go.mod
 
+# All targets compile with the same flags, and so share Go's build cache. Only the race detector needs cgo.
+export GOFLAGS     := $(shell scripts/go-flags.sh)
+export CGO_ENABLED := $(if $(filter -race,$(TESTFLAGS) $(GOFLAGS)),1,0)
+
 # What the test targets run: PKG narrows the packages, ACC_RUN the acceptance
 # tests, TESTFLAGS is passed to go test.
 PKG       ?= ./...

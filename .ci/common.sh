@@ -4,6 +4,10 @@
 # CI runs on the lab, also in a shell that is set up for a real cluster.
 unset "${!PROXMOX_@}" TF_ACC PVE_TEST_VERSION
 
+# The same flags as in make, to share Go's build cache with it.
+GOFLAGS=$(scripts/go-flags.sh)
+export GOFLAGS CGO_ENABLED=0
+
 # Compiler, tests and CLIs are short-lived, so less garbage collection saves CPU time.
 export GOGC=${GOGC:-400}
 TIMEFORMAT='== %0R s of wall time; %0U s of user and %0S s of system CPU time'

@@ -30,6 +30,8 @@ run_make() {
 	if $on_windows; then "$1/scripts/install.sh" "$2"; else make -C "$1" "$2"; fi
 }
 
+flags_of() { go version -m "$1" | grep -E 'build.(-gcflags|-trimpath|CGO_ENABLED)='; }
+
 commit() { git -C "$work/source" -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m "$1"; }
 
 on_windows=false plugins="$work/my home/.terraform.d/plugins"
@@ -55,6 +57,10 @@ awk '/^```hcl/ { inside = 1; next } inside && /^```/ { exit } inside' README.md 
 cd "$work/configuration"
 
 expect 'Installed holdfast/proxmox 0.0.1' run_make ../source install
+if ! $on_windows; then
+	expect 'go build' make -C ../source build
+	[ "$(flags_of ../source/bin/pvelab)" = "$(flags_of "$GOBIN/pvelab")" ] || die "make build and make install do not share the build cache"
+fi
 expect v0.0.1 "$TF_CLI_PATH" init
 cat >../first-vm.sh <<'EOF'
 "$TF_CLI_PATH" apply -auto-approve

@@ -50,7 +50,7 @@ build() {
 		echo "use a full clone, or run: git fetch --unshallow"
 	fi
 	echo "Building version $version. The first build takes a few minutes."
-	CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
+	CGO_ENABLED=0 GOFLAGS=$(scripts/go-flags.sh) go build -buildvcs=false \
 		-ldflags "-s -w -X main.version=$version+$commit" -o bin/ . ./cmd/pvelab ./cmd/pveconvert
 }
 
