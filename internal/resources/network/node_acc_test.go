@@ -51,3 +51,32 @@ resource "proxmox_node_network" "test" {
 		t.Error("the bridge still exists")
 	}
 }
+
+// TestAccNodeNetwork_nullEntries makes a bridge optional, also by a value that is unknown in the plan. It runs
+// alone, because a node has one set of pending changes.
+func TestAccNodeNetwork_nullEntries(t *testing.T) {
+	target := acctest.New(t)
+	workspace := target.Workspace(t)
+	for _, step := range []struct {
+		condition string
+		on        bool
+	}{{"output", false}, {"output", true}, {"input", false}, {"input", true}, {"output", false}} {
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
+resource "terraform_data" "dmz" { input = %t }
+
+resource "proxmox_node_network" "test" {
+  node = %q
+  interfaces = {
+    accbr2 = { bridge = {} }
+    accbr3 = terraform_data.dmz.%s ? { bridge = {} } : null
+  }
+}`, step.on, target.Node, step.condition)))
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		err := target.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+target.Node+"/network/accbr3", nil, new(any))
+		if exists := err == nil; exists != step.on {
+			t.Fatalf("the optional bridge exists: %t, want %t", exists, step.on)
+		}
+	}
+	acctest.EmptyPlan(t, workspace)
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}

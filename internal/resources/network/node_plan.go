@@ -47,7 +47,7 @@ func (r *NodeNetwork) ModifyPlan(ctx context.Context, req resource.ModifyPlanReq
 		nodeSettings.CheckTexts(config, state, diags)
 		var mayKeep path.Paths
 		plan = planned(config, state, &mayKeep)
-		plan.Save(ctx, &resp.Plan.Raw, diags)
+		listedPlan(ctx, plan, config).Save(ctx, &resp.Plan.Raw, diags)
 		if state.Exists() && !settings.IsSame(plan.Values["node"], state.Values["node"]) {
 			resp.RequiresReplace.Append(path.Root("node"))
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, diags)
@@ -99,6 +99,17 @@ func planned(config, state settings.Document, mayKeep *path.Paths) settings.Docu
 			}
 		}
 	}
+	return plan
+}
+
+// listedPlan returns the plan with the null entries that the CLI needs: Terraform requires them, and OpenTofu crashes on them.
+func listedPlan(ctx context.Context, plan, config settings.Document) settings.Document {
+	cli := handover.PlanOf(ctx)
+	if !cli.OmitsNullEntries {
+		return plan
+	}
+	plan, undecided := plan.Unlisted(config)
+	cli.HasOtherKeys = undecided || config.HasNullEntries()
 	return plan
 }
 
