@@ -65,11 +65,11 @@ func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.
 
 // withoutPredecessor returns a node's storages with the most that the destroy of a replaced guest frees, or nil if that is unknown.
 func withoutPredecessor(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string) proxmox.NodeStorages {
-	old, exists, err := c.Client.View.Guest(ctx, cmp.Or(c.Predecessor, c.Tainted))
+	old, exists, err := c.Client.View.Guest(ctx, c.OldVMID())
 	if err == nil && (!exists || old.Node != node) {
 		return storages
 	}
-	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, node, cmp.Or(c.Predecessor, c.Tainted))
+	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, node, c.OldVMID())
 	if err != nil {
 		return nil
 	}

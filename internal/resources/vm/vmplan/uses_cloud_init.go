@@ -1,7 +1,6 @@
 package vmplan
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ func storagesOfUnknownSnippets(ctx context.Context, c *guestplan.Change) (storag
 	unknown := slices.DeleteFunc(slices.Clone(snippetParts), func(part string) bool {
 		return !settings.IsUnknown(custom) && !settings.IsUnknown(settings.Fields(custom)[part])
 	})
-	vmid := cmp.Or(c.Predecessor, c.Tainted)
+	vmid := c.OldVMID()
 	if len(unknown) == 0 || vmid == 0 {
 		return nil
 	}
