@@ -129,6 +129,8 @@ func TestInheritedHookScript(t *testing.T) {
 // The CLI plans an update of the old VM before it considers -replace.
 func TestBootOrderOfAnIgnoredTemplate(t *testing.T) {
 	t.Parallel()
-	story(t, vm, apply, ignore("template"), set("template", 9001, "boot_order", list{"virtio0"}),
-		replace, planSays("has no boot device virtio0", "terraform taint"), taint, apply, has("template", "9001"), isSettled)
+	edited := do(apply, ignore("template"), set("template", 9001, "boot_order", list{"virtio0"}))
+	isReplaced := do(apply, has("template", "9001"), isSettled)
+	story(t, vm, edited, replace, isReplaced)
+	story(t, vm, edited, planSays("fails unless the VM is replaced", "terraform taint"), isTold("invalid bootorder"), has("status", "running"), taint, isReplaced)
 }
