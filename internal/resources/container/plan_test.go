@@ -116,6 +116,21 @@ func TestTemplateLookupErrorFailsPlan(t *testing.T) {
 	}
 }
 
+// The plans of a run share one list of the OS templates.
+func TestTemplatesAreListedOnce(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	before := lab.Counters().Snapshot()
+	for _, name := range []string{"one", "two", "three"} {
+		if plan, diagnostics := lab.Manage(t, "proxmox_container").Plan(t, placed(object{"hostname": name, "node": "pve1"})); plan == nil {
+			t.Fatal(diagnostics)
+		}
+	}
+	if lists := lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/storage/{storage}/content"]; lists != 1 {
+		t.Errorf("got %d lists of the storage's files, want 1", lists)
+	}
+}
+
 // Without a configured node, the first allowed node is planned.
 func TestAllowedNodeIsPlanned(t *testing.T) {
 	t.Parallel()

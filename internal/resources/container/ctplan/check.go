@@ -190,7 +190,10 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	if _, planned := c.Client.View.PlannedFile(c.Node, volid); planned {
 		return
 	}
-	_, exists, err := c.Client.Storage.Volume(ctx, c.Node, volid)
+	_, exists, err := c.Client.View.File(ctx, c.Node, volid)
+	if err == nil && !exists { // The file may be newer than the shared list.
+		_, exists, err = c.Client.Storage.Volume(ctx, c.Node, volid)
+	}
 	switch {
 	case err != nil:
 		f.Forecast(forecast.File.CannotRead(here, "look up the template", err))
