@@ -19,7 +19,7 @@ const (
 )
 
 // latest is the last release, of which a short run tests everything.
-const latest = "06d6fcd5"
+const latest = "68653206"
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 

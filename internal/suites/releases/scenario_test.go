@@ -24,6 +24,8 @@ type scenario struct {
 	holds string
 	// onlyIn is set if only one release writes such a state.
 	onlyIn string
+	// version is the Proxmox VE version, or empty for the lab's default.
+	version string
 	// keepsCA leaves the recorded CA in the state, so that the new lab is another cluster of the same name.
 	keepsCA       bool
 	begin, finish func(t *testing.T, s *stage)
@@ -43,7 +45,7 @@ func TestRecordScenarios(t *testing.T) {
 			if only := scenarios[name].onlyIn; only != "" && only != *recordName {
 				continue
 			}
-			e := &example{Name: name}
+			e := &example{Name: name, Version: scenarios[name].version}
 			recordings = append(recordings, e)
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -60,13 +62,13 @@ func (c scenario) record(t *testing.T, e *example) {
 	t.Helper()
 
 	e.Configuration, e.Variables = string(readFile(t, filepath.Join("testdata", "scenarios", c.file))), json.RawMessage("{}")
-	s := &stage{Target: samples.NewLab(t, ""), workspace: releasedWorkspace(t), example: e}
+	s := &stage{Target: samples.NewLab(t, e.Version), workspace: releasedWorkspace(t), example: e}
 	s.recorder = startRecorder(t, s.Target)
 	e.write(t, s.workspace, s.Target)
 	c.begin(t, s)
 
 	e.Guests, e.Requests = guestsOf(t, s.Target), pinRandomValues(t, s.Target, s.recorder.recorded(t))
-	e.State = readFile(t, filepath.Join(s.workspace.Dir(), "terraform.tfstate"))
+	e.State = s.state(t)
 	acctest.OutputContains(t, recordsOf(t, e.State), c.holds)
 }
 
@@ -136,6 +138,11 @@ func (s *stage) set(t *testing.T, name, value string) {
 	acctest.Must(t, err)
 	s.example.Variables = encoded
 	s.example.write(t, s.workspace, s.Target)
+}
+
+func (s *stage) state(t *testing.T) []byte {
+	t.Helper()
+	return readFile(t, filepath.Join(s.workspace.Dir(), "terraform.tfstate"))
 }
 
 func (s *stage) apply(t *testing.T, options ...string) string {

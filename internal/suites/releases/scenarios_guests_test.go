@@ -2,7 +2,6 @@ package releases
 
 import (
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ func revertCores(t *testing.T, s *stage) {
 // revertWithoutRecord checks that only an update starts a record, and that an earlier line still reads the template.
 func revertWithoutRecord(t *testing.T, s *stage) {
 	hasRecord := func() bool {
-		return strings.Contains(recordsOf(t, readFile(t, filepath.Join(s.workspace.Dir(), "terraform.tfstate"))), "\ninherited=")
+		return strings.Contains(recordsOf(t, s.state(t)), "\ninherited=")
 	}
 	if acctest.OutputContains(t, s.apply(t), "No changes"); hasRecord() {
 		t.Error("a refresh has added a record")
@@ -101,4 +100,18 @@ func finishWithoutCores(t *testing.T, s *stage) {
 	if config["cores"] != "2" || config["memory"] != "4096" {
 		t.Errorf("the VM has %s cores and %s MiB, want the template's 2 and the configured 4096", config["cores"], config["memory"])
 	}
+}
+
+func snapshotMountPoint(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPost, "/nodes/pve1/lxc/20000/snapshot", "snapname=before")
+	s.apply(t, "-refresh-only")
+}
+
+// removeMountPoint applies without a refresh, so that only the state tells that the volume cannot be deleted.
+func removeMountPoint(t *testing.T, s *stage) {
+	s.set(t, "mounted", "false")
+	acctest.OutputContains(t, s.apply(t, "-refresh=false"), "as an unused disk", `delete the snapshot "before"`)
+	wantVolumes(t, s, "local-zfs:subvol-20000-", 2)
+	wantGuests(t, s, map[int]string{oldVM: running})
 }

@@ -17,6 +17,7 @@ import (
 var scenarios = map[string]scenario{
 	"cluster CA":             {file: "cluster.tf", holds: "cluster_ca=", keepsCA: true, begin: create, finish: moveByName},
 	"spent cluster name":     {file: "cluster.tf", holds: ` spent"`, keepsCA: true, begin: spendName, finish: moveByFingerprint},
+	"renewed CA":             {file: "cluster.tf", holds: "cluster_ca_key=", keepsCA: true, begin: recordCAKey, finish: renewCA},
 	"stopped successor":      {file: "replacement.tf", holds: `kept_for=[{"vmid":20001`, begin: stopSuccessor, finish: startSuccessor},
 	"unready new key":        {file: "rotation.tf", holds: `kept_for=[{"vmid":20001`, onlyIn: "157bd295", begin: rotateToUnready, finish: repairNewKey},
 	"reverted new key":       {file: "rotation.tf", holds: `kept_for=[{"vmid":20001`, onlyIn: "157bd295", begin: rotateToUnready, finish: revertNewKey},
@@ -29,6 +30,9 @@ var scenarios = map[string]scenario{
 	"finished reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failReinstall, finish: endReinstall("2", oldDisk, otherDisk)},
 	"reverted reinstall":     {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failReinstall, finish: endReinstall("1", otherDisk, oldDisk)},
 	"unproven old disk":      {file: "reinstall.tf", holds: "reinstall.trigger=", begin: failUnproven, finish: endReinstall("1", otherDisk, oldDisk)},
+	"volume in a snapshot":   {file: "mount-point.tf", holds: "snapshotted=", begin: snapshotMountPoint, finish: removeMountPoint},
+	"imported option":        {file: "backup-job.tf", holds: "unmanaged=", begin: importJob, finish: manageRecipient},
+	"expression set by hand": {file: "matcher.tf", holds: "displaced=", version: "9.3", begin: setExpression, finish: replaceExpression},
 	"option of others":       {file: "options.tf", holds: "foreign_values=", begin: takeOverOption, finish: contestOption},
 	"seed in another VM":     {file: "vm-seed.tf", holds: `"deferred":`, begin: lendSeed, finish: releaseSeed},
 	"seed on offline node":   {file: "seed-iso.tf", holds: `awaited="pve2"`, begin: leaveSeed, finish: bringNodeBack},
@@ -65,6 +69,21 @@ func moveByFingerprint(t *testing.T, s *stage) {
 	}
 	s.set(t, "previous", advice[1])
 	acctest.OutputContains(t, s.apply(t), "0 added, 0 changed, 0 destroyed")
+}
+
+// recordCAKey checks that the release records the key as [caOf] computes it.
+func recordCAKey(t *testing.T, s *stage) {
+	s.apply(t)
+	_, key := caOf(t, s.Target)
+	acctest.OutputContains(t, recordsOf(t, s.state(t)), `cluster_ca_key="`+key+`"`)
+}
+
+// renewCA checks that the key alone identifies the cluster: the state keeps the certificate of another lab.
+func renewCA(t *testing.T, s *stage) {
+	s.applyFails(t, otherCluster)
+	_, key := caOf(t, s.Target)
+	writeFile(t, s.workspace.Dir(), "terraform.tfstate", []byte(withPrivate(t, string(s.state(t)), "cluster_ca_key", key)))
+	acctest.OutputContains(t, s.apply(t), "No changes")
 }
 
 // wantGuests checks the node and power state of all guests except the lab's own.
@@ -203,6 +222,48 @@ func contestOption(t *testing.T, s *stage) {
 	acctest.OutputContains(t, s.apply(t), "Somebody else keeps changing a setting")
 	if options := read[struct{ Keyboard string }](t, s.Target, "/cluster/options"); options.Keyboard != "de" {
 		t.Errorf("the keyboard is %q", options.Keyboard)
+	}
+}
+
+func importJob(t *testing.T, s *stage) {
+	s.byHand(t, http.MethodPost, "/cluster/backup", "id=nightly&schedule=02:00&storage=local&all=1&mailto=ann@example.com")
+	acctest.OutputContains(t, s.apply(t), "1 imported")
+}
+
+// manageRecipient checks that an imported option is removed only after it has been configured.
+func manageRecipient(t *testing.T, s *stage) {
+	wantRecipient := func(want string) {
+		t.Helper()
+		s.apply(t)
+		if job := read[struct{ Mailto string }](t, s.Target, "/cluster/backup/nightly"); job.Mailto != want {
+			t.Fatalf("the job mails to %q, want %q", job.Mailto, want)
+		}
+	}
+	s.set(t, "schedule", "03:00")
+	wantRecipient("ann@example.com")
+	s.set(t, "recipient", "ann@example.com")
+	wantRecipient("ann@example.com")
+	s.set(t, "recipient", "")
+	wantRecipient("")
+}
+
+const (
+	matcher    = "/cluster/notifications/matchers/errors"
+	expression = `{"match":{"type":"severity","severities":["error"]}}`
+)
+
+func setExpression(t *testing.T, s *stage) {
+	s.apply(t)
+	s.byHand(t, http.MethodPut, matcher, "expression="+url.QueryEscape(expression))
+	s.apply(t, "-refresh-only")
+}
+
+// replaceExpression applies without a refresh, so that only the state tells which expression the user has seen.
+func replaceExpression(t *testing.T, s *stage) {
+	s.set(t, "severity", "warning")
+	acctest.OutputContains(t, s.apply(t, "-refresh=false"), "removes the expression", expression)
+	if left := read[struct{ Expression string }](t, s.Target, matcher); left.Expression != "" {
+		t.Errorf("the matcher still has the expression %s", left.Expression)
 	}
 }
 

@@ -3,6 +3,7 @@ package releases
 import (
 	"cmp"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
@@ -101,20 +102,39 @@ func privateKeys(field string) (keys map[string][]byte) {
 	return keys
 }
 
+// caOf returns the fingerprints of the lab's CA certificate and of its key, as a state records them.
+func caOf(t *testing.T, target *acctest.Target) (certificate, key string) {
+	t.Helper()
+
+	block, _ := pem.Decode(target.Lab.CAPEM())
+	parsed, err := x509.ParseCertificate(block.Bytes)
+	acctest.Must(t, err)
+	fingerprint := func(raw []byte) string {
+		sum := sha256.Sum256(raw)
+		return strings.ReplaceAll(fmt.Sprintf("% X", sum[:8]), " ", ":")
+	}
+	return fingerprint(parsed.Raw), fingerprint(parsed.RawSubjectPublicKeyInfo)
+}
+
 // withCAOf replaces the CA that a state has recorded, if any, because each lab has its own.
 func withCAOf(t *testing.T, target *acctest.Target, state string) string {
 	t.Helper()
 
-	block, _ := pem.Decode(target.Lab.CAPEM())
-	sum := sha256.Sum256(block.Bytes)
-	ca := strconv.Quote(strings.ReplaceAll(fmt.Sprintf("% X", sum[:8]), " ", ":"))
+	certificate, key := caOf(t, target)
+	return withPrivate(t, withPrivate(t, state, "cluster_ca", certificate), "cluster_ca_key", key)
+}
+
+// withPrivate replaces the text of a private key in each resource that has it.
+func withPrivate(t *testing.T, state, name, text string) string {
+	t.Helper()
+
 	return privateState.ReplaceAllStringFunc(state, func(field string) string {
 		parts := privateState.FindStringSubmatch(field)
 		keys := privateKeys(parts[2])
-		if keys["cluster_ca"] == nil {
+		if keys[name] == nil {
 			return field
 		}
-		keys["cluster_ca"] = []byte(ca)
+		keys[name] = []byte(strconv.Quote(text))
 		private, err := json.Marshal(keys)
 		acctest.Must(t, err)
 		return parts[1] + strconv.Quote(base64.StdEncoding.EncodeToString(private))
