@@ -132,5 +132,7 @@ func TestBootOrderOfAnIgnoredTemplate(t *testing.T) {
 	edited := do(apply, ignore("template"), set("template", 9001, "boot_order", list{"virtio0"}))
 	isReplaced := do(apply, has("template", "9001"), isSettled)
 	story(t, vm, edited, replace, isReplaced)
-	story(t, vm, edited, planSays("fails unless the VM is replaced", "terraform taint"), isTold("invalid bootorder"), has("status", "running"), taint, isReplaced)
+	story(t, vm, edited, planSays("fails unless the VM is replaced"), isTold("invalid bootorder"), has("status", "running"), replace, isReplaced)
+	story(t, vm, edited, set("boot_order", list{"virtio0", "scsi0"}), planSays("has no boot device virtio0", "terraform taint"),
+		set("disks.virtio0", object{}, "disks.scsi0", object{"size_gib": 1, "storage": "local-lvm"}), taint, isReplaced)
 }

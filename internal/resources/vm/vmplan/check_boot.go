@@ -37,20 +37,20 @@ func checkBootDevices(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	if len(disks) > 0 {
 		detail += " Its disks are in " + strings.Join(disks, ", ") + "."
 	}
-	// With -replace, the CLI plans an update first, and the order may be meant for a template in ignore_changes.
-	updatesClone := !c.Creates() && inherits(c.Plan)
-	if updatesClone {
-		detail += explain.TaintRemedy(c.Kind.String())
-	}
 	former, isKnown := before.Wanted.Get(guests.BootKey).Property("order")
 	dropsDevice := slices.ContainsFunc(missing, func(slot string) bool { return before.Wanted.Get(slot).Exists() == predict.Yes })
 	isWritten := isKnown && former != strings.Join(order, ";") || dropsDevice
+	// With -replace, the CLI plans an update first, and the order may be meant for a template in ignore_changes.
+	updatesClone := !c.Creates() && inherits(c.Plan)
 	namesNoDisk := !slices.ContainsFunc(order, func(slot string) bool { return slices.Contains(disks, slot) })
 	mayFitOtherTemplate := updatesClone && c.Reinstall.Happens == predict.No && namesNoDisk && !dropsDevice
 	switch isBuilt := c.Creates() && !inherits(c.Plan); {
 	case isWritten && mayFitOtherTemplate:
 		f.AddAttributeWarning(settings.At("boot_order"), "The apply fails unless the VM is replaced: it lacks a boot device", detail)
 	case isWritten && !isBuilt:
+		if updatesClone {
+			detail += explain.TaintRemedy(c.Kind.String())
+		}
 		f.Forecast(forecast.Settings.Finds(settings.At("boot_order"), "The VM has no boot device "+missing[0], detail))
 	case len(missing) == len(order) && len(disks) > 0:
 		f.WillNotRun(forecast.Settings.Finds(settings.At("boot_order"), "A VM has none of the devices in its boot order", detail))
