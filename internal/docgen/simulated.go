@@ -4,9 +4,10 @@ const thisResource = "this resource"
 
 // simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
+	"resources/proxmox_vm": "the plan's check of a replacement's new VM, moving a disk to another slot, ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, `agent.sync_time_on_resume`, and `ha.auto_rebalance`",
-	"resources/proxmox_container":            "`replication` on OpenZFS, parts of `rolling_update`, `setup`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
+	"resources/proxmox_container": "`setup`, the plan's check of a replacement's new container, taking back a pending change, the restart for a new lease, " +
+		"a reinstall's smaller holder, `replication` on OpenZFS, parts of `rolling_update`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
 	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
@@ -37,7 +38,7 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_sdn_controller":       "`evpn.fabric`, and working EVPN",
 	"data-sources/proxmox_sdn_fabrics":       "this data source",
 	"data-sources/proxmox_sdn_fabric_nodes":  "this data source",
-	"actions/proxmox_backup":                 "`stop` mode for a running guest, and Proxmox Backup Server",
+	"actions/proxmox_backup":                 "`stop` mode for a running guest, keeping a guest whose backup has failed, and Proxmox Backup Server",
 	"data-sources/proxmox_backups":           "Proxmox Backup Server with its `verification`",
 	"data-sources/proxmox_guest_file":        "binary files near the size limit",
 	"data-sources/proxmox_replication":       "replication on OpenZFS",
