@@ -29,8 +29,20 @@ figures of the recorded host) are paired or compared by type, field by field.
 	topicTable(&b, runs)
 	deviationTable(&b, runs)
 	omissionTable(&b, runs)
+	b.WriteString(generalKnowledge)
 	return b.String()
 }
+
+const generalKnowledge = `
+## Rules that rest on general knowledge
+
+These rules of the lab follow neither a recording nor PVE's source:
+
+- Which processor features a CPU type needs, and that a VM does not start without them.
+- That taskset fails a VM's start if its affinity names no processor of the node.
+- How the kernel handles VLANs. The lab forwards no traffic, so a node stays reachable
+  if any active interface has its address, also a VLAN that its bridge does not allow.
+`
 
 func topicTable(b *strings.Builder, runs []*versionRun) {
 	b.WriteString("\n## Topics\n\nIdentical responses, among the recordings of endpoints that the lab serves.\n\n| topic | recordings |")
