@@ -14,7 +14,7 @@ import (
 // The lab runs no program in a container. It recognizes the entrypoint with which the provider runs a setup script,
 // and reports a result as that command does: with an address of the loopback interface.
 
-// setupTime is how long a container takes to boot and to run its setup script.
+// setupTime is how long a container takes to boot and to run its setup script, at any speed, so that a client sees it run.
 const setupTime = 3 * time.Second
 
 // The addresses that report a result. The first is completed with the exit status.
@@ -124,7 +124,7 @@ func (l *Lab) followSetup(g *guest, next *guestProcess) {
 	}
 	next.setup = &setupRun{
 		SetupRun: SetupRun{VMID: g.vmid, Disk: root.contents.Disk, Script: script, Mounts: g.conf.mounts()},
-		id:       id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.setupTimes[g.vmid]),
+		id:       id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.clock.scale(l.setupTimes[g.vmid])),
 	}
 	l.setupRuns = append(l.setupRuns, next.setup)
 }
