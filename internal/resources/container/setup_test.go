@@ -1,6 +1,7 @@
 package container_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -221,7 +222,7 @@ func TestFailedSetupIsAnErrorAndGetsANewRootVolume(t *testing.T) {
 	t.Parallel()
 	operate := func(path string) func(*testing.T, *protocol.Lab) {
 		return func(t *testing.T, lab *protocol.Lab) {
-			lab.Faults().SlowSetup(20000, time.Hour)
+			lab.Faults().SlowSetup(20000, 1000*time.Hour)
 			during(lab, func() { _ = lab.Hand.Task(t.Context(), http.MethodPost, guestPath+path, nil) })
 		}
 	}
@@ -321,6 +322,43 @@ func TestTimeoutBeforeSetupIsAnError(t *testing.T) {
 		lab.Hold(t, pvelab.TaskFault{Type: "vzcreate"})
 		config := withScript(t, placed(object{"timeouts": object{"create": protocol.ShortTimeout}}), installs).With(t, "setup.timeout", "1s")
 		lab.Manage(t, "proxmox_container").Apply(t, config).Errors().Single(t, "timed out")
+	})
+}
+
+// interruptible is a test whose apply can be interrupted, as with Ctrl-C.
+type interruptible struct {
+	testing.TB
+	ctx context.Context
+}
+
+func (i interruptible) Context() context.Context { return i.ctx }
+
+func TestInterruptedApplyLetsTheScriptRun(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocolLab(t, object{"node": "pve1"})
+		guest, config := lab.Manage(t, "proxmox_container"), keeping(object{"setup": object{"script": installs}})
+		runQuietly(t, guest, config)
+
+		step := protocol.Step{Config: config.With(t, "reinstall.trigger", "2")}
+		saved := guest.Save(t, step)
+		lab.Faults().SlowSetup(20000, 10*time.Hour)
+		ctx, interrupt := context.WithCancel(t.Context())
+		go func() {
+			for len(lab.SetupRuns()) < 2 && ctx.Err() == nil {
+				time.Sleep(time.Second)
+			}
+			interrupt()
+		}()
+		saved.Apply(interruptible{t, ctx}).Errors().Single(t, "interrupted")
+		if configOf(t, lab, 20000)["entrypoint"] == "" {
+			t.Fatal("the apply has ended the script")
+		}
+
+		protocol.Must(t, lab.Clock().Sleep(t.Context(), 10*time.Hour))
+		run(t, guest, step)
+		wantScripts(t, lab, installs, installs)
+		wantNoScript(t, lab, 20000)
 	})
 }
 

@@ -236,6 +236,16 @@ func TestNodeNetworkLeavesAnOperatorsChange(t *testing.T) {
 	}
 }
 
+func TestNodeNetworkLeavesAnOperatorsChangeOfACard(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithCards(t)
+		protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))
+		editing("eth2", byhand.Params{"type": "eth", "mtu": 9000}).Send(t, lab)
+		wantRefusal(t, lab.Manage(t, nodeNetwork), networkOf(o{"vmbr5": bridgeOn("eth1")}), "pending network changes that someone else made", "mtu 9000")
+	})
+}
+
 // killAfterWrite applies the operation until it has sent some writes.
 func (op *operation) killAfterWrite(t *testing.T, n int) {
 	t.Helper()

@@ -135,6 +135,15 @@ func TestNodeNetworkWarnsOfALostDHCPAddress(t *testing.T) {
 	wantRun(t, object, bonded.With(t, `interfaces["vmbr5"].ipv4`, o{"address": "10.5.0.1/24"}))
 }
 
+func TestAnOVSBondConnectsOnlyItsOwnBridge(t *testing.T) {
+	t.Parallel()
+	m := managementOn(t, objecttest.NewLab(t))
+	config := m.installed.With(t, `interfaces["vmbr0"].bridge`, o{}).
+		With(t, `interfaces["vmbr5"]`, o{"ovs_bridge": o{}}).
+		With(t, `interfaces["bond0"]`, o{"ovs_bond": o{"bridge": "vmbr5", "slaves": []any{"eth1", "eth2"}}})
+	m.object.Save(t, protocol.Step{Config: allowed(config)}).Planning.Single(t, "vmbr0 has that address, but is connected to no network card")
+}
+
 // TestNodeNetworkOrdersItsWrites goes from each network to the next in one reload, and back.
 func TestNodeNetworkOrdersItsWrites(t *testing.T) {
 	t.Parallel()
@@ -316,6 +325,15 @@ func TestNodeNetworkAndItsGuests(t *testing.T) {
 	lab.Restart(t)
 	destroy.Apply(t).Single(t, "has changed since the plan", "guest")
 	object.Save(t, protocol.Step{Config: networkOf(o{})}).Planning.Single(t, "Guests lose their network", "web")
+}
+
+func TestAPlannedBondIsNoBridgeForGuests(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+	lab.Manage(t, nodeNetwork).Save(t, protocol.Step{Config: networkOf(o{"bond0": bondOf("eth1")})})
+	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, o{"name": "web", "node": "pve1", "template": 9000, "network": o{"net0": o{"bridge": "bond0"}}})
+	diagnostics.Errors().Single(t, `There is no bridge "bond0"`)
 }
 
 func TestNodeNetworkWithLeastPrivilege(t *testing.T) {

@@ -204,6 +204,19 @@ func TestCephFSNeedsAStandby(t *testing.T) {
 	})
 }
 
+func TestCephServerMovesToAnotherNode(t *testing.T) {
+	t.Parallel()
+	lab := labWithServers(t)
+	config := protocol.Object{"node": "pve1", "name": "d"}
+	server := objecttest.Created(t, lab, mdsKind, config)
+	moved := protocol.Step{Config: config.With(t, "node", "pve2")}
+	if diagnostics := server.Run(t, moved).Diagnostics(); len(diagnostics) != 0 {
+		t.Fatal(diagnostics)
+	}
+	server.WantSettled(t, moved)
+	wantListed(t, lab, "mds", "host", "pve1", "pve2", "pve2", "pve2")
+}
+
 func TestCephFSPlanChecks(t *testing.T) {
 	t.Parallel()
 	lab := labWithServers(t)

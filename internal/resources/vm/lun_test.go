@@ -198,6 +198,10 @@ func TestLUNThatWasMovedByHand(t *testing.T) {
 		for _, template := range []int{9000, 9001} {
 			d.Run(t, protocol.Step{Config: onLUN(nil, block{"template": template})}).Planning.Errors().Single(t, "in place of the LUN")
 		}
+		replaced := d.Save(t, protocol.Step{Config: onLUN(block{"lun": nil, "storage": "local-lvm", "size_gib": 1}, block{"template": 9001})})
+		if failed := replaced.Planning.Errors(); len(failed) != 0 {
+			t.Errorf("without the lun attribute, a replacement fails: %s", failed)
+		}
 		if goesBack {
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"delete": "scsi1"}))
 			d.settleWithLUN(t, protocol.Step{Config: onLUN(nil, nil)}, firstLUN)

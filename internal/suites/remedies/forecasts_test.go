@@ -155,6 +155,15 @@ func TestBridgeFromInterfacesD(t *testing.T) {
 	}
 }
 
+func TestAnUnlistedBridgeIsKnownWhereTheGuestRunsWithIt(t *testing.T) {
+	t.Parallel()
+	for _, s := range []subject{vm, container} {
+		runs := do(withSourcedBridge("pve1"), ignoresChecks(forecast.Bridge), applied("network.net0.bridge", "vmbr7"), ignoresChecks(), later)
+		story(t, s, runs, set("network.net1.bridge", "vmbr7"), isNotTold("vmbr7"), apply, isSettled)
+		story(t, s, runs, set("node", "pve2"), isForecast(forecast.Bridge, `no bridge "vmbr7" on node pve2`))
+	}
+}
+
 func TestPlacementPrefersNodesWithoutForecasts(t *testing.T) {
 	t.Parallel()
 	for _, s := range []subject{vm, container} {

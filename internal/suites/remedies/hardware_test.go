@@ -2,6 +2,7 @@ package remedies
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -22,6 +23,13 @@ var worksSilently = do(planIsSilent, apply, isSettled)
 
 func withoutFeature(flag string) action {
 	return func(u *user) { protocol.Must(u.t, u.lab.Faults().RemoveCPUFlags("pve1", flag)) }
+}
+
+// listsNoFeatures leaves the node's status without any feature of its processor.
+func listsNoFeatures(u *user) {
+	var status struct{ CPUInfo struct{ Flags string } }
+	protocol.Must(u.t, u.lab.Hand.Call(u.t.Context(), http.MethodGet, "/nodes/pve1/status", nil, &status))
+	protocol.Must(u.t, u.lab.Faults().RemoveCPUFlags("pve1", strings.Fields(status.CPUInfo.Flags)...))
 }
 
 func gpuOn(node string) action {
@@ -52,6 +60,7 @@ func TestBootDevices(t *testing.T) {
 	built := do(omit("template"), set("disks.scsi0", object{"storage": "local-zfs", "import_from": cloudImage}))
 	story(t, vm, built, set("boot_order", list{"scsi0", "net0"}), worksSilently, set("boot_order", list{"virtio0"}), taint, isForecast(forecast.Settings, none))
 	story(t, vm, built, set("boot_order", list{"virtio0"}), planSays(none), apply)
+	story(t, vm, omit("template"), set("boot_order", list{"virtio0"}), isNotTold(none), apply) // It has no disk to boot from instead.
 	story(t, template, set("boot_order", list{"scsi0", "net0"}), worksSilently)
 }
 
@@ -69,6 +78,7 @@ func TestProcessor(t *testing.T) {
 	story(t, vm, tooNew, set("power", "stopped"), worksSilently)
 	story(t, vm, tooNew, set("kvm", false), worksSilently)
 	story(t, template, tooNew, set("cpu.cores", 500), worksSilently)
+	story(t, vm, listsNoFeatures, set("cpu.type", "x86-64-v3"), planIsSilent)
 }
 
 func TestNestedVirtualizationNeedsPVE9(t *testing.T) {

@@ -140,4 +140,9 @@ func TestPCIMappingInUse(t *testing.T) {
 	wanted := do(withGPUInUse, set("pci.hostpci0.mapping", "gpu"))
 	story(t, vm, wanted, planSays(says, "VM 700"), failsInApply("already in use by VMID '700'"))
 	story(t, vm, wanted, post("/nodes/pve1/qemu/700/status/stop", nil), later, apply, later, withAnotherVMID, isNotTold(says), apply, isSettled)
+
+	secondCard := do(func(u *user) {
+		protocol.Must(u.t, u.lab.Faults().AddPCIDevice("pve1", pvelab.PCIDevice{Path: "0000:02:00.0", ID: "10de:2204", IOMMUGroup: -1}))
+	}, post("/cluster/mapping/pci", params{"id": "second", "map": "node=pve1,path=0000:02:00.0,id=10de:2204"}))
+	story(t, vm, withGPUInUse, secondCard, set("pci.hostpci0.mapping", "second"), worksSilently)
 }
