@@ -242,7 +242,7 @@ func TestNodeNetworkLeavesAnOperatorsChangeOfACard(t *testing.T) {
 		lab := labWithCards(t)
 		protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))
 		editing("eth2", byhand.Params{"type": "eth", "mtu": 9000}).Send(t, lab)
-		wantRefusal(t, lab.Manage(t, nodeNetwork), networkOf(o{"vmbr5": bridgeOn("eth1")}), "pending network changes that someone else made", "mtu 9000")
+		wantRefusal(t, lab.Manage(t, nodeNetwork), allowed(networkOf(o{"vmbr5": bridgeOn("eth1")})), "pending network changes that someone else made", "mtu 9000")
 	})
 }
 
