@@ -19,8 +19,7 @@ const (
 	ARM Architecture = "aarch64"
 )
 
-// architecturesKey is the cache key of the nodes' architectures. They outlast the resource list that they are from,
-// so that no change of a guest causes another call.
+// architecturesKey is the cache key of the nodes' architectures: see [partOfInventory].
 var architecturesKey = viewKey[map[string]Architecture]{viewID{what: "architectures", ttl: time.Hour}}
 
 // architecturesIn returns the architectures of the nodes in a resource list.
@@ -42,11 +41,7 @@ func architecturesIn(resources []Resource) map[string]Architecture {
 }
 
 func (v *View) architectures(ctx context.Context) (map[string]Architecture, error) {
-	if found, isCached := cached(v, architecturesKey); isCached {
-		return found, nil
-	}
-	inventory, err := v.Inventory(IgnoringNewGuests(ctx))
-	return inventory.architectures, err
+	return partOfInventory(ctx, v, architecturesKey, func(i Inventory) map[string]Architecture { return i.architectures })
 }
 
 // ARMNodes returns the nodes that are known to be ARM nodes, sorted. It makes no call once the run has read the

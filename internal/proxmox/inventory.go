@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -45,6 +46,22 @@ type Inventory struct {
 type Capacity struct {
 	Processors int64
 	Memory     codec.Size
+}
+
+// The cache keys of the nodes' sizes and of the storages' free space: see [partOfInventory].
+var (
+	capacitiesKey = viewKey[map[string]Capacity]{viewID{what: "capacities", ttl: time.Hour}}
+	freeKey       = viewKey[map[nodeStorage]codec.Size]{viewID{what: "free space"}}
+)
+
+// partOfInventory returns a part of the resource list that is also cached under a key of its own. It outlasts the list,
+// so that no change of a guest causes another call.
+func partOfInventory[T any](ctx context.Context, v *View, key viewKey[T], part func(Inventory) T) (T, error) {
+	if found, isCached := cached(v, key); isCached {
+		return found, nil
+	}
+	inventory, err := v.Inventory(IgnoringNewGuests(ctx))
+	return part(inventory), err
 }
 
 // Guest looks up a guest by VMID.
@@ -125,6 +142,8 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	found.nodes = maps.Clone(nodes)
 	found.architectures = architecturesIn(resources)
 	cacheValue(c.View, architecturesKey, found.architectures)
+	cacheValue(c.View, capacitiesKey, found.capacities)
+	cacheValue(c.View, freeKey, found.free)
 	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
 	if wire.NeedOf(ctx) == wire.NeedsNothing && !nodes.majorityOnline() {
@@ -147,15 +166,15 @@ func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 // ListsRoom reports whether, according to the cluster's resource list, a storage has that much free space on a node.
 // If it returns false, only the node itself can tell: see [View.Storages].
 func (v *View) ListsRoom(ctx context.Context, node, storage string, size codec.Size) bool {
-	found, _ := v.Inventory(IgnoringNewGuests(ctx))
-	free, isListed := found.free[nodeStorage{node, storage}]
+	all, _ := partOfInventory(ctx, v, freeKey, func(i Inventory) map[nodeStorage]codec.Size { return i.free })
+	free, isListed := all[nodeStorage{node, storage}]
 	return isListed && size <= free
 }
 
 // Capacity returns the size of a node. It makes no call once the run has read the cluster's resource list.
 func (v *View) Capacity(ctx context.Context, node string) (Capacity, error) {
-	found, err := v.Inventory(IgnoringNewGuests(ctx))
-	return found.capacities[node], err
+	capacities, err := partOfInventory(ctx, v, capacitiesKey, func(i Inventory) map[string]Capacity { return i.capacities })
+	return capacities[node], err
 }
 
 // NodesWithLocal returns the nodes on which a storage that is not shared is available, sorted. It returns none if the

@@ -88,3 +88,37 @@ func TestConcurrentClonesBudget(t *testing.T) {
 		})
 	}
 }
+
+// Each change outdates the list of guests, so a check that read it in the plan that the apply repeats would read it for each VM.
+func TestUpdatesShareTheListOfGuests(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]block{
+		"cores":  {"cpu": block{"cores": 3}},
+		"memory": {"memory": block{"mib": 3072}},
+		"VLAN":   {"network": block{"net0": block{"bridge": "vmbr0", "vlan": 7}}},
+		"disk":   {"disks": block{"scsi1": block{"storage": "local-lvm", "size_gib": 1}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := protocol.NewLabOf(t, pvelab.Options{Speed: 100}, provider.New("test")(), "full", idRange)
+				var plans []*protocol.Saved
+				for i := range 3 {
+					vm, own := lab.Manage(t, "proxmox_vm"), block{"name": fmt.Sprint("web-", i), "vmid": 20000 + i, "power": "running", "reboot": "auto"}
+					vm.Run(t, protocol.Step{Config: config(own)})
+					plans = append(plans, vm.Save(t, protocol.Step{Config: config(merged(own, edit))}))
+				}
+				lab.Restart(t)
+				before := lab.Counters().Snapshot()
+				for _, saved := range plans {
+					if saved.Verb != protocol.Update || len(saved.Apply(t).Errors()) != 0 {
+						t.Fatalf("the plan is %s: %s", saved.Verb, saved.Diagnostics())
+					}
+				}
+				if lists := lab.Counters().Snapshot().Sub(before).Requests["GET /cluster/resources"]; lists > 1 {
+					t.Errorf("the apply has listed the guests %d times, want once at most", lists)
+				}
+			})
+		})
+	}
+}
