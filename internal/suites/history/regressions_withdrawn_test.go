@@ -27,3 +27,22 @@ func TestDeletedLinesLeaveNoPendingValueInAContainer(t *testing.T) {
 		}})
 	}
 }
+
+// The operator's deletion leaves the pending volume in its slot, so the container is still as the plan showed it.
+func TestAPendingMountPointOutlivesAnOperatorsDeletion(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{
+			{Of: ct, Value: container("c")},
+			set(ct, "node", "pve2"),
+			{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+			{Of: ct, Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+		}, Want: succeeded},
+		{
+			Before:  []act{{Do: "swap", On: ct, Slot: "mp0", To: "mp1"}},
+			Edits:   []edit{set(ct, "node", "pve1"), set(ct, "mount_points.mp0.size_gib", 4)},
+			Between: []act{{Do: "detach", On: ct, Slot: "mp0"}},
+			Want:    succeeded,
+		},
+	}})
+}

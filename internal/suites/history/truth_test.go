@@ -193,6 +193,19 @@ func isFixture(vmid int) bool { return vmid == 9000 || vmid == 9001 || vmid == s
 
 type params = map[string]string
 
+// addValuesOfDeletedKeys adds the pending values that a container's configuration hides, because their keys are also
+// being deleted. Its next start applies them nonetheless.
+func (w *world) addValuesOfDeletedKeys(g *guest) {
+	if g.kind != "lxc" {
+		return
+	}
+	for _, item := range w.readList(g.path()+"/pending", nil) {
+		if item["pending"] != "" && g.config[item["key"]] == "" {
+			g.config[item["key"]] = item["pending"]
+		}
+	}
+}
+
 // look reads the lab.
 func (w *world) look() *truth {
 	powerChanges := w.lab.PowerChanges()
@@ -204,6 +217,7 @@ func (w *world) look() *truth {
 			continue
 		}
 		g.config, g.current = w.read(g.path()+"/config", nil), w.read(g.path()+"/config", params{"current": "1"})
+		w.addValuesOfDeletedKeys(g)
 		for _, snapshot := range w.readList(g.path()+"/snapshot", nil) {
 			if name := snapshot["name"]; name != "current" {
 				g.snapshots[name] = w.read(g.path()+"/snapshot/"+name+"/config", nil)
