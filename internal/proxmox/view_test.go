@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -196,13 +197,14 @@ func TestViewIsSwept(t *testing.T) {
 	read(second(c.View.Guests(t.Context())))
 	c.View.mu.Lock()
 	defer c.View.mu.Unlock()
+	fresh := []string{"guests", "architectures", "capacities", "free space", "live"}
 	for key := range c.View.entries {
-		if read := key.of(); read.what != "guests" && read.what != "architectures" && read.what != "live" {
+		if read := key.of(); !slices.Contains(fresh, read.what) {
 			t.Errorf("the expired entry %s of %s is still cached", read.what, read.id)
 		}
 	}
-	if len(c.View.entries) != 3 {
-		t.Errorf("%d entries are cached, want the 3 fresh ones", len(c.View.entries))
+	if len(c.View.entries) != len(fresh) {
+		t.Errorf("%d entries are cached, want the %d fresh ones", len(c.View.entries), len(fresh))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -48,6 +49,12 @@ func (op *operation) RoundTrip(req *http.Request) (*http.Response, error) {
 		return send()
 	}
 	return op.hook(req, send)
+}
+
+// removeHook first lets the hook handle a shared read that a killed apply has left running.
+func (op *operation) removeHook() {
+	synctest.Wait()
+	op.hook = nil
 }
 
 // newOperation needs the fake clock.
@@ -127,7 +134,7 @@ func (op *operation) applyWithFault(t *testing.T, fault string, at int) (diagnos
 		return send()
 	}
 	diagnostics = saved.Apply(killable{t, ctx})
-	op.hook = nil
+	op.removeHook()
 	time.Sleep(time.Minute) // A reload that has started ends.
 	return diagnostics, calls >= at
 }
@@ -259,7 +266,7 @@ func (op *operation) killAfterWrite(t *testing.T, n int) {
 		kill(protocol.ErrKilled)
 	})
 	saved.Apply(killable{t, ctx})
-	op.hook = nil
+	op.removeHook()
 }
 
 func TestNodeNetworkAfterAKill(t *testing.T) {
