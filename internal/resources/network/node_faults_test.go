@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -34,8 +34,8 @@ var guestNetwork = networkOf(o{"bond1": bondOf("eth2"), "vmbr5": bridgeOn("bond1
 type operation struct {
 	management
 	from, to o
-	// hook, if set, handles the requests. send passes one on to the lab.
-	hook func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error)
+	// hook, if set, handles the requests. A shared read may still use it after a killed apply has ended.
+	hook atomic.Pointer[hook]
 	next http.RoundTripper
 	// host is the node's, to which all requests go.
 	host string
@@ -45,17 +45,16 @@ func (op *operation) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
 	req.URL.Host = op.host
 	send := func() (*http.Response, error) { return op.next.RoundTrip(req) }
-	if op.hook == nil {
-		return send()
+	if handle := op.hook.Load(); handle != nil {
+		return (*handle)(req, send)
 	}
-	return op.hook(req, send)
+	return send()
 }
 
-// removeHook first lets the hook handle a shared read that a killed apply has left running.
-func (op *operation) removeHook() {
-	synctest.Wait()
-	op.hook = nil
-}
+// hook handles a request. send passes it on to the lab.
+type hook func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error)
+
+func (op *operation) setHook(handle hook) { op.hook.Store(&handle) }
 
 // newOperation needs the fake clock.
 func newOperation(t *testing.T, name string) *operation {
@@ -114,7 +113,7 @@ func (op *operation) applyWithFault(t *testing.T, fault string, at int) (diagnos
 	ctx, kill := context.WithCancelCause(t.Context())
 	defer kill(nil)
 	calls := 0
-	op.hook = func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+	op.setHook(func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 		if ctx.Err() != nil {
 			return nil, protocol.ErrKilled
 		}
@@ -132,9 +131,9 @@ func (op *operation) applyWithFault(t *testing.T, fault string, at int) (diagnos
 			defer kill(protocol.ErrKilled)
 		}
 		return send()
-	}
+	})
 	diagnostics = saved.Apply(killable{t, ctx})
-	op.removeHook()
+	op.hook.Store(nil)
 	time.Sleep(time.Minute) // A reload that has started ends.
 	return diagnostics, calls >= at
 }
@@ -205,16 +204,16 @@ func reloadTasks(t *testing.T, lab *protocol.Lab) int {
 
 // afterWrite runs do once, after the nth write of an interface.
 func (op *operation) afterWrite(n int, do func()) {
-	op.hook = func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+	op.setHook(func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 		resp, err := send()
 		if req.Method != http.MethodGet && isNetworkCall(req) {
 			if n--; n == 0 {
-				op.hook = nil
+				op.hook.Store(nil)
 				do()
 			}
 		}
 		return resp, err
-	}
+	})
 }
 
 // TestNodeNetworkLeavesAnOperatorsChange stages a change before the apply, and after each of its writes.
@@ -260,13 +259,13 @@ func (op *operation) killAfterWrite(t *testing.T, n int) {
 	ctx, kill := context.WithCancelCause(t.Context())
 	defer kill(nil)
 	op.afterWrite(n, func() {
-		op.hook = func(*http.Request, func() (*http.Response, error)) (*http.Response, error) {
+		op.setHook(func(*http.Request, func() (*http.Response, error)) (*http.Response, error) {
 			return nil, protocol.ErrKilled
-		}
+		})
 		kill(protocol.ErrKilled)
 	})
 	saved.Apply(killable{t, ctx})
-	op.removeHook()
+	op.hook.Store(nil)
 }
 
 func TestNodeNetworkAfterAKill(t *testing.T) {
@@ -341,7 +340,7 @@ func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *
 	var until time.Time
 	var refused int
 	isReloading := false
-	op.hook = func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+	op.setHook(func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 		begins := map[string]bool{
 			"the reload": isReload(req), "its task": isReloading, "the confirmation": isReloading && strings.HasSuffix(req.URL.Path, "/network"),
 		}
@@ -355,7 +354,7 @@ func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *
 			op.lab.InjectFault(t, pvelab.Fault{Path: ".*", Drop: drop})
 		}
 		return send()
-	}
+	})
 	return &refused
 }
 
@@ -368,7 +367,7 @@ func TestNodeNetworkThatStaysUnreachable(t *testing.T) {
 		saved := op.save(t)
 		op.cutOff(t, "the reload", time.Hour)
 		saved.Apply(t).Single(t, "cannot be read, so nothing was reverted", "at its console")
-		op.hook = nil
+		op.hook.Store(nil)
 		op.object.State.Want(t, o{"applied": false})
 		wantRun(t, op.object, op.to)
 	})
