@@ -98,12 +98,16 @@ func snapshotUpdate(c *call) (any, error) {
 // snapshotStep is one locked step of a worker on the VM's snapshots.
 type snapshotStep func(g *guest) error
 
-// snapshotTask forks a worker that runs its steps, each under the VM's lock
-// file, with time between them.
+// snapshotTask forks a snapshotWorker.
 func (c *call) snapshotTask(typ string, steps ...func(t *task) snapshotStep) string {
+	return c.lab.startTask(c, c.node, taskPrefix[c.kind()]+typ, strconv.Itoa(c.params.integer("vmid")), c.snapshotWorker(typ, steps...))
+}
+
+// snapshotWorker runs its steps, each under the VM's lock file, with time between them.
+func (c *call) snapshotWorker(typ string, steps ...func(t *task) snapshotStep) func(*task) error {
 	vmid, node, kind := c.params.integer("vmid"), c.node, c.kind()
 	isForced := c.params.boolean("force")
-	return c.lab.startTask(c, node, taskPrefix[kind]+typ, strconv.Itoa(vmid), func(t *task) error {
+	return func(t *task) error {
 		switch {
 		case typ == "rollback":
 			if err := t.awaitMigrationLock(vmid); err != nil {
@@ -134,7 +138,7 @@ func (c *call) snapshotTask(typ string, steps ...func(t *task) snapshotStep) str
 			}
 		}
 		return nil
-	})
+	}
 }
 
 // reservedNames are the names that a snapshot cannot have. PVE creates a container's "vzdump"
@@ -334,17 +338,27 @@ func snapshotRollback(c *call) (any, error) {
 			return nil
 		}
 	}
+	hasMemory := false
 	apply := func(t *task) snapshotStep {
 		return func(g *guest) error {
-			// A VM whose snapshot includes memory resumes from it.
-			if err := t.lab.rollBack(g, name); err != nil || !start && g.snapshots[name]["vmstate"] == "" {
+			if err := t.lab.rollBack(g, name); err != nil {
 				return err
 			}
-			t.lab.startTask(c, c.node, taskPrefix[g.kind]+"start", strconv.Itoa(g.vmid), starters[g.kind](g.vmid, g.node))
+			hasMemory = g.snapshots[name]["vmstate"] != ""
+			if start && !hasMemory {
+				t.lab.startTask(c, c.node, taskPrefix[g.kind]+"start", strconv.Itoa(g.vmid), starters[g.kind](g.vmid, g.node))
+			}
 			return nil
 		}
 	}
-	return c.snapshotTask("rollback", prepare, apply), nil
+	vmid, rollBack := c.params.integer("vmid"), c.snapshotWorker("rollback", prepare, apply)
+	return c.lab.startTask(c, c.node, taskPrefix[c.kind()]+"rollback", strconv.Itoa(vmid), func(t *task) error {
+		if err := rollBack(t); err != nil || !hasMemory {
+			return err
+		}
+		// snapshot_rollback resumes the VM from its memory before the task ends.
+		return startWorker(vmid, t.node)(t)
+	}), nil
 }
 
 // rollBack restores the configuration and sizes. The description and unusedN keys are kept, and

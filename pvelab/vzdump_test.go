@@ -136,6 +136,10 @@ func TestSnapshotWithMemory(t *testing.T) {
 		t.Errorf("snapshots: %v", list)
 	}
 	c.must("POST", "/nodes/pve1/qemu/110/status/stop")
+	// The rollback resumes the VM itself, so a start task must not be needed.
+	if _, err := l.Faults().AddTask(TaskFault{Type: "qmstart", Exit: "a task of its own"}); err != nil {
+		t.Fatal(err)
+	}
 	c.must("POST", "/nodes/pve1/qemu/110/snapshot/warm/rollback")
 	if state := c.status("110"); state["status"] != "running" {
 		t.Errorf("after a rollback with memory the VM is %v", state["status"])
