@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"context"
 	"reflect"
 	"strings"
 	"testing"
@@ -16,6 +17,16 @@ func Must(t testing.TB, err error) {
 		t.Fatal(err)
 	}
 }
+
+// WithContext returns t with another context, whose end interrupts an apply, as Ctrl-C does. See also [ErrKilled].
+func WithContext(ctx context.Context, t testing.TB) testing.TB { return contextTest{t, ctx} }
+
+type contextTest struct {
+	testing.TB
+	ctx context.Context
+}
+
+func (t contextTest) Context() context.Context { return t.ctx }
 
 // EachLab is [labtest.EachVersion] with a new lab for each version.
 func EachLab(t *testing.T, newLab func(t *testing.T, version string) *Lab, test func(*testing.T, *Lab)) {

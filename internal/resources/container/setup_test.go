@@ -325,14 +325,6 @@ func TestTimeoutBeforeSetupIsAnError(t *testing.T) {
 	})
 }
 
-// interruptible is a test whose apply can be interrupted, as with Ctrl-C.
-type interruptible struct {
-	testing.TB
-	ctx context.Context
-}
-
-func (i interruptible) Context() context.Context { return i.ctx }
-
 func TestInterruptedApplyLetsTheScriptRun(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -350,7 +342,7 @@ func TestInterruptedApplyLetsTheScriptRun(t *testing.T) {
 			}
 			interrupt()
 		}()
-		saved.Apply(interruptible{t, ctx}).Errors().Single(t, "interrupted")
+		saved.Apply(protocol.WithContext(ctx, t)).Errors().Single(t, "interrupted")
 		if configOf(t, lab, 20000)["entrypoint"] == "" {
 			t.Fatal("the apply has ended the script")
 		}

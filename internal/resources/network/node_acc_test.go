@@ -3,6 +3,7 @@ package network_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -47,9 +48,19 @@ resource "proxmox_node_network" "test" {
 	apply()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_node_network.test")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-	if err := target.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+target.Node+"/network/accbr0", nil, new(any)); err == nil {
+	if hasInterface(t, target, "accbr0") {
 		t.Error("the bridge still exists")
 	}
+}
+
+func hasInterface(t *testing.T, target *acctest.Target, name string) bool {
+	t.Helper()
+	type listed struct {
+		Name string `json:"iface"`
+	}
+	var all []listed
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+target.Node+"/network", nil, &all))
+	return slices.Contains(all, listed{name})
 }
 
 // TestAccNodeNetwork_nullEntries makes a bridge optional, also by a value that is unknown in the plan. It runs
@@ -72,8 +83,7 @@ resource "proxmox_node_network" "test" {
   }
 }`, step.on, target.Node, step.condition)))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		err := target.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+target.Node+"/network/accbr3", nil, new(any))
-		if exists := err == nil; exists != step.on {
+		if exists := hasInterface(t, target, "accbr3"); exists != step.on {
 			t.Fatalf("the optional bridge exists: %t, want %t", exists, step.on)
 		}
 	}

@@ -98,14 +98,6 @@ func isReload(req *http.Request) bool {
 	return req.Method == http.MethodPut && strings.HasSuffix(req.URL.Path, objecttest.NetworkPath)
 }
 
-// killable is a test whose provider can be killed.
-type killable struct {
-	testing.TB
-	ctx context.Context
-}
-
-func (k killable) Context() context.Context { return k.ctx }
-
 // applyWithFault applies the operation with a fault at one of its calls, and reports whether it has that many.
 func (op *operation) applyWithFault(t *testing.T, fault string, at int) (diagnostics protocol.Diagnostics, hasFired bool) {
 	t.Helper()
@@ -132,7 +124,7 @@ func (op *operation) applyWithFault(t *testing.T, fault string, at int) (diagnos
 		}
 		return send()
 	})
-	diagnostics = saved.Apply(killable{t, ctx})
+	diagnostics = saved.Apply(protocol.WithContext(ctx, t))
 	op.hook.Store(nil)
 	time.Sleep(time.Minute) // A reload that has started ends.
 	return diagnostics, calls >= at
@@ -264,7 +256,7 @@ func (op *operation) killAfterWrite(t *testing.T, n int) {
 		})
 		kill(protocol.ErrKilled)
 	})
-	saved.Apply(killable{t, ctx})
+	saved.Apply(protocol.WithContext(ctx, t))
 	op.hook.Store(nil)
 }
 

@@ -99,14 +99,6 @@ func (a authority) wantRenewable(certificate *protocol.Resource, config o) {
 	objecttest.WantSettled(a.t, a.Lab, certificate, config)
 }
 
-// killable is a test whose provider can be killed.
-type killable struct {
-	testing.TB
-	ctx context.Context
-}
-
-func (k killable) Context() context.Context { return k.ctx }
-
 // failures are the ways in which an order fails. Each applies a configuration.
 var failures = map[string]func(a authority, certificate *protocol.Resource, config o){
 	"rejected": func(a authority, certificate *protocol.Resource, config o) {
@@ -137,7 +129,7 @@ func kill(a authority, certificate *protocol.Resource, config o) {
 		_, _ = a.Faults().Add(pvelab.Fault{Path: ".*", Times: -1, Status: http.StatusInternalServerError, Text: "a killed provider sends nothing"})
 		cancel(protocol.ErrKilled)
 	}()
-	certificate.Run(killable{a.t, ctx}, protocol.Step{Config: config})
+	certificate.Run(protocol.WithContext(ctx, a.t), protocol.Step{Config: config})
 	a.Faults().Clear()
 }
 
