@@ -3,6 +3,7 @@ package pvelab
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // cephCluster is the Ceph cluster that the nodes run. It is shared with the view of a node that is
@@ -19,8 +20,10 @@ type cephCluster struct {
 	fileSystems map[string]*cephFS
 	// lacking has the nodes on which Ceph is not installed.
 	lacking map[string]bool
-	// noManager is set while Ceph reports neither usage nor the autoscaler's status.
-	noManager bool
+	// mounts has the file system that the nodes have mounted at a storage's path, by the storage's ID.
+	mounts map[string]*cephFS
+	// managerStopped is when the manager has stopped, and zero while it runs.
+	managerStopped time.Time
 	// noAutoscaler is set while the manager reports usage, but not the autoscaler's status.
 	noAutoscaler bool
 }
@@ -39,6 +42,10 @@ type cephPool struct {
 	heldGroups int
 	// unknownGroups is the number of placement groups that no OSD has reported to the manager.
 	unknownGroups int
+	// staleGroups is the number of placement groups whose OSDs are down since their last report.
+	staleGroups int
+	// lastReport is the usage when the manager stopped. It is nil for a pool that was created since.
+	lastReport *cephReport
 }
 
 const (
@@ -51,14 +58,14 @@ const (
 func newCephCluster() *cephCluster {
 	return &cephCluster{
 		pools: map[string]*cephPool{}, rules: []string{cephDefaultRule}, profiles: map[string]bool{"default": true}, lacking: map[string]bool{},
-		servers: map[string]*cephMDS{}, fileSystems: map[string]*cephFS{},
+		servers: map[string]*cephMDS{}, fileSystems: map[string]*cephFS{}, mounts: map[string]*cephFS{},
 		defaults: cephPool{size: 3, minSize: 2, rule: cephDefaultRule, autoscale: "on"},
 	}
 }
 
 func (l *Lab) routeCeph() {
 	for endpoint, run := range map[string]handler{
-		"GET status": cephStatus, "GET rules": cephRules, "GET pool": cephPoolList, "POST pool": cephPoolCreate, "PUT pool/{name}": cephPoolUpdate,
+		"GET status": cephStatus, "GET osd": cephOSDList, "GET rules": cephRules, "GET pool": cephPoolList, "POST pool": cephPoolCreate, "PUT pool/{name}": cephPoolUpdate,
 		"DELETE pool/{name}": cephPoolDestroy, "GET pool/{name}/status": cephPoolStatus,
 		"GET mds": cephMDSList, "POST mds/{name}": cephMDSCreate, "DELETE mds/{name}": cephMDSDestroy,
 		"POST start": cephService("srvstart", false), "POST stop": cephService("srvstop", true),
@@ -81,12 +88,6 @@ func (f *Faults) RemoveCeph(name string) error {
 		l.ceph.lacking[name] = true
 		return nil
 	})
-}
-
-// StopCephManager stops Ceph's manager, or starts it again. Without it, pools have no usage and no
-// autoscaler status, and their list lacks the autoscaler's settings.
-func (f *Faults) StopCephManager(stopped bool) {
-	f.lab.locked(func() { f.lab.ceph.noManager = stopped })
 }
 
 // WriteToCephPool sets how many bytes other clients than Proxmox VE, such as Kubernetes, keep in a
@@ -184,13 +185,14 @@ func cephPoolList(c *call) (any, error) {
 		if p.profile != "" {
 			out["type"] = "erasure"
 		}
-		_, stored := c.lab.reportedCephUsage(p)
-		if !ceph.noManager && !ceph.noAutoscaler {
+		report := c.lab.reportedCephUsage(p)
+		if ceph.hasAutoscaler() {
 			p.addTargets(out)
-			out["autoscale_status"], out["pg_num_final"] = p.autoscaleStatus(stored), p.groups
+			out["autoscale_status"], out["pg_num_final"] = p.autoscaleStatus(report.stored), p.groups
 		}
-		if !ceph.noManager {
-			out["bytes_used"], out["percent_used"] = stored*int64(p.size), float64(stored*int64(p.size))/cephCapacity
+		if report != nil {
+			raw := report.stored * int64(p.size)
+			out["bytes_used"], out["percent_used"] = raw, float64(raw)/cephCapacity
 		}
 		list = append(list, out)
 	}
@@ -214,13 +216,14 @@ func cephPoolStatus(c *call) (any, error) {
 		return out, nil
 	}
 	out["application_list"] = words(p.application)
-	if objects, stored := c.lab.reportedCephUsage(p); !c.lab.ceph.noManager {
+	if report := c.lab.reportedCephUsage(p); report != nil {
+		objects, stored := report.objects, report.stored
 		raw := stored * int64(p.size)
 		available := (cephCapacity - raw) / int64(p.size)
 		if p.unknownGroups >= p.currentGroups() {
 			available = 0
 		}
-		if !c.lab.ceph.noAutoscaler {
+		if c.lab.ceph.hasAutoscaler() {
 			out["autoscale_status"] = p.autoscaleStatus(stored)
 		}
 		out["statistics"] = map[string]any{

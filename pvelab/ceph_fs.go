@@ -3,129 +3,98 @@ package pvelab
 import (
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 )
 
-// cephJoinTime is how long a server is still listed as stopped after systemd has started it again.
-const cephJoinTime = 3 * time.Second
-
-// cephMDS is a metadata server.
-type cephMDS struct {
-	node      string
-	isStopped bool
-	// serves is the file system whose rank it has, or "" for a standby.
-	serves string
-	// joinsAt is when a stopped server that was started reaches the monitors, and zero otherwise.
-	joinsAt time.Time
+// cephFS is a file system.
+type cephFS struct {
+	// metadata and data are the names of its pools.
+	metadata string
+	data     []string
+	// isFailed is set by `ceph fs fail`, and wantsHotStandby by allow_standby_replay.
+	isFailed, wantsHotStandby bool
+	// files has the [storage.volumes] of each storage that has mounted it.
+	files map[string]map[string]map[string]*volume
 }
 
-// cephFS is a file system, by the names of its pools.
-type cephFS struct{ metadata, data string }
-
-// assignRanks admits the servers that have started, and gives a standby to each file system that has no server, as
-// Ceph's monitors do.
-func (ceph *cephCluster) assignRanks() {
-	for _, server := range ceph.servers {
-		if !server.joinsAt.IsZero() && !time.Now().Before(server.joinsAt) {
-			server.isStopped, server.joinsAt = false, time.Time{}
+func (f *Faults) withCephFS(name string, change func(*cephCluster, *cephFS)) (err error) {
+	f.lab.locked(func() {
+		ceph := f.lab.ceph
+		if ceph.fileSystems[name] == nil {
+			err = fail("no such cephfs '%s'", name)
+			return
 		}
-	}
-	for _, name := range sortedKeys(ceph.fileSystems) {
-		if standby := ceph.serverOf(""); standby != nil && ceph.serverOf(name) == nil {
-			standby.serves = name
-		}
-	}
-}
-
-// serverOf returns a running server of a file system, or a standby for "". It returns nil if there is none.
-func (ceph *cephCluster) serverOf(fileSystem string) *cephMDS {
-	for _, name := range sortedKeys(ceph.servers) {
-		if server := ceph.servers[name]; !server.isStopped && server.serves == fileSystem {
-			return server
-		}
-	}
-	return nil
-}
-
-// cephMDSList lists the servers of all nodes.
-func cephMDSList(c *call) (any, error) {
-	c.lab.ceph.assignRanks()
-	list := []map[string]any{}
-	for _, name := range sortedKeys(c.lab.ceph.servers) {
-		server := c.lab.ceph.servers[name]
-		out := map[string]any{"name": name, "host": server.node, "service": 1, "direxists": 1, "state": "stopped"}
-		switch {
-		case server.isStopped:
-		case server.serves == "":
-			out["state"], out["rank"], out["standby_replay"] = "up:standby", -1, false
-		default:
-			out["state"], out["rank"], out["standby_replay"], out["fs_name"] = "up:active", 0, false, server.serves
-		}
-		list = append(list, out)
-	}
-	return list, nil
-}
-
-func cephMDSCreate(c *call) (any, error) {
-	ceph, name := c.lab.ceph, c.params.str("name")
-	if strings.ContainsAny(name[:1], "0123456789") {
-		return nil, fail("ID of the MDS cannot start with a number!")
-	}
-	return c.startCephTask("cephcreatemds", "mds."+name, func(logger) error {
-		if ceph.servers[name] != nil {
-			return fail("MDS '%s' already referenced in ceph config, abort!", name)
-		}
-		ceph.servers[name] = &cephMDS{node: c.node}
+		change(ceph, ceph.fileSystems[name])
 		ceph.assignRanks()
-		return nil
-	}), nil
+	})
+	return err
 }
 
-// cephMDSDestroy does not check that the server exists, or that a file system can do without it. It deletes the key of
-// another node's server too, which then cannot run.
-func cephMDSDestroy(c *call) (any, error) {
-	ceph, name := c.lab.ceph, c.params.str("name")
-	return c.startCephTask("cephdestroymds", "mds."+name, func(logger) error {
-		if server := ceph.servers[name]; server != nil && server.node != c.node {
-			server.isStopped, server.serves = true, ""
-		} else {
-			delete(ceph.servers, name)
-		}
-		ceph.assignRanks()
-		return nil
-	}), nil
+// AddCephDataPool creates a pool and adds it to a file system, like `ceph fs add_data_pool`.
+func (f *Faults) AddCephDataPool(fileSystem, pool string) error {
+	return f.withCephFS(fileSystem, func(ceph *cephCluster, fs *cephFS) {
+		ceph.add(pool, 8).application = "cephfs"
+		fs.data = append(fs.data, pool)
+	})
 }
 
-// cephService returns the handler that starts or stops a service. The lab has only those of single metadata servers.
-func cephService(kind string, stops bool) handler {
-	return func(c *call) (any, error) {
-		ceph, service := c.lab.ceph, c.params.str("service")
-		name, isMDS := strings.CutPrefix(service, "mds.")
-		if !isMDS {
-			return nil, fail("the lab starts and stops only single metadata servers")
-		}
-		return c.startCephTask(kind, service, func(logger) error {
-			switch server := ceph.servers[name]; {
-			case server == nil || server.node != c.node:
-			case stops:
-				*server = cephMDS{node: server.node, isStopped: true}
-			case server.isStopped && server.joinsAt.IsZero():
-				server.joinsAt = time.Now().Add(c.lab.clock.scale(cephJoinTime))
+// AllowCephHotStandby sets allow_standby_replay, so that a file system takes a second server.
+func (f *Faults) AllowCephHotStandby(fileSystem string) error {
+	return f.withCephFS(fileSystem, func(_ *cephCluster, fs *cephFS) { fs.wantsHotStandby = true })
+}
+
+// FailCephFS takes a file system offline, like `ceph fs fail`. Its servers become standbys.
+func (f *Faults) FailCephFS(fileSystem string) error {
+	return f.withCephFS(fileSystem, func(ceph *cephCluster, fs *cephFS) {
+		fs.isFailed = true
+		for _, server := range ceph.servers {
+			if server.serves == fileSystem {
+				server.serves, server.isHotStandby = "", false
 			}
-			ceph.assignRanks()
-			return nil
-		}), nil
+		}
+	})
+}
+
+// UnmountCephFS unmounts a storage on all nodes, which then mount the file system that it names now.
+func (f *Faults) UnmountCephFS(id string) {
+	f.lab.locked(func() {
+		s := f.lab.lastStorages[id]
+		if f.lab.ceph.mounts[id] == nil || s == nil {
+			return
+		}
+		delete(f.lab.ceph.mounts, id)
+		s.volumes = map[string]map[string]*volume{}
+		if f.lab.storages[id] == s {
+			s.mountCephFS()
+		}
+	})
+}
+
+// mountCephFS mounts the file system of a storage, unless any is mounted at its path.
+func (s *storage) mountCephFS() {
+	ceph := s.lab.ceph
+	fs := ceph.fileSystems[s.config["fs-name"]]
+	isLocalCephFS := s.kind == "cephfs" && s.config["monhost"] == ""
+	if !isLocalCephFS || s.disabled || fs == nil || ceph.mounts[s.id] != nil {
+		return
 	}
+	ceph.mounts[s.id] = fs
+	if fs.files[s.id] == nil {
+		fs.files[s.id] = s.volumes
+	}
+	s.takeVolumes(fs.files[s.id])
 }
 
 func cephFSList(c *call) (any, error) {
 	ceph, list := c.lab.ceph, []map[string]any{}
 	for _, name := range sortedKeys(ceph.fileSystems) {
 		fs := ceph.fileSystems[name]
-		out := map[string]any{"name": name, "metadata_pool": fs.metadata, "data_pool": fs.data}
+		out := map[string]any{"name": name, "metadata_pool": fs.metadata, "data_pool": fs.data[0]}
 		if c.lab.has(cephFSDetails) {
-			out["metadata_pool_id"], out["data_pools"], out["data_pool_ids"] = ceph.pools[fs.metadata].id, []string{fs.data}, []int{ceph.pools[fs.data].id}
+			var ids []int
+			for _, pool := range fs.data {
+				ids = append(ids, ceph.pools[pool].id)
+			}
+			out["metadata_pool_id"], out["data_pools"], out["data_pool_ids"] = ceph.pools[fs.metadata].id, slices.Clone(fs.data), ids
 		}
 		list = append(list, out)
 	}
@@ -134,12 +103,12 @@ func cephFSList(c *call) (any, error) {
 
 func cephFSCreate(c *call) (any, error) {
 	l, ceph, name := c.lab, c.lab.ceph, c.params.str("name")
-	fs, groups := &cephFS{metadata: name + "_metadata", data: name + "_data"}, number(orDefault(c.params.str("pg_num"), "128"))
+	data, metadata, groups := name+"_data", name+"_metadata", number(orDefault(c.params.str("pg_num"), "128"))
 	isRunning := func(server string) bool { return !ceph.servers[server].isStopped }
 	ceph.assignRanks()
 	switch {
-	case ceph.pools[fs.data] != nil || ceph.pools[fs.metadata] != nil:
-		return nil, fail("ceph pools '%s' and/or '%s' already exist", fs.data, fs.metadata)
+	case ceph.pools[data] != nil || ceph.pools[metadata] != nil:
+		return nil, fail("ceph pools '%s' and/or '%s' already exist", data, metadata)
 	case !slices.ContainsFunc(sortedKeys(ceph.servers), isRunning):
 		return nil, fail("no running Metadata Server (MDS) found!")
 	case ceph.serverOf("") == nil:
@@ -148,20 +117,37 @@ func cephFSCreate(c *call) (any, error) {
 		return nil, fail("the lab adds no storage with a file system")
 	}
 	return c.startCephTask("cephfscreate", name, func(log logger) error {
-		create := func(pool string, groups int) error {
-			return l.createCephPool(pool, map[string]string{"application": "cephfs", "pg_num": strconv.Itoa(groups)}, log)
-		}
-		if err := create(fs.data, groups); err != nil {
+		log("creating data pool '%s'...", data)
+		if err := l.createCephPool(data, map[string]string{"application": "cephfs", "pg_num": strconv.Itoa(groups)}, log); err != nil {
 			return err
 		}
-		if err := create(fs.metadata, max(groups/4, 8)); err != nil {
-			delete(ceph.pools, fs.data)
+		log("creating metadata pool '%s'...", metadata)
+		if err := l.createMetadataPool(metadata, groups, log); err != nil {
+			log("Encountered error after creating at least one pool")
+			log("cleaning up left over pool '%s'", data)
+			delete(ceph.pools, data)
 			return err
 		}
-		ceph.fileSystems[name] = fs
+		ceph.fileSystems[name] = &cephFS{metadata: metadata, data: []string{data}, files: map[string]map[string]map[string]*volume{}}
+		for _, s := range l.storages {
+			s.mountCephFS()
+		}
 		ceph.assignRanks()
 		return nil
 	}), nil
+}
+
+// createMetadataPool gives the pool a quarter of the placement groups. Ceph creates it with a fraction rounded down, but
+// rejects that as a setting.
+func (l *Lab) createMetadataPool(name string, dataGroups int, log logger) error {
+	groups := max(float64(dataGroups)/4, 8)
+	if groups == float64(int(groups)) {
+		return l.createCephPool(name, map[string]string{"application": "cephfs", "pg_num": strconv.Itoa(int(groups))}, log)
+	}
+	l.ceph.add(name, int(groups))
+	log("pool %s: applying pg_num = %v", name, groups)
+	log("error with 'osd pool set': mon_command failed - error parsing integer value '%v': Expected option value to be integer, got '%[1]v'", groups)
+	return fail("Could not set: pg_num ")
 }
 
 // cephFSDestroy checks neither the data nor, without remove-storages, the storages. Ceph rejects it while a server has the rank.
@@ -180,7 +166,13 @@ func cephFSDestroy(c *call) (any, error) {
 			return cephError("fs rm", "all MDS daemons must be inactive/failed before removing filesystem. See `ceph fs fail`.")
 		}
 		delete(ceph.fileSystems, name)
-		for _, pool := range []string{fs.metadata, fs.data} {
+		for id, files := range fs.files {
+			clear(files)
+			if ceph.mounts[id] == fs {
+				delete(ceph.mounts, id)
+			}
+		}
+		for _, pool := range append([]string{fs.metadata}, fs.data...) {
 			if c.params.boolean("remove-pools") && ceph.pools[pool] != nil {
 				l.destroyCephPool(ceph.pools[pool], false, log)
 			}
@@ -192,7 +184,7 @@ func cephFSDestroy(c *call) (any, error) {
 // isOfFileSystem reports whether a file system has a pool, which Ceph then does not delete.
 func (ceph *cephCluster) isOfFileSystem(pool string) bool {
 	for _, fs := range ceph.fileSystems {
-		if fs.metadata == pool || fs.data == pool {
+		if fs.metadata == pool || slices.Contains(fs.data, pool) {
 			return true
 		}
 	}
@@ -200,17 +192,17 @@ func (ceph *cephCluster) isOfFileSystem(pool string) bool {
 }
 
 // cephFSUsage returns the objects and bytes that a file system has in a pool: the files of its storages in
-// the data pool, and its journal and tables in the metadata pool, even while it is empty.
+// the first data pool, and its journal and tables in the metadata pool, even while it is empty.
 func (l *Lab) cephFSUsage(pool string) (objects, stored int64) {
-	for name, fs := range l.ceph.fileSystems {
+	for _, fs := range l.ceph.fileSystems {
 		if fs.metadata == pool {
 			return 22, 2300
 		}
-		for _, s := range l.lastStorages {
-			if fs.data != pool || s.kind != "cephfs" || s.config["fs-name"] != name || s.config["monhost"] != "" {
-				continue
-			}
-			for _, v := range s.volumes[""] {
+		if fs.data[0] != pool {
+			continue
+		}
+		for _, files := range fs.files {
+			for _, v := range files[""] {
 				objects, stored = objects+1+v.taken()/cephObjectSize, stored+v.taken()
 			}
 		}

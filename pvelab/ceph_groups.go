@@ -33,6 +33,11 @@ func (f *Faults) LoseCephGroups(name string, unknown int) error {
 	return f.withCephPool(name, func(pool *cephPool) { pool.unknownGroups = unknown })
 }
 
+// StaleCephGroups sets how many placement groups of a pool are in the state "stale", as while their OSDs are down.
+func (f *Faults) StaleCephGroups(name string, stale int) error {
+	return f.withCephPool(name, func(pool *cephPool) { pool.staleGroups = stale })
+}
+
 // SetCephRule gives a pool a CRUSH rule, and creates that if it is missing, as Ceph's own tools can.
 func (f *Faults) SetCephRule(name, rule string) error {
 	return f.withCephPool(name, func(pool *cephPool) {
@@ -43,27 +48,3 @@ func (f *Faults) SetCephRule(name, rule string) error {
 }
 
 func (p *cephPool) currentGroups() int { return cmp.Or(p.heldGroups, p.groups) }
-
-// reportedCephUsage returns the usage of a pool as far as the manager knows it.
-func (l *Lab) reportedCephUsage(pool *cephPool) (objects, stored int64) {
-	if pool.unknownGroups > 0 {
-		return 0, 0
-	}
-	return l.cephUsage(pool)
-}
-
-// cephStatus returns only the placement groups of Ceph's status.
-func cephStatus(c *call) (any, error) {
-	var all, unknown int
-	for _, pool := range c.lab.ceph.pools {
-		all, unknown = all+pool.currentGroups(), unknown+min(pool.unknownGroups, pool.currentGroups())
-	}
-	states := []map[string]any{}
-	if all > unknown {
-		states = append(states, map[string]any{"state_name": "active+clean", "count": all - unknown})
-	}
-	if unknown > 0 {
-		states = append(states, map[string]any{"state_name": "unknown", "count": unknown})
-	}
-	return map[string]any{"pgmap": map[string]any{"num_pools": len(c.lab.ceph.pools), "num_pgs": all, "pgs_by_state": states}}, nil
-}

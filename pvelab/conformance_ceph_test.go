@@ -5,7 +5,7 @@ func init() {
 	floors["9.2"] += 119
 	merge("w6", map[int][]step{1: {recordedCeph}})
 	deviations = append(deviations,
-		deviation{"9.2", "w6", []int{2}, "the lab's status of Ceph has only the placement groups"},
+		deviation{"9.2", "w6", []int{2}, "the lab's status of Ceph has only the manager and the placement groups"},
 		deviation{"9.2", "w6", []int{32}, "the lab splits placement groups at once"})
 	tolerances = append([]tolerance{
 		tolerate(sameType, `^GET .*/ceph/pool`, `.*\.(autoscale_status\.\w+|statistics\.max_avail|bytes_used|percent_used|pg_num_final)`),

@@ -95,6 +95,7 @@ func (s *storage) refresh() {
 		s.contents = p.DefaultContents
 	}
 	s.findVolumes()
+	s.mountCephFS()
 }
 
 // findVolumes takes over the volumes of a deleted storage with the same location.
@@ -103,7 +104,12 @@ func (s *storage) findVolumes() {
 	if s.former == nil || s.former.kind != s.kind || slices.ContainsFunc(words("path vgname pool server datastore target"), differs) {
 		return
 	}
-	s.volumes, s.former = s.former.volumes, nil
+	s.takeVolumes(s.former.volumes)
+	s.former = nil
+}
+
+func (s *storage) takeVolumes(all map[string]map[string]*volume) {
+	s.volumes = all
 	for _, volumes := range s.volumes {
 		for _, v := range volumes {
 			v.storage = s

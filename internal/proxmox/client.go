@@ -137,6 +137,11 @@ func (c *Client) Retry(ctx context.Context, try func() (again bool, err error)) 
 	return c.wire.Retry(ctx, try)
 }
 
+// Paced returns a time that PVE needs for something, shortened by [Options.Speed] in a test.
+func (c *Client) Paced(d time.Duration) time.Duration {
+	return time.Duration(float64(d) / cmp.Or(c.options.Speed, 1))
+}
+
 // CheckLogin sends one request to verify PVE's certificate and the credentials. An unreachable
 // endpoint is not an error here; the next call reports it.
 func (c *Client) CheckLogin(ctx context.Context) error {

@@ -29,7 +29,7 @@ type Options struct {
 	Notes notes.Store
 	// VMIDNotes is nil if only this process knows the configured VMIDs.
 	VMIDNotes VMIDNotes
-	// Speed is how much faster than PVE a test's lab runs, which shortens [TaskService.AwaitCleanup]. Defaults to 1.
+	// Speed is how much faster than PVE a test's lab runs, for [Client.Paced]. Defaults to 1.
 	Speed float64
 }
 

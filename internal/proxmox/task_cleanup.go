@@ -1,7 +1,6 @@
 package proxmox
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -30,7 +29,7 @@ func (s *TaskService) AwaitCleanup(ctx context.Context, vmid int) error {
 	if version, seen := s.c.View.CachedVersion(); !found || seen && !version.AtLeast(9, 1) {
 		return nil
 	}
-	pause := time.Duration(float64(cleanupTime) / cmp.Or(s.c.options.Speed, 1))
+	pause := s.c.Paced(cleanupTime)
 	if left := pause - s.c.Clock.Now().Sub(stopped.(time.Time)); left > 0 {
 		return s.c.Clock.Sleep(ctx, left)
 	}

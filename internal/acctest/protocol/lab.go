@@ -110,7 +110,7 @@ func (l *Lab) connect(t testing.TB, s *Server) {
 	}
 }
 
-// MatchSpeed shortens a provider's pause between a stop and a start as much as the lab shortens its tasks. lab may be nil.
+// MatchSpeed shortens a provider's fixed pauses, such as that between a stop and a start, as much as the lab shortens its tasks. lab may be nil.
 func MatchSpeed(p provider.Provider, lab *pvelab.Lab) {
 	if paced, ok := p.(interface{ SetSpeed(float64) }); ok && lab != nil {
 		paced.SetSpeed(lab.Clock().Speed())

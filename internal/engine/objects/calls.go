@@ -22,7 +22,7 @@ type Calls struct {
 	// if only attributes that PVE does not store have changed. After an error, a new object must
 	// be gone again, or the error an [UnfinishedError].
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
-	// Delete deletes the object.
+	// Delete deletes the object. An error after which the object is gone must be an [UnfinishedError].
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
 }
 

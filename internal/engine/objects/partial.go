@@ -18,7 +18,7 @@ import (
 // the next plan shows it. Anything else is taken back, or recorded in the state.
 
 // UnfinishedError is an error of [Calls.Write] after which a new object exists. The object is saved, so that
-// the CLI taints it.
+// the CLI taints it. From [Calls.Delete], it means that the object is gone.
 type UnfinishedError struct{ Err error }
 
 func (e UnfinishedError) Error() string { return e.Err.Error() }

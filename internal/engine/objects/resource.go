@@ -254,6 +254,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state)) // The objects that it refers to then do not report it.
 	err = a.remove(ctx, state)
+	if errors.As(err, new(UnfinishedError)) {
+		explain.AddError(&resp.Diagnostics, "finish deleting "+r.Kind.describe(state), err)
+		return
+	}
 	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := a.awaitTasks(ctx)
 		if unfinished == nil {

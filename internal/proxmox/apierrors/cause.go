@@ -16,6 +16,7 @@ var (
 		`|(volume|pool|storage|disk|group|role|domain) '[^']*' does not exist` +
 		`|parent '[^']*' of pool '[^']*' does not exist` +
 		`|interface does not exist` +
+		`|unrecognized pool '[^']*'` +
 		`|fabric '[^']*' does not exist in configuration|node '[^']*' does not exist in fabric` +
 		`|could not find (zone|vnet|subnet) '[^']*'` +
 		`|(sdn|sdn zone|sdn controller|sdn vnet|sdn subnet|status server entry|ACME account config file|ACME plugin(?: ID)?|mapping|endpoint|matcher) '[^']*' (does not exist|not found|not defined)` +
@@ -46,8 +47,8 @@ var (
 	textNoWorker = lazyregexp.New(`got (no|strange) worker upid|starting worker failed`)
 	// A task that ends at the same moment interrupts the daemon's current read, such as of a
 	// container's status ("failed to read from command socket"). Any container that stops at that
-	// moment closes the daemon's connection, which fails the whole list.
-	textInterrupted = lazyregexp.New(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket`)
+	// moment closes the daemon's connection, which fails the whole list. A signal also ends the wait for Ceph's response ("partial read").
+	textInterrupted = lazyregexp.New(`: Interrupted system call|command socket: (Connection reset by peer|Broken pipe)|short read on command socket|(^|: )partial read$`)
 	textRunning     = lazyregexp.New(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
 	textSameSize     = lazyregexp.New(`disk is already at specified size`)

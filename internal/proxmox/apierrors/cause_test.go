@@ -83,6 +83,7 @@ func TestOvercommittedThinPoolIsNotFull(t *testing.T) {
 // unrecorded lists the texts that have no recording from a real node. They come from PVE's source,
 // or from other people's nodes.
 var unrecorded = []string{
+	`unrecognized pool '[^']*'`,
 	`fabric '[^']*' does not exist in configuration`,
 	`node '[^']*' does not exist in fabric`,
 	`could not find (zone|vnet|subnet) '[^']*'`,
@@ -92,6 +93,7 @@ var unrecorded = []string{
 	`: Interrupted system call`,
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
+	`(^|: )partial read$`,
 	`VM is paused - cannot shutdown`,
 	`disk is already at specified size`,
 	`error on hot-unplugging device`,

@@ -87,6 +87,7 @@ func TestPredicates(t *testing.T) {
 		{text(401, "Authentication failed!"), "Unauthorized"},
 		{text(500, "got no worker upid - start worker failed"), "NoWorker"},
 		{text(500, "failed to read from command socket: Interrupted system call"), "transient"},
+		{text(500, "error with 'osd df': partial read"), "transient"},
 		{text(500, "no sdn vnet ID specified"), "NoBridge"},
 		{task("bridge 'vmbr7' does not exist"), "NoBridge"},
 		{task("clone failed: exit code 1", "qemu-img: error: No space left on device"), "NoSpace"},

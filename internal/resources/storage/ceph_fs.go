@@ -3,10 +3,8 @@ package storage
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -41,7 +38,7 @@ var cephFS = objects.Kind{
 	List: cephFileSystemsPath, Item: cephFileSystemPath, Tasks: []string{createFSTask, destroyFSTask, updatePoolTask},
 	Calls:  &objects.Calls{Read: readFileSystems, Write: writeFileSystem, Delete: deleteFileSystem},
 	IsSame: isSameFileSystem, Check: checkFileSystem,
-	Deletion: objects.Deletion{Warn: checkFileSystemDeletion, Users: []objects.Use{{Find: usersOfFileSystem}}},
+	Deletion: objects.Deletion{Warn: checkFileSystemDeletion, Users: []objects.Use{{Find: furtherPoolsOf}}},
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -51,7 +48,7 @@ var cephFS = objects.Kind{
 			},
 			{
 				Name: "pg_num", Source: settings.Local, Form: settings.Integer{Least: 8, Most: 32768}, Absent: types.Int64Value(defaultPoolGroups),
-				Doc: "The number of placement groups with which the data pool is created. The metadata pool gets a quarter, and at least 8. " +
+				Doc: "The number of placement groups with which the data pool is created. The metadata pool gets a quarter, and at least 8, so a number above 32 must be a multiple of 4. " +
 					"Ceph's autoscaler adjusts both afterwards, and a change of this attribute has no effect.",
 			},
 			{
@@ -132,7 +129,10 @@ func dataPoolsOf(fs proxmox.Object) []string {
 
 // checkPoolsFree fails if a pool has a name that PVE gives those of a new file system.
 func (f cephFileSystems) checkPoolsFree(name string) error {
-	return cmp.Or(f.checkFree(name+"_data", false), f.checkFree(name+"_metadata", false))
+	if err := cmp.Or(f.checkFree(name+"_data", false), f.checkFree(name+"_metadata", false)); err != nil {
+		return fmt.Errorf("%w. If a failed creation has left that pool, destroy it under Ceph > Pools of a node", err)
+	}
+	return nil
 }
 
 // checkFileSystem rejects what PVE or Ceph would reject.
@@ -150,7 +150,10 @@ func checkFileSystem(ctx context.Context, c *objects.Change) {
 	if c.State.Exists() && !c.Deletes {
 		found = existing.named(name)
 		warnOfEditedGroups(c)
-	} else if name != "" && existing.named(name) == nil {
+	} else {
+		checkGroupsDivide(c)
+	}
+	if name != "" && found == nil && existing.named(name) == nil {
 		explain.AddAttributeError(c.Diags, path.Root("name"), "create Ceph file system "+name, existing.checkPoolsFree(name))
 	}
 	for _, group := range fsPools {
@@ -164,6 +167,14 @@ func checkFileSystem(ctx context.Context, c *objects.Change) {
 	}
 }
 
+// checkGroupsDivide rejects a pg_num of which PVE would give the metadata pool a fraction.
+func checkGroupsDivide(c *objects.Change) {
+	if groups := c.Plan.Integer("pg_num"); groups > 32 && groups%4 != 0 {
+		c.Diags.AddAttributeError(path.Root("pg_num"), "Invalid pg_num of a Ceph file system",
+			fmt.Sprintf("Proxmox VE gives the metadata pool a quarter of pg_num, and fails because %d is not a multiple of 4. Use a power of two, such as 32 or 64.", groups))
+	}
+}
+
 // warnOfEditedGroups warns of a changed pg_num. An imported file system has none.
 func warnOfEditedGroups(c *objects.Change) {
 	before, after := c.State.Integer("pg_num"), plannedNumber(c.Plan, "pg_num", defaultPoolGroups)
@@ -171,76 +182,4 @@ func warnOfEditedGroups(c *objects.Change) {
 		c.Diags.AddAttributeWarning(path.Root("pg_num"), "pg_num does not change an existing Ceph file system",
 			"To change the placement groups of "+c.State.Text("name")+", edit its pools under Ceph > Pools of a node. The attribute counts only at creation.")
 	}
-}
-
-// checkFileSystemDeletion rejects a plan that would delete a file system with data. The destroy of one that a storage
-// uses is left to the apply, because the same run may delete its files first.
-func checkFileSystemDeletion(ctx context.Context, c *objects.Change) {
-	name := c.State.Text("name")
-	existing, err := listFileSystems(ctx, c.Client, true)
-	if err == nil && existing.named(name) != nil {
-		err = cmp.Or(checkCanDestroy(ctx, c.Client), existing.checkNoFiles(ctx, c.Client, existing.named(name)))
-	}
-	if errors.As(err, new(*fileSystemDataError)) && !c.Plan.Exists() {
-		if storages, _ := storagesOfFileSystem(ctx, c); len(storages) > 0 {
-			return
-		}
-	}
-	explain.AddError(c.Diags, "delete Ceph file system "+name, err)
-}
-
-func checkCanDestroy(ctx context.Context, client *proxmox.Client) error {
-	if version, err := client.Cluster.Version(ctx); err != nil || version.AtLeast(9, 2) {
-		return err
-	}
-	return errors.New("the API can destroy a file system only since Proxmox VE 9.2. On a node, run `ceph fs fail <name>` and " +
-		"`pveceph fs destroy <name> --remove-pools`, which deletes all its files, and then plan again")
-}
-
-// fileSystemDataError reports that a file system contains files.
-type fileSystemDataError struct{ pool *poolDataError }
-
-func (e *fileSystemDataError) Error() string {
-	return e.pool.contents() + ", and a file system with data is never destroyed. Delete its files and snapshots first, and try again once Ceph has purged them. " +
-		"To stop managing it instead, use a removed block with destroy = false"
-}
-
-// checkNoFiles fails unless Ceph reports that the data pools are empty. The metadata pool never is.
-func (f cephFileSystems) checkNoFiles(ctx context.Context, client *proxmox.Client, fs proxmox.Object) error {
-	pools := dataPoolsOf(fs)
-	if len(pools) == 0 {
-		return fmt.Errorf("the data pools of %s are not reported, and %w", fs["name"], errUsageUnknown)
-	}
-	err := f.checkEmpty(ctx, client, pools)
-	var used *poolDataError
-	if errors.As(err, &used) {
-		return &fileSystemDataError{used}
-	}
-	return err
-}
-
-func usersOfFileSystem(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	fs := "Ceph file system " + c.State.Text("name")
-	storages, err := storagesOfFileSystem(ctx, c)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses "+fs, err)
-	return objects.Users("storage", "storage", storages), objects.Effect{
-		Summary: "Storages are inactive while their Ceph file system is missing", Consequence: "These storages are built on " + fs,
-		Remedy: "Remove them, or give them another file system.",
-	}
-}
-
-// storagesOfFileSystem returns the storages that mount a file system. One that names none mounts Ceph's default, which is
-// known only if there is no other.
-func storagesOfFileSystem(ctx context.Context, c *objects.Change) ([]string, error) {
-	existing, err := listFileSystems(ctx, c.Client, true)
-	if err != nil {
-		return nil, err
-	}
-	names := []string{c.State.Text("name")}
-	if len(existing.all) == 1 {
-		names = append(names, "")
-	}
-	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", func(s proxmox.Object) bool {
-		return s["type"] == "cephfs" && s["monhost"] == "" && slices.Contains(names, s["fs-name"])
-	})
 }

@@ -50,6 +50,12 @@ func wantListed(t *testing.T, lab *protocol.Lab, list, key string, want ...strin
 	}
 }
 
+// destroyFS expects that a destroy only warns of the servers that it stops.
+func destroyFS(t *testing.T, fs *protocol.Resource) {
+	t.Helper()
+	fs.Run(t, protocol.Step{}).Diagnostics().Single(t, "WARNING", stopsServers)
+}
+
 func TestCephFSDestroyStopsOnlyItsServersAndTheStandbys(t *testing.T) {
 	t.Parallel()
 	lab := labWithServers(t)
@@ -58,7 +64,7 @@ func TestCephFSDestroyStopsOnlyItsServersAndTheStandbys(t *testing.T) {
 		t.Fatal("the lab has destroyed a file system that a server has")
 	}
 	before := lab.Counters().Snapshot()
-	objecttest.Settle(t, lab, fs, nil)
+	fs.Run(t, protocol.Step{}).Diagnostics().Single(t, "WARNING", stopsServers, "c on pve2, b on pve2.", "no standby meanwhile: other.")
 	if stops := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/ceph/stop"]; stops != 2 {
 		t.Errorf("the destroy has stopped %d servers, want b and c", stops)
 	}
@@ -152,7 +158,7 @@ func TestCephFSWithDataIsNotDestroyed(t *testing.T) {
 		protocol.Must(t, lab.Faults().LoseCephGroups("files_data", 0))
 		protocol.Must(t, lab.Faults().WriteToCephPool("files_data", 0))
 		lab.NextRun(t)
-		objecttest.Settle(t, lab, fs, nil)
+		destroyFS(t, fs)
 		wantListed(t, lab, "fs", "name", "other")
 	})
 }
@@ -166,7 +172,9 @@ func TestCephFSKeepsTheFilesOfItsStorage(t *testing.T) {
 		objecttest.Creating("/nodes/pve1/storage/files/download-url", byhand.Params{"content": "iso", "filename": "a.iso", "url": "https://images.example.com/a.iso"}).Send(t, lab)
 		lab.Restart(t)
 		saved := fs.Save(t, protocol.Step{})
-		saved.Planning.Single(t, "Storages are inactive", "files")
+		if failed := saved.Planning.Errors(); len(failed) != 0 {
+			t.Fatal(failed)
+		}
 		if failed := storage.Apply(t, nil).Errors(); len(failed) != 0 {
 			t.Fatal(failed)
 		}
@@ -183,7 +191,7 @@ func TestFailedCephFSDestroyStartsTheServersAgain(t *testing.T) {
 	wantListed(t, lab, "mds", "fs_name", "other", "files", "<nil>")
 
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvstart", Exit: "unit failed"})
-	fs.Run(t, protocol.Step{}).Applying.Single(t, "server b may still be stopped", "node pve2")
+	fs.Run(t, protocol.Step{}).Applying.Single(t, "Cannot finish deleting", "the file system is deleted", "server b may still be stopped", "node pve2")
 	wantListed(t, lab, "mds", "state", "up:active", "stopped", "up:standby")
 	server, _ := lab.Import(t, mdsKind, "pve2/b", nil)
 	server.Refresh(t).Single(t, "is not running", "Start b")
@@ -224,13 +232,18 @@ func TestCephFSPlanChecks(t *testing.T) {
 	fs := objecttest.Created(t, lab, fsKind, filesConfig)
 	for want, config := range map[string]protocol.Object{
 		"taken_data is in use by another Ceph pool": filesConfig.With(t, "name", "taken"),
+		"50 is not a multiple of 4":                 filesConfig.With(t, "name", "new").With(t, "pg_num", 50),
 		"min_size is 4, and size is 3":              filesConfig.With(t, "data_pool.min_size", 4),
 		"Cannot reduce a Ceph pool to one replica":  filesConfig.With(t, "metadata_pool.size", 1),
 		"Ceph has no CRUSH rule ssd":                filesConfig.With(t, "metadata_pool.crush_rule", "ssd"),
 		"pg_num does not change an existing":        filesConfig.With(t, "pg_num", 16),
 	} {
 		lab.Restart(t)
-		fs.Save(t, protocol.Step{Config: config}).Planning.Single(t, want)
+		said := fs.Save(t, protocol.Step{Config: config}).Planning
+		if config["name"] != "files" { // A replacement also warns of the servers.
+			said = said.Errors()
+		}
+		said.Single(t, want)
 	}
 	lab.Manage(t, mdsKind).Save(t, protocol.Step{Config: protocol.Object{"node": "pve1", "name": "b"}}).Planning.Single(t, "node pve2 has a metadata server b")
 }
@@ -240,7 +253,7 @@ func TestRecreatedCephFSIsLeftAlone(t *testing.T) {
 	lab := labWithServers(t)
 	first := objecttest.Created(t, lab, fsKind, filesConfig)
 	second, _ := lab.Import(t, fsKind, "files", nil)
-	objecttest.Settle(t, lab, second, nil)
+	destroyFS(t, second)
 	objecttest.Created(t, lab, fsKind, filesConfig)
 	first.Run(t, protocol.Step{}).Diagnostics().Single(t, "another has its name")
 	wantListed(t, lab, "fs", "name", "files", "other")
@@ -251,4 +264,46 @@ func TestCephFSOnPVE8IsDestroyedByHand(t *testing.T) {
 	lab := objecttest.LabOf(t, "8.4")
 	objecttest.Created(t, lab, mdsKind, protocol.Object{"node": "pve1", "name": "a"})
 	objecttest.Created(t, lab, fsKind, filesConfig).Run(t, protocol.Step{}).Planning.Single(t, "only since Proxmox VE 9.2", "pveceph fs destroy")
+}
+
+func TestCephFSNamesTheHotStandbyThatTookItsServer(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.NewLab(t)
+		objecttest.Created(t, lab, mdsKind, protocol.Object{"node": "pve1", "name": "a"})
+		objecttest.Created(t, lab, fsKind, filesConfig.With(t, "name", "other"))
+		protocol.Must(t, lab.Faults().AllowCephHotStandby("other"))
+		objecttest.Created(t, lab, mdsKind, protocol.Object{"node": "pve1", "name": "b"})
+		fs := lab.Manage(t, fsKind)
+		fs.Apply(t, filesConfig).Single(t, "hot standbys of other file systems: b of other", "one more proxmox_ceph_mds")
+
+		objecttest.Created(t, lab, mdsKind, protocol.Object{"node": "pve1", "name": "c"})
+		objecttest.Settle(t, lab, fs, filesConfig)
+		if said := fs.Run(t, protocol.Step{}).Diagnostics(); !said.Contains("now: c on pve1.") || said.Contains("no standby") {
+			t.Error(said)
+		}
+	})
+}
+
+func TestFailedCephFSCreationNamesThePoolThatItLeaves(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		fs := lab.Manage(t, fsKind)
+		saved := fs.Save(t, protocol.Step{Config: filesConfig})
+		lab.Restart(t)
+		held := labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "cephfscreate", Hold: true, Exit: "Could not set: application"})
+		go func() {
+			defer lab.Faults().Release(held)
+			if lab.Faults().Reached(t.Context(), held) == nil {
+				objecttest.Creating(cephPools, byhand.Params{"name": "files_metadata", "pg_num": 8}).Send(t, lab)
+			}
+		}()
+		saved.Apply(t).Single(t, "Could not set: application", "pools are left: files_metadata.")
+		fs.Run(t, protocol.Step{Config: filesConfig}).Planning.Single(t, "If a failed creation has left that pool, destroy it")
+
+		objecttest.Call{Method: http.MethodDelete, Path: cephPools + "/files_metadata"}.Send(t, lab)
+		lab.NextRun(t)
+		objecttest.Settle(t, lab, fs, filesConfig)
+	})
 }

@@ -41,8 +41,8 @@ var (
 var cephPool = objects.Kind{
 	Name: "ceph_pool", Noun: "Ceph pool", ID: "{name}",
 	Doc: "Manages a pool of the cluster's own Ceph installation.\n\nGuests use it through a `proxmox_storage` of the type `rbd`. An existing pool is never " +
-		"taken over: import it. That also applies to a pool that was recreated under the same name. A pool is destroyed only if Ceph reports it as empty, " +
-		"and knows the state of all placement groups. Proxmox VE deletes the CRUSH rule of an erasure-coded pool with the pool.",
+		"taken over: import it. That also applies to a pool that was recreated under the same name. A pool is destroyed only if Ceph reports it as empty. " +
+		"Proxmox VE deletes the CRUSH rule of an erasure-coded pool with the pool.",
 	List: cephPoolsPath, Item: cephPoolPath, Updates: objects.UnsetByEmpty, Tasks: []string{createPoolTask, updatePoolTask, destroyPoolTask},
 	Calls:       &objects.Calls{Read: readCephPools, Write: writeCephPool, Delete: deleteCephPool},
 	HideInQuery: func(pool proxmox.Object) bool { return strings.HasPrefix(pool["name"], ".") },

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +22,6 @@ const (
 	cephPoolPath   = "/nodes/{node}/ceph/pool/{name}"
 	cephStatusPath = "/nodes/{node}/ceph/pool/{name}/status"
 	cephRulesPath  = "/nodes/{node}/ceph/rules"
-	cephHealthPath = "/nodes/{node}/ceph/status"
 
 	// pairType is the type of the two pools that erasure coding creates, taken together.
 	pairType = "pair"
@@ -97,7 +95,12 @@ func (p *cephPools) partsOf(pool proxmox.Object) []string {
 	if pool["type"] == pairType {
 		parts = []string{name + metadataSuffix, name + dataSuffix}
 	}
-	return slices.DeleteFunc(parts, func(part string) bool { return p.byName[part] == nil })
+	return p.existing(parts...)
+}
+
+// existing returns those of the names that a pool has.
+func (p *cephPools) existing(names ...string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return p.byName[name] == nil })
 }
 
 // checkFree fails if creating a pool would change an existing one, which PVE does without an error.
@@ -184,19 +187,34 @@ func readCephPools(ctx context.Context, client *proxmox.Client, names map[string
 			all = append(all, pools.named(name)[0])
 		}
 	}
+	var existing []proxmox.Object
 	for _, pool := range all {
-		if _, listed := pool["target_size"]; !listed { // The list has these settings only while the autoscaler reports.
-			parts := pools.partsOf(pool)
-			status, err := client.Objects.Read(ctx, cephStatusPath, pools.at(parts[len(parts)-1]), nil)
-			if err != nil || len(status) != 1 {
-				return nil, cmp.Or(err, fmt.Errorf("the status of Ceph pool %s is empty", pool["name"]))
-			}
-			for _, key := range []string{"pg_num_min", "target_size", "target_size_ratio"} {
-				pool[key] = status[0][key]
-			}
+		err := pools.addTargets(ctx, client, pool)
+		if apierrors.IsNotFound(err) { // It was deleted after the listing.
+			continue
 		}
+		if err != nil {
+			return nil, err
+		}
+		existing = append(existing, pool)
 	}
-	return all, nil
+	return existing, nil
+}
+
+// addTargets reads the autoscaler's settings of a pool, which the list has only while the autoscaler reports.
+func (p *cephPools) addTargets(ctx context.Context, client *proxmox.Client, pool proxmox.Object) error {
+	if _, listed := pool["target_size"]; listed {
+		return nil
+	}
+	parts := p.partsOf(pool)
+	status, err := client.Objects.Read(ctx, cephStatusPath, p.at(parts[len(parts)-1]), nil)
+	if err != nil || len(status) != 1 {
+		return cmp.Or(err, fmt.Errorf("the status of Ceph pool %s is empty", pool["name"]))
+	}
+	for _, key := range []string{"pg_num_min", "target_size", "target_size_ratio"} {
+		pool[key] = status[0][key]
+	}
+	return nil
 }
 
 // names returns the sorted names of all pools, with one for each pair.
@@ -212,71 +230,4 @@ func (p *cephPools) names() []string {
 		names[name] = true
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-// poolDataError reports that a pool contains data.
-type poolDataError struct{ pool, objects, bytes string }
-
-func (e *poolDataError) contents() string {
-	return fmt.Sprintf("Ceph pool %s contains %s objects with %s bytes", e.pool, e.objects, e.bytes)
-}
-
-func (e *poolDataError) Error() string {
-	return e.contents() + ", and a pool with data is never destroyed. Delete the data first (`rados -p " + e.pool + " ls --all` lists it), or destroy the pool " +
-		"with `pveceph pool destroy`. To stop managing it instead, use a removed block with destroy = false"
-}
-
-// errUsageUnknown is the cause for a pool of which Ceph does not know the usage.
-var errUsageUnknown = errors.New("a pool that may contain data is never destroyed. Check with `ceph -s` that a manager and the OSDs are running, " +
-	"and try again. If you know that the pool is empty, destroy it with `pveceph pool destroy`")
-
-// checkEmpty fails unless Ceph reports that the pools are empty. PVE itself checks only the volumes of
-// the storages that are still configured.
-func (p *cephPools) checkEmpty(ctx context.Context, client *proxmox.Client, names []string) error {
-	for _, name := range names {
-		status, err := client.Objects.Read(ctx, cephStatusPath, p.at(name), url.Values{"verbose": {"1"}})
-		if err != nil {
-			return fmt.Errorf("cannot read whether Ceph pool %s is empty: %w", name, err)
-		}
-		var usage proxmox.Object
-		if len(status) == 1 {
-			usage = nested(status[0]["statistics"])
-		}
-		switch count, bytes := usage["objects"], usage["stored"]; {
-		case count == "" || bytes == "":
-			return fmt.Errorf("the usage of Ceph pool %s is not reported, and %w", name, errUsageUnknown)
-		case count == "0" && bytes == "0":
-		case status[0]["application_list"] == "rbd" && bytes == "19" && slices.Contains([]string{"1", "2", "3"}, count):
-			// After its last image, RBD leaves rbd_info with 19 bytes, and an empty directory and trash. An image
-			// adds at least two objects and its ID.
-		default:
-			return &poolDataError{pool: name, objects: count, bytes: bytes}
-		}
-		if usage["max_avail"] == "0" {
-			return fmt.Errorf("the usage of Ceph pool %s is unknown, because no OSD reports space for it, and %w", name, errUsageUnknown)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return p.checkGroupsKnown(ctx, client)
-}
-
-// checkGroupsKnown fails if Ceph has placement groups in the state "unknown", which count as empty. It does
-// not report to which pools they belong.
-func (p *cephPools) checkGroupsKnown(ctx context.Context, client *proxmox.Client) error {
-	status, err := client.Objects.Read(ctx, cephHealthPath, p.at(""), nil)
-	if err != nil || len(status) != 1 {
-		return fmt.Errorf("cannot read the state of Ceph's placement groups: %w", cmp.Or(err, errUsageUnknown))
-	}
-	states := proxmox.NestedObjects(nested(status[0]["pgmap"])["pgs_by_state"])
-	if len(states) == 0 {
-		return fmt.Errorf("the state of Ceph's placement groups is not reported, and %w", errUsageUnknown)
-	}
-	for _, state := range states {
-		if strings.Contains(state["state_name"], "unknown") {
-			return fmt.Errorf("the usage is unknown for %s of Ceph's placement groups, and %w", state["count"], errUsageUnknown)
-		}
-	}
-	return nil
 }

@@ -87,8 +87,11 @@ func TestCephPoolIsDestroyedOnlyIfKnownToBeEmpty(t *testing.T) {
 	protocol.Must(t, lab.Faults().WriteToCephPool("fast", 0))
 	lab.Faults().StopCephManager(true)
 	objecttest.WantSettled(t, lab, pool, config)
-	pool.Apply(t, nil).Single(t, "usage of Ceph pool fast is not reported")
 	wantPools(t, lab, "fast")
+
+	unreported := objecttest.Created(t, lab, "proxmox_ceph_pool", config.With(t, "name", "new"))
+	unreported.Apply(t, nil).Single(t, "usage of Ceph pool new is not reported")
+	wantPools(t, lab, "fast", "new")
 }
 
 func TestCephPoolKeepsMinSizeWithAnotherSize(t *testing.T) {

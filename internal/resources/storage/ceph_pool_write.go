@@ -15,13 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-const (
-	createPoolTask, updatePoolTask, destroyPoolTask = "cephcreatepool", "cephsetpool", "cephdestroypool"
-
-	// usageReads is how often the usage of a pool is read before it counts as not empty. Ceph reports
-	// it some seconds late, so the volumes that this run has just deleted may still count.
-	usageReads = 6
-)
+const createPoolTask, updatePoolTask, destroyPoolTask = "cephcreatepool", "cephsetpool", "cephdestroypool"
 
 func writeCephPool(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error {
 	pools, err := listCeph(ctx, client, false)
@@ -142,12 +136,11 @@ func deleteCephPool(ctx context.Context, client *proxmox.Client, pool settings.D
 	if err != nil {
 		return err
 	}
-	parts, reads := pools.partsOf(pools.find(pool)), 0
-	err = client.Retry(ctx, func() (again bool, err error) {
-		var used *poolDataError
-		err, reads = pools.checkEmpty(ctx, client, parts), reads+1
-		return (errors.As(err, &used) || errors.Is(err, errUsageUnknown)) && reads < usageReads, err
-	})
+	parts := pools.partsOf(pools.find(pool))
+	if len(parts) == 0 {
+		return nil
+	}
+	err = awaitEmpty(ctx, client, mayClear, func() error { return pools.checkEmpty(ctx, client, parts) })
 	if err != nil {
 		return err
 	}

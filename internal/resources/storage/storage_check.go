@@ -187,6 +187,7 @@ var directoryPath = lazyregexp.New(`^/[-/a-zA-Z0-9_.@]+$`)
 // checkStorage rejects a new storage that PVE would reject, and warns of a change that hides
 // volumes from guests.
 func checkStorage(ctx context.Context, c *objects.Change) {
+	warnOfKeptMount(ctx, c)
 	if !c.Plan.Exists() {
 		return
 	}

@@ -20,6 +20,8 @@ const (
 	emptyZpoolBytes = 1 << 30
 	// newZpoolBytes is more than the metadata of a pool that was hardly used.
 	newZpoolBytes = 32 << 20
+	// usageReads is how often the usage of a pool is read before it counts as not empty.
+	usageReads = 6
 
 	forgetInstead = "To stop managing the pool instead, use a removed block with destroy = false"
 )
