@@ -31,6 +31,9 @@ func (cr *ctCreation) checkUnpack(template *volume, root guestconf.Mount) error 
 	case target.storage.kind == typeZFS:
 		needed /= 2
 	}
+	if s := target.storage; s.kind == typeThin && s.used(cr.c.node)+needed > s.total { // The files count only if they fill the pool.
+		target.fillThroughCache(cr.c.node, needed)
+	}
 	if target.size == 0 || needed <= target.size {
 		return nil
 	}

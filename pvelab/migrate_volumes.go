@@ -210,7 +210,7 @@ func (m *migration) copyVolume(v localVolume) (*volume, error) {
 	}
 	made := s.put(m.to, name, v.size)
 	made.isInflated = v.inflates(s)
-	if err := made.receive(m.to, v.filled); err != nil {
+	if err := made.receive(m.to, v.volume, v.mirrored); err != nil {
 		return nil, err
 	}
 	made.contentID, made.unpacked, made.snapshots = v.contentID, v.unpacked, slices.Clone(v.snapshots)

@@ -238,7 +238,7 @@ func (m *diskCreator) copyImage(d guestconf.Drive, src *volume) (*volume, error)
 	m.log("create full clone of drive %s(%s)", strings.TrimLeft(slot+" ", " "), src.volid)
 	v, err := m.alloc(s, s.resolveFormat(orDefault(d["format"], src.format)), "", src.virtualSize())
 	if err == nil {
-		err = v.fill(m.g.node, src.filled)
+		err = v.copyFrom(m.g.node, src, src.isActiveOn(m.g.node))
 	}
 	if err != nil {
 		return nil, err

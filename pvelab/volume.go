@@ -21,6 +21,8 @@ type volume struct {
 	// filled is the data of [Lab.FillVolume], in bytes. isInflated is set if the zeros take space too.
 	filled     int64
 	isInflated bool
+	// isDamaged is set if a full thin pool has dropped some of the data, here or in the source of a copy.
+	isDamaged bool
 	// virtual is the virtual size in bytes of an imported image.
 	virtual   int64
 	ctime     int64

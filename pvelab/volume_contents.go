@@ -25,6 +25,8 @@ type Volume struct {
 	// Size is in bytes.
 	Size     int64
 	Contents VolumeContents
+	// Damaged is set for a copy that has lost data, because its LVM-thin pool ran full. The API does not show that.
+	Damaged bool
 }
 
 // Volumes returns what is on all storages, whether or not the API can reach it, ordered by storage,
@@ -45,7 +47,7 @@ func (l *Lab) listVolumes(replicas bool) (all []Volume) {
 					if l.isReplica(node, v) != replicas {
 						continue
 					}
-					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents})
+					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents, Damaged: v.isDamaged})
 				}
 			}
 		}

@@ -32,9 +32,27 @@ func (v *volume) fill(node string, bytes int64) error {
 	return nil
 }
 
-// receive writes the data of a copy into a new volume, and removes the volume if its storage runs full.
-func (v *volume) receive(node string, bytes int64) error {
-	err := v.fill(node, bytes)
+// copyFrom writes the data of another volume into a new one. Only a mirror learns that a thin pool has run full.
+func (v *volume) copyFrom(node string, source *volume, isMirror bool) error {
+	v.isDamaged = source.isDamaged
+	if v.storage.kind != typeThin || isMirror {
+		return v.fill(node, source.filled)
+	}
+	v.fillThroughCache(node, source.filled)
+	return nil
+}
+
+// fillThroughCache writes data into a new volume of a thin pool, which drops what does not fit. qemu-img, dd, tar and
+// rsync write to the page cache, and do not wait for the result.
+func (v *volume) fillThroughCache(node string, bytes int64) {
+	bytes = min(bytes, v.size)
+	v.filled = min(bytes, v.storage.total-v.storage.used(node))
+	v.isDamaged = v.isDamaged || v.filled < bytes
+}
+
+// receive is like copyFrom, and removes the volume if the copy fails.
+func (v *volume) receive(node string, source *volume, isMirror bool) error {
+	err := v.copyFrom(node, source, isMirror)
 	if err != nil {
 		delete(v.storage.at(node), v.volid)
 	}
@@ -45,4 +63,11 @@ func (v *volume) receive(node string, bytes int64) error {
 // does not know that the target is empty. It writes the zeros, which a thin pool stores even if the drive has discard.
 func (v localVolume) inflates(s *storage) bool {
 	return v.mirrored && s.kind == typeThin
+}
+
+// restore writes the data of a backup into a new volume. It takes space only in a thin pool.
+func (v *volume) restore(node string, saved savedVolume) {
+	if v.storage.kind == typeThin {
+		v.fillThroughCache(node, saved.filled)
+	}
 }

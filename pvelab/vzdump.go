@@ -42,7 +42,7 @@ type backupContent struct {
 
 // savedVolume is a volume in a backup.
 type savedVolume struct {
-	size                                 int64
+	size, filled                         int64
 	storage, format, contentID, unpacked string
 	contents                             VolumeContents
 }

@@ -235,6 +235,7 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 			return err
 		}
 		v.contentID, made[key] = data.contentID, v
+		v.restore(cr.c.node, data)
 		if !d.IsCloudInit() {
 			v.contents = data.contents
 		}

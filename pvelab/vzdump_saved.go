@@ -22,7 +22,7 @@ func (l *Lab) save(g *guest) *backupContent {
 		v, err := l.volume(g.node, guestconf.ParseDrive(g.conf[key]).File())
 		if included, _ := inBackup(g.kind, key, g.conf); err == nil && included {
 			held.volumes[key] = savedVolume{
-				size: v.size, storage: v.storageID, format: v.format, contentID: v.contentID, unpacked: v.unpacked, contents: v.contents,
+				size: v.size, filled: v.filled, storage: v.storageID, format: v.format, contentID: v.contentID, unpacked: v.unpacked, contents: v.contents,
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // Configure changes a guest's configuration. build receives the configuration that the gate read
 // and returns the update; it is called again after each concurrent modification. An empty update
 // sends no request. PVE leaves a change pending even if it rejects it on a running guest, so
-// Configure reverts it. It returns the configuration from before the change.
+// Configure reverts it. It deletes an imported disk that may be damaged. It returns the configuration from before the change.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	return configure(ctx, c, guest, own, build, false)
 }
@@ -32,6 +32,7 @@ func configure(
 ) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	var first *guestconfig.Config // It precedes the first attempt that may have had an effect.
+	imports, began := map[string]string{}, c.Clock.Now()
 	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
@@ -45,6 +46,7 @@ func configure(
 			return err
 		}
 		tried = update
+		maps.Copy(imports, importsIn(update.Set))
 		err = WriteTracked(ctx, t, own, update)
 		if first == nil && !apierrors.IsDigestMismatch(err) {
 			first = own.Config()
@@ -57,7 +59,11 @@ func configure(
 	if err != nil && before != nil && first != nil {
 		before = first
 	}
-	return before, t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
+	err = RevertRejected(ctx, c, guest, before, tried, err)
+	if len(imports) > 0 && first != nil && (err == nil || ctx.Err() == nil) { // PVE writes key by key, so a failed change may have imported them.
+		err = errors.Join(err, checkImports(ctx, c, guest, first, imports, began))
+	}
+	return before, t.CleanUp(ctx, err)
 }
 
 // ignoreRootBus drops the error for devices that a running ARM VM can neither add nor remove. PVE tries that anyway,

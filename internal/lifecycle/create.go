@@ -138,6 +138,9 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 			return upid, cmp.Or(source.Judge(gueststate.Only(gueststate.Copy)).Err(), err)
 		},
 	}
+	if !s.Linked {
+		o.filled = StoragesOfVolumes
+	}
 	if s.Storage != "" {
 		o.scope[map[guestconfig.Kind]string{guestconfig.KindVM: "images", guestconfig.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
 	}
@@ -178,7 +181,7 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 	o := createRequest{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
 		uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
-		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{},
+		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{}, filled: StoragesOfVolumes,
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
 			settings["hostname"], settings["description"] = s.Name, description
@@ -219,6 +222,8 @@ type createRequest struct {
 	// source and stopped go into the marker.
 	source  string
 	stopped bool
+	// filled returns the storages on which the task has filled the new guest's volumes with data. It is nil for a linked clone.
+	filled func(*guestconfig.Config) []string
 	// restores is set if the guest is restored from a backup.
 	restores bool
 	// vmid is 0 to allocate one.

@@ -301,7 +301,7 @@ func (k *creator) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: k.kind, VMID: k.candidate, Node: k.node, UID: k.uid}
 }
 
-// verify reads the new guest and checks that it is on the requested node and has our marker.
+// verify reads the new guest and checks that it is on the requested node, has our marker, and is not damaged.
 func (k *creator) verify(ctx context.Context) (Created, error) {
 	k.started = true
 	if err := k.freeThroughGuest(ctx); err != nil {
@@ -309,6 +309,15 @@ func (k *creator) verify(ctx context.Context) (Created, error) {
 	}
 	k.warnUnproven()
 	own, err := k.c.Gate.Own(ctx, k.guest())
+	if err != nil {
+		return k.failed(ctx, err)
+	}
+	if k.filled != nil {
+		err = k.c.CheckCopy(ctx, proxmox.Copy{Node: own.Node(), Storages: k.filled(own.Config()), Began: k.sent})
+	}
+	if proxmox.IsDamagedCopy(err) {
+		return k.discardDamaged(ctx, own.Config(), err)
+	}
 	if err != nil {
 		return k.failed(ctx, err)
 	}

@@ -37,7 +37,7 @@ type RestoreSpec struct {
 // [CreateClone], contains "creating" until the caller's last configuration write.
 func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
 	o := createRequest{
-		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true,
+		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true, filled: StoragesOfVolumes,
 		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		operation: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.BackupVMID(s.Archive)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {

@@ -40,6 +40,7 @@ func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error)
 		kind: guestconfig.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),
 		name: s.Name, description: s.Description, uid: s.UID, source: s.Source, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		operation: "create", capability: "vm.create-without-template", scope: privileges.Scope{},
+		filled: func(*guestconfig.Config) []string { return storagesOf(importsIn(s.Settings)) },
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			if err := checkImportSources(ctx, c, s.Node, s.Settings); err != nil {
 				return codec.UPID{}, err

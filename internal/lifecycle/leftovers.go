@@ -128,6 +128,13 @@ func (t *VolumeTracker) expectGone(volids ...string) {
 	}
 }
 
+// takeBack leaves a volume to the caller, and reports whether it was unwanted: its task has succeeded, or may have.
+func (t *VolumeTracker) takeBack(volid string) bool {
+	_, wasUnwanted := t.unwanted[keyOf(volid)]
+	delete(t.unwanted, keyOf(volid))
+	return wasUnwanted
+}
+
 // ExpectNameGone notes a volume that must not exist, and whose ID is not known.
 func (t *VolumeTracker) ExpectNameGone(storage, name string) {
 	t.unwanted[volumeName{storage, name}] = ""

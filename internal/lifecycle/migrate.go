@@ -20,7 +20,7 @@ import (
 // Migrate moves a guest to another node and waits. A running VM keeps running; a running container
 // is restarted, even if the migration fails. It does nothing if the guest is already on the target.
 // storage receives the volumes that must be copied; "" means the storage of the same name on the
-// target. It returns the configuration from before the migration.
+// target. It returns the configuration from before the migration. After a [*proxmox.DamagedCopyError] the guest has moved.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	var before *guestconfig.Config
 	err := c.Retry(ctx, func() (again bool, err error) {
@@ -45,6 +45,7 @@ func isReplicating(ctx context.Context, c *proxmox.Client, node string, guests [
 func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	restarts := false
 	var notRetried error
+	var copied proxmox.Copy
 	var startedByHA []proxmox.Guest
 	before, err := PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, o.Progress, func(own *proxmox.Owned) error {
 		if own.Node() == target {
@@ -71,6 +72,12 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 			if isReplicating(ctx, c, guest.Node, startedByHA) {
 				return errReplicating
+			}
+		}
+		copied = proxmox.Copy{Node: target, Began: c.Clock.Now()}
+		if guest.GuestKind() == guestconfig.KindContainer || !status.Running() { // A running VM's mirror fails if a write does.
+			for _, source := range StoragesOfVolumes(own.Config()) {
+				copied.Storages = append(copied.Storages, proxmox.MigrationTarget(storage, source))
 			}
 		}
 		var upid codec.UPID
@@ -109,6 +116,12 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			container.Node = target
 			err = awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
 		}
+	}
+	if err == nil {
+		err = c.CheckCopy(ctx, copied)
+	}
+	if proxmox.IsDamagedCopy(err) {
+		err = fmt.Errorf("%w. The guest is on %s now, and Proxmox VE has deleted the old volumes. If they had data of value, restore it from a backup", err, target)
 	}
 	var failed *apierrors.TaskError
 	if restarts && errors.As(err, &failed) {

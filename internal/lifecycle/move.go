@@ -17,7 +17,7 @@ import (
 // configuration from before the move.
 //
 // If the source, or the copy of a failed attempt, cannot be deleted, the error is a
-// [*LeftoverError].
+// [*LeftoverError]. If the copy may be damaged, the guest keeps the source, and the error is a [*proxmox.DamagedCopyError].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
 	before, err := move(ctx, c, guest, own, slot, storage, format, progress)
 	if errors.Is(err, errPendingOptions) {
@@ -35,6 +35,7 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	storages := func(config *guestconfig.Config) []string {
 		return append(storagesIn(codec.VolumeIn(config.Get(slot))), storage)
 	}
+	var kept *keptSource
 	before, err := performOn(ctx, c, guest, own, storages, func(own *proxmox.Owned) error {
 		disk, err := codec.ParseDisk(own.Config().Get(slot))
 		if err != nil || disk.Storage() == "" {
@@ -51,13 +52,27 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if hasPendingOptions(own.Config(), slot) {
 			return errPendingOptions
 		}
+		keeps, err := mustKeepSource(ctx, c, own.Config(), disk.Volume, target)
+		if err != nil {
+			return err
+		}
+		if keeps {
+			copied := proxmox.Copy{Node: own.Node(), Storages: []string{target}, Began: c.Clock.Now()}
+			kept = &keptSource{slot: slot, device: own.Config().Get(slot), copied: copied}
+		}
 		t.writesTo(target)
 		return t.delete(ctx, own, []string{disk.Volume}, progress, func() (codec.UPID, error) {
 			if guest.GuestKind() == guestconfig.KindContainer {
-				return c.Containers.MoveMount(ctx, volume, target)
+				return c.Containers.MoveMount(ctx, volume, target, keeps)
 			}
-			return c.VMs.MoveDisk(ctx, volume, target, format)
+			return c.VMs.MoveDisk(ctx, volume, target, format, keeps)
 		})
 	})
+	switch {
+	case kept == nil:
+	case err != nil && ctx.Err() != nil: // The task may still be running. The next run names the source, and keeps it.
+	case t.takeBack(codec.VolumeIn(kept.device)):
+		err = errors.Join(err, kept.settle(ctx, c, guest))
+	}
 	return before, t.CleanUp(ctx, err)
 }

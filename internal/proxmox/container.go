@@ -81,11 +81,10 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 	return upid, err
 }
 
-// MoveMount copies a volume of a stopped container to another storage and deletes the source. PVE
-// rejects this if a snapshot references the source.
-func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string) (codec.UPID, error) {
+// MoveMount copies a volume of a stopped container to another storage. keepsSource is as in [VMService.MoveDisk].
+func (s *ContainerService) MoveMount(ctx context.Context, volume *OwnedVolume, storage string, keepsSource bool) (codec.UPID, error) {
 	own, slot := volume.open()
-	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
+	params := url.Values{"volume": {slot}, "storage": {storage}, "delete": {codec.FormatBool(!keepsSource)}}
 	return s.task(ctx, own, Write{Op: OpMove, Slot: slot}, http.MethodPost, []string{"move_volume"}, params, withDigest)
 }
 

@@ -318,7 +318,7 @@ func TestQueuedTaskRenewsExpiredPermission(t *testing.T) {
 		pvetest.NoError(t, err)
 		pvetest.NoError(t, c.Clock.Sleep(t.Context(), waited))
 		_, err = c.Gate.PerformAt(t.Context(), limiter.Site{Node: "pve1"}, ourGuest(), own, func(own *Owned) error {
-			upid, err := c.VMs.MoveDisk(t.Context(), &OwnedVolume{own, "scsi0"}, "fast", "")
+			upid, err := c.VMs.MoveDisk(t.Context(), &OwnedVolume{own, "scsi0"}, "fast", "", false)
 			if err == nil {
 				_, err = c.Tasks.Wait(t.Context(), upid, WaitOptions{})
 			}

@@ -27,6 +27,20 @@ func (m StorageMap) Parameter(others string) string {
 	return strings.Join(entries, ",")
 }
 
+// MigrationTarget returns the storage that a local volume gets from a [StorageMap.Parameter].
+func MigrationTarget(parameter, storage string) string {
+	others := ""
+	for entry := range strings.SplitSeq(parameter, ",") {
+		source, target, isPair := strings.Cut(entry, ":")
+		if !isPair {
+			others = entry
+		} else if source == storage {
+			return target
+		}
+	}
+	return cmp.Or(others, storage)
+}
+
 // CanSend reports whether a migration can copy a volume to a storage of the target node without a running VM's help.
 // It then converts nothing.
 func (s NodeStorage) CanSend(volid string, to NodeStorage) bool {

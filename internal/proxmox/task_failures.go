@@ -18,6 +18,7 @@ import (
 //	qmdestroy, vzdestroy, qmconfig, qmmove, move_volume  a volume is not deleted: TaskLog.Volumes, lifecycle.VolumeTracker
 //	qmmove                                               the volume gets another format: guestapply.Apply.Move
 //	qmclone, qmcreate, qmrestore, vzcreate, vzrestore    options are dropped: the configuration, and the task's warnings
+//	each task that copies to LVM-thin                    a full pool drops writes: Client.ProveCopy
 //	qmtemplate, vztemplate                               a volume is not converted: the configuration
 //	qmstart, vzstart, vzreboot                           a pending change is not applied: reboot_required
 //	qmreboot, hastart, hastop, hamigrate                 another task does the work: the guest's status and node
@@ -26,7 +27,8 @@ import (
 //
 // Where only the log shows it, [loggedFailures] has a row.
 //
-// These tasks fail if a step does: qmigrate, vzmigrate, vzclone, qmrollback, vzrollback, qmdelsnapshot, vzdelsnapshot,
+// Apart from such a copy, these tasks fail if a step does:
+// qmigrate, vzmigrate, vzclone, qmrollback, vzrollback, qmdelsnapshot, vzdelsnapshot,
 // qmsuspend, qmresume, a VM's resize, download, imgcopy, imgdel, ociregistrypull, zfscreate, zfsremove, cephcreatepool,
 // cephsetpool and those of ACME. At most they leave a temporary file, snapshot or DNS challenge.
 //
@@ -38,7 +40,7 @@ import (
 type LoggedFailure struct {
 	// Effect is what is missing, as a headline. Remedy tells what to do.
 	Effect, Remedy string
-	// Task is the task, and Lines are the lines of its log that show the failure.
+	// Task is the task, and Lines are the lines of its log that show the failure. Both are empty if no log shows it.
 	Task  codec.UPID
 	Lines []string
 }
@@ -156,6 +158,16 @@ func (l *FailureLog) All() []LoggedFailure {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.found)
+}
+
+// addFailure records a failure that no task has logged.
+func (l *FailureLog) addFailure(failure LoggedFailure) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.found = append(l.found, failure)
 }
 
 // needsLogOf reports whether a task's log has to be read although the task has ended with OK.

@@ -89,12 +89,12 @@ func (s *VMService) RegenerateCloudInit(ctx context.Context, own *Owned) error {
 	return s.c.call(granted.guard(ctx, nil), http.MethodPut, s.path(granted.node, granted.vmid, "cloudinit"), nil, nil)
 }
 
-// MoveDisk copies a disk's volume to another storage, another format or both, and deletes the
-// source. If format is "", the storage chooses. PVE rejects this if a snapshot references the
-// source.
-func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, format string) (codec.UPID, error) {
+// MoveDisk copies a disk's volume to another storage, another format or both. If format is "", the storage chooses.
+// The source becomes an unused volume if keepsSource is set. Otherwise it is deleted, which PVE rejects if a snapshot
+// references it.
+func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, format string, keepsSource bool) (codec.UPID, error) {
 	own, slot := volume.open()
-	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(true)}}
+	params := url.Values{"disk": {slot}, "storage": {storage}, "delete": {codec.FormatBool(!keepsSource)}}
 	setNonEmpty(params, "format", format)
 	return s.task(ctx, own, Write{Op: OpMove, Slot: slot}, http.MethodPost, []string{"move_disk"}, params, withDigest)
 }

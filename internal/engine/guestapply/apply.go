@@ -155,6 +155,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	if a.Unprovisioned {
 		a.task, a.Volumes.areKnown = loadTask(ctx, req.Private, diags), guests.KnowsVolumes(ctx, a.State, req.Private, diags)
 		a.Volumes.sourceSlots = guests.PrivateCreationSlots.Get(ctx, req.Private, diags).OrKnown(a.Bookkeeping)
+		a.createdGuest.damagedOn = privateDamaged.Get(ctx, req.Private, diags)
 		hadNamesake := privateNamesake.Get(ctx, req.Private, diags)
 		a.createdGuest.hasNamesake = hadNamesake && !a.Decided.RunsReinstall
 	}
@@ -272,7 +273,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 
 // untaintAdvice returns advice on how to keep a new guest whose apply failed after it was created.
 func (a *Apply) untaintAdvice() []string {
-	if !a.created && a.task.IsZero() || a.State.Exists() {
+	if !a.created && a.task.IsZero() || a.State.Exists() || a.createdGuest.damagedOn != "" {
 		return nil
 	}
 	advice := fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
@@ -315,13 +316,19 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 // Resume waits for a creation that an earlier run started, and for the task that writes a new VM's settings.
 func (a *Apply) Resume(ctx context.Context) error {
 	mayBeWriting := a.task.IsZero() && a.IsAsCopied() && a.Kind.Kind == guestconfig.KindVM
-	if err := a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task)); err != nil || !mayBeWriting {
+	if err := a.RecordCreated(lifecycle.ResumeClone(ctx, a.Client, a.Guest, a.task)); err != nil {
 		return err
 	}
-	return a.Permission.Wait(func() error {
-		_, err := lifecycle.AwaitVolumeTasks(ctx, a.Client, a.Guest)
-		return err
-	})
+	if mayBeWriting {
+		err := a.Permission.Wait(func() error {
+			_, err := lifecycle.AwaitVolumeTasks(ctx, a.Client, a.Guest)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return a.createdGuest.checkResumedCopy(ctx)
 }
 
 // Complete marks a new guest as finished in its marker. It must be the last call, so that a run

@@ -27,6 +27,8 @@ type createdGuest struct {
 	failedToStart bool
 	// isNameReleased is set once [createdGuest.releaseName] has completed its marker.
 	isNameReleased bool
+	// damagedOn is the value of [privateDamaged].
+	damagedOn string
 	// roomDone is the result of [proxmox.Client.AwaitRoom], or nil.
 	roomDone func()
 }

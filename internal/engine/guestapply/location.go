@@ -172,15 +172,19 @@ func (l *Location) migrate(ctx context.Context, storage string) error {
 		return err
 	}
 	target := l.Plan.Node()
-	if _, err := lifecycle.Migrate(ctx, l.Client, l.Guest, l.Permission.Take(), target, l.Decided.StorageMap.Parameter(storage), l.Power.Options(ctx)); err != nil {
-		return err
+	_, damage := lifecycle.Migrate(ctx, l.Client, l.Guest, l.Permission.Take(), target, l.Decided.StorageMap.Parameter(storage), l.Power.Options(ctx))
+	if damage != nil && !proxmox.IsDamagedCopy(damage) {
+		return damage
+	}
+	if l.Unprovisioned && l.IsAsCopied() {
+		damage = l.createdGuest.recordDamage(ctx, damage)
 	}
 	l.Guest.Node = target
 	after, err := l.Permission.Obtain(ctx)
 	if err != nil {
-		return err
+		return errors.Join(damage, err)
 	}
-	err = l.Volumes.followMigration(ctx, before, after)
+	err = errors.Join(damage, l.Volumes.followMigration(ctx, before, after))
 	if l.Guest.Jobs == "" {
 		return err
 	}

@@ -127,6 +127,9 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	a.Volumes.savePrivate(ctx, state)
 	successor.Forget(ctx, a.Private, a.Diags)
 	privateNamesake.SetOrDrop(ctx, a.Private, a.createdGuest.hasNamesake && !state.Provisioned(), a.Diags)
+	if state.Provisioned() {
+		privateDamaged.Drop(ctx, a.Private, a.Diags)
+	}
 	a.Inheritance.save(ctx)
 	a.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -154,15 +155,19 @@ func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 
 // StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
 // string that creates its replacement. fresh is the record to use if the marker has none yet. A slot in
-// reserved is used only if no other is free.
+// reserved is used only if no other is free. After a [*proxmox.DamagedCopyError], the caller discards the disks.
 func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string, reserved []string) error {
 	var storages []string
 	for _, value := range disks {
 		storages = append(storages, codec.Disk{Volume: codec.VolumeIn(value)}.Storage())
 	}
 	var tried proxmox.ConfigUpdate
+	var began time.Time
 	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storages}, guest, own, func(own *proxmox.Owned) (err error) {
+		if began.IsZero() {
+			began = c.Clock.Now()
+		}
 		if tried, err = stagingUpdate(own.Config(), guest, fresh, disks, reserved...); err != nil || lifecycle.IsEmptyUpdate(tried) {
 			return err
 		}
@@ -175,6 +180,9 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		}
 		return lifecycle.WriteTracked(ctx, t, own, tried)
 	})
+	if err == nil && (len(tried.Set) > 0 || HasStaged(before)) {
+		err = c.ProveCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storages, Began: began})
+	}
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 

@@ -59,6 +59,9 @@ func (r *reinstallWork) run(ctx context.Context) error {
 	}
 	added := begun.AddedSlots(config)
 	additions, err := r.stage(ctx, config, slices.Concat(r.Known.Slots, added))
+	if proxmox.IsDamagedCopy(err) {
+		return r.discardDamaged(ctx, err, begun.Again || begun.Swapped(config))
+	}
 	if err != nil {
 		return err
 	}
@@ -228,8 +231,12 @@ func (r *reinstallWork) stageFromElsewhere(
 	if err != nil {
 		return err
 	}
-	if needed, err := vmreinstall.RecordCopy(ctx, r.Client, r.Guest, own, fresh, disks); err != nil || !needed {
+	needed, err := vmreinstall.RecordCopy(ctx, r.Client, r.Guest, own, fresh, disks)
+	if err != nil {
 		return err
+	}
+	if !needed {
+		return vmreinstall.StageDisks(ctx, r.Client, r.Guest, nil, fresh, disks, r.configuredSlots()) // It only proves an earlier run's copies.
 	}
 	listed, _, _ := r.Client.View.Guest(ctx, r.Guest.VMID) // Without it, the clone goes into the default pool.
 	clone, copied, err := vmreinstall.CopyTemplate(ctx, r.Client, r.Guest, lifecycle.CloneSpec{
@@ -288,6 +295,21 @@ func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped,
 		return errors.Join(err, left)
 	}
 	return errors.Join(err, r.Power.Set(ctx, lifecycle.PowerRunning))
+}
+
+// discardDamaged deletes new disks that may be damaged, and returns the apply's error. swapped is as in [reinstallWork.unstageIfHalted].
+func (r *reinstallWork) discardDamaged(expired context.Context, cause error, swapped bool) error {
+	ctx, cancel := r.Afterwards(expired)
+	defer cancel()
+	ctx = proxmox.Recovering(ctx)
+	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, nil, ""); err != nil {
+		return fmt.Errorf("%w. The VM keeps its old disks. Remove the new ones in Proxmox VE before the next apply, because the provider could not: %w", cause, err)
+	}
+	cause = fmt.Errorf("%w. The new disks were deleted, and the VM keeps its old ones", cause)
+	if swapped {
+		return cause
+	}
+	return errors.Join(cause, r.finishSwap(ctx))
 }
 
 // unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A

@@ -31,7 +31,7 @@ type explanation struct {
 // to least specific.
 func explain(err error) explanation {
 	for _, find := range []func(error) (explanation, bool){
-		guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, missingVolume, unseenVolume, safeguard, taskAborted, interrupted, withoutQuorum, proxyResponded, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
+		damagedCopy, guestAgent, leftovers, fence, removedNode, ownership, foreignVolume, creation, keptVolumeMissing, missingVolume, unseenVolume, safeguard, taskAborted, interrupted, withoutQuorum, proxyResponded, lostResponse, storageFailure, connection, loginFailed, accessDenied, conflict, missing, unknownSetting, contextEnded,
 	} {
 		if e, ok := find(err); ok {
 			return e.withTextOf(err)
@@ -89,6 +89,25 @@ func keptVolumeMissing(err error) (explanation, bool) {
 		cause: "a volume in reinstall.keep is missing",
 		remedy: fmt.Sprintf("The container that had %[1]s was destroyed, or the volume was removed from it, outside Terraform. Nothing was changed. "+
 			"If the volume cannot be recovered, remove %[1]s from reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
+	}, true
+}
+
+// damagedCopy explains a copy to LVM-thin that may lack data. The error's own text tells what became of the copy.
+func damagedCopy(err error) (explanation, bool) {
+	damaged, isDamaged := errors.AsType[*proxmox.DamagedCopyError](err)
+	switch {
+	case !isDamaged:
+		return explanation{}, false
+	case damaged.Unread != nil:
+		return explanation{
+			cause: "the copy could not be checked", message: Sentence(err.Error()),
+			remedy: "Run `pvesm status` on the node. It waits for each storage, so repair or disable one that does not respond. Then apply again.",
+		}, true
+	}
+	return explanation{
+		cause: "the storage is full, and the copy may be damaged", message: Sentence(err.Error()),
+		remedy: fmt.Sprintf("Free space on storage %s, extend its pool with `lvextend`, or choose another storage. Then apply again. "+
+			"Other guests on this pool may have lost writes too.", damaged.Storage),
 	}, true
 }
 

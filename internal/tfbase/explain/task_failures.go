@@ -16,10 +16,11 @@ func WatchTasks(ctx context.Context) (context.Context, func() []*tfprotov6.Diagn
 	ctx, log := proxmox.WithFailureLog(ctx)
 	return ctx, func() (warnings []*tfprotov6.Diagnostic) {
 		for _, failure := range log.All() {
-			warnings = append(warnings, &tfprotov6.Diagnostic{
-				Severity: tfprotov6.DiagnosticSeverityWarning, Summary: failure.Effect,
-				Detail: fmt.Sprintf("%s\n\nTask %s has succeeded, but logged:\n%s", failure.Remedy, failure.Task, strings.Join(failure.Lines, "\n")),
-			})
+			detail := failure.Remedy
+			if len(failure.Lines) > 0 {
+				detail += fmt.Sprintf("\n\nTask %s has succeeded, but logged:\n%s", failure.Task, strings.Join(failure.Lines, "\n"))
+			}
+			warnings = append(warnings, &tfprotov6.Diagnostic{Severity: tfprotov6.DiagnosticSeverityWarning, Summary: failure.Effect, Detail: detail})
 		}
 		return warnings
 	}

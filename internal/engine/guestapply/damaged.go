@@ -1,0 +1,47 @@
+package guestapply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// privateDamaged has the storage that has run full under a new guest which stays in the state. The apply that sees this
+// writes the key, so that no later one finishes the guest once the storage has room again.
+const privateDamaged tfbase.PrivateKey[string] = "damaged"
+
+// checkResumedCopy fails if the copy that an earlier run has started may be damaged. It does not destroy the guest, because
+// the plan has not shown that, and somebody may have used the guest since.
+func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
+	if c.damagedOn != "" {
+		return c.recordDamage(ctx, &proxmox.DamagedCopyError{Node: c.Guest.Node, Storage: c.damagedOn})
+	}
+	if !c.IsAsCopied() || settings.IsTrue(c.Plan.Values["linked_clone"]) {
+		return nil
+	}
+	config, err := c.Permission.Obtain(ctx)
+	if err != nil {
+		return err
+	}
+	copied := proxmox.Copy{Node: config.Node, Storages: lifecycle.StoragesOfVolumes(config), Began: c.Client.Clock.Now()}
+	return c.recordDamage(ctx, c.Client.CheckCopy(ctx, copied))
+}
+
+// recordDamage returns err. If that says that the volumes of a new guest may be damaged, only a replacement can go on.
+func (c *createdGuest) recordDamage(ctx context.Context, err error) error {
+	damaged, isDamaged := errors.AsType[*proxmox.DamagedCopyError](err)
+	if !isDamaged {
+		return err
+	}
+	c.damagedOn = damaged.Storage
+	privateDamaged.Set(ctx, c.Private, c.damagedOn, c.Diags)
+	if !c.State.Exists() {
+		return fmt.Errorf("%w. Terraform has marked the %s as tainted, so the next apply replaces it", err, c.Kind)
+	}
+	return fmt.Errorf("%w. No apply finishes this %s: add -replace with the resource's address to the next one", err, c.Kind)
+}

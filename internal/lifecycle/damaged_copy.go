@@ -1,0 +1,111 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// [proxmox.Client.ProveCopy] finds a copy that may be damaged. Such a copy is deleted at once. That frees the pool for
+// its other guests, and no later apply could tell the copy from a good one once the pool has room again.
+
+// StoragesOfVolumes returns the storages of the guest's own volumes that are attached.
+func StoragesOfVolumes(config *guestconfig.Config) []string {
+	var volids []string
+	for slot, volid := range config.Volumes() {
+		if !guestconfig.UnusedSlots.Has(slot) && !codec.IsForeign(volid, config.VMID) {
+			volids = append(volids, volid)
+		}
+	}
+	return storagesIn(volids...)
+}
+
+// discardDamaged destroys a new guest whose volumes may be damaged.
+func (k *creator) discardDamaged(ctx context.Context, config *guestconfig.Config, cause error) (Created, error) {
+	defer k.c.IDs.Release(k.candidate)
+	// A restore adds the older volumes with its VMID as unused ones, and the destroy would delete them.
+	if older := slices.Sorted(maps.Keys(config.Unused())); len(older) > 0 {
+		err := fmt.Errorf("%w. The %s was kept, because it also has volumes that are older than it (%s)", cause, k.kind, strings.Join(older, ", "))
+		return Created{Guest: k.guest(), Warnings: k.warnings}, k.wrapError(err)
+	}
+	var err error
+	if IsProtected(config) {
+		err = setProtection(ctx, k.c, k.guest(), false)
+	}
+	if err == nil {
+		_, err = Destroy(ctx, k.c, k.guest(), DestroyOptions{})
+	}
+	if err != nil {
+		return Created{Guest: k.guest(), Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The %s could not be destroyed: %w", cause, k.kind, err))
+	}
+	return Created{Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The new %s was destroyed", cause, k.kind))
+}
+
+// importsIn returns those of a request's settings that import a disk.
+func importsIn(settings map[string]string) map[string]string {
+	imports := maps.Clone(settings)
+	maps.DeleteFunc(imports, func(slot, value string) bool { return importSource(slot, value) == "" })
+	return imports
+}
+
+// checkImports deletes the disks that a change has imported, if they may be damaged. before precedes the change.
+func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, imports map[string]string, began time.Time) error {
+	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began})
+	if !proxmox.IsDamagedCopy(cause) {
+		return cause
+	}
+	ctx = proxmox.Recovering(ctx)
+	slots := strings.Join(slices.Sorted(maps.Keys(imports)), ", ")
+	own, err := c.Gate.Own(ctx, guest)
+	if err == nil {
+		var copies proxmox.Deletions
+		for slot := range imports {
+			if d := proxmox.DeletionOf(slot, own.Config().Wanted(slot)); d.Volume != "" && !before.RefersTo(d.Volume) {
+				copies = append(copies, d)
+			}
+		}
+		err = deleteDespiteProtection(ctx, c, guest, own, copies)
+	}
+	if err != nil {
+		return fmt.Errorf("%w. Remove the new disk (%s) in Proxmox VE before the next apply, because the provider could not: %w", cause, slots, err)
+	}
+	return fmt.Errorf("%w. The new disk (%s) was deleted", cause, slots)
+}
+
+// deleteDespiteProtection deletes a damaged copy, or the source of a good one. PVE's own move does the latter on a
+// protected guest too, but no other call does, so the protection is off meanwhile.
+func deleteDespiteProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, list proxmox.Deletions) error {
+	return withoutProtection(ctx, c, guest, own, func(own *proxmox.Owned) error { return DeleteVolumes(ctx, c, guest, own, list) })
+}
+
+// withoutProtection calls work while a guest's protection is off. work gets own if that is still valid, and otherwise nil.
+func withoutProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, work func(*proxmox.Owned) error) error {
+	if !IsProtected(own.Config()) {
+		return work(own)
+	}
+	err := setProtection(ctx, c, guest, false)
+	if err == nil {
+		err = work(nil)
+	}
+	graced, cancel := withGrace(proxmox.Recovering(ctx))
+	defer cancel()
+	if lost := setProtection(graced, c, guest, true); lost != nil {
+		return errors.Join(err, fmt.Errorf("the guest's protection may still be off: %w", lost))
+	}
+	return err
+}
+
+func setProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, isOn bool) error {
+	_, err := Configure(ctx, c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return proxmox.ConfigUpdate{Set: map[string]string{"protection": codec.FormatBool(isOn)}}, nil
+	})
+	return err
+}

@@ -1,0 +1,110 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// PVE's move deletes its source in the same task, before anybody can see that the copy is damaged. So a stopped guest's
+// move to LVM-thin leaves the source as an unused volume, which is deleted once the copy is proven. A run that ends in
+// between keeps both. A running VM's disk is mirrored, which fails if a write does.
+
+// keptSource is the source of a move that has yet to be proven.
+type keptSource struct {
+	// device is the value of slot before the move.
+	slot, device string
+	copied       proxmox.Copy
+}
+
+// mustKeepSource reports whether the move of a volume to a storage needs a proof.
+func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid, target string) (bool, error) {
+	if !c.View.MayDropWrites(ctx, target) {
+		return false, nil
+	}
+	if config.Kind == guestconfig.KindVM {
+		if status, err := c.VMs.Status(ctx, config.Node, config.VMID); err != nil || status.Running() {
+			return false, err
+		}
+	}
+	if config.Get("parent") == "" {
+		return true, nil
+	}
+	// PVE refuses to move a volume with snapshots only if it is asked to delete the source.
+	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
+	return len(snapshots[volid]) == 0, err
+}
+
+// settle deletes the source if the copy is proven, and otherwise puts the source back and deletes the copy. It does nothing
+// if the move has not happened. It outlasts an interrupt, because no later run could decide this.
+func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
+	ctx, cancel := withGrace(proxmox.Recovering(ctx))
+	defer cancel()
+	source := codec.VolumeIn(k.device)
+	own, err := c.Gate.Own(ctx, guest)
+	if err != nil {
+		return fmt.Errorf("the provider could not check the copy, so its source %s is kept: %w", source, err)
+	}
+	copied := codec.VolumeIn(own.Config().Get(k.slot))
+	if copied == source {
+		return nil
+	}
+	damage := c.ProveCopy(ctx, k.copied)
+	if damage == nil {
+		return k.deleteSource(ctx, c, guest, own)
+	}
+	isBack := false
+	err = withoutProtection(ctx, c, guest, own, func(own *proxmox.Owned) error {
+		if err := k.putBack(ctx, c, guest, own, copied); err != nil {
+			return err
+		}
+		isBack = true
+		return DeleteVolumes(ctx, c, guest, nil, proxmox.AsUnused(copied))
+	})
+	switch {
+	case !isBack:
+		return fmt.Errorf("%w. Its source is kept as an unused volume, but could not be put back (%w). Before the next apply, stop the guest, "+
+			"run `%s set %d --%s '%s'` on the node, and remove %s in Proxmox VE", damage, err, guest.GuestKind().Tool(), guest.VMID, k.slot, k.device, copied)
+	case err != nil:
+		return &LeftoverError{VMID: guest.VMID, Volumes: []string{copied}, Err: errors.Join(err, fmt.Errorf("%w. The guest keeps %s", damage, source))}
+	}
+	return fmt.Errorf("%w. The copy was deleted, and the guest keeps %s", damage, source)
+}
+
+func (k *keptSource) deleteSource(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned) error {
+	source := codec.VolumeIn(k.device)
+	if err := CheckVolumesExist(ctx, c, own.Config(), k.slot); err != nil {
+		return fmt.Errorf("%s is kept because %w", source, err)
+	}
+	err := deleteDespiteProtection(ctx, c, guest, own, proxmox.AsUnused(source))
+	if err != nil && !errors.As(err, new(*LeftoverError)) {
+		return &LeftoverError{VMID: guest.VMID, Volumes: []string{source}, Err: err}
+	}
+	return err
+}
+
+// putBack returns the source to its slot, which makes the copy an unused volume.
+func (k *keptSource) putBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, copied string) error {
+	status, err := c.Guests(guest.GuestKind()).Status(ctx, k.copied.Node, guest.VMID)
+	if err != nil {
+		return err
+	}
+	if status.Running() {
+		return errors.New("the guest was started in the meantime")
+	}
+	_, err = Configure(ctx, c, guest, own, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+		switch codec.VolumeIn(config.Get(k.slot)) {
+		case copied:
+			update.Set = map[string]string{k.slot: k.device}
+		case codec.VolumeIn(k.device): // An earlier attempt has worked.
+		default:
+			return update, fmt.Errorf("%s has changed in the meantime", k.slot)
+		}
+		return update, nil
+	})
+	return err
+}
