@@ -9,7 +9,7 @@ func init() {
 		1: {
 			asRoot("POST", "/access/users/root@pam/token/op", "privsep=0"),
 			asRoot("POST", "/storage", "storage=local-lvm&type=lvmthin&vgname=pve&thinpool=data&content=rootdir,images"),
-			capacity("local-lvm", 200<<20), createGuest("vmid=9000&scsi0=local-lvm:1"), cloneMoreThanFits,
+			capacity("local-lvm", 200<<20), freeGuest(9000), createGuest("vmid=9000&scsi0=local-lvm:1"), cloneMoreThanFits,
 		},
 		2: {func(r *replay) {
 			for _, v := range r.lab.Volumes() {

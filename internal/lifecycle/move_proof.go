@@ -63,14 +63,14 @@ func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmo
 			return err
 		}
 		isBack = true
-		return DeleteVolumes(ctx, c, guest, nil, proxmox.AsUnused(copied))
+		return FreeLeftovers(ctx, c, guest, []string{copied})
 	})
 	switch {
 	case !isBack:
 		return fmt.Errorf("%w. Its source is kept as an unused volume, but could not be put back (%w). Before the next apply, stop the guest, "+
-			"run `%s set %d --%s '%s'` on the node, and remove %s in Proxmox VE", damage, err, guest.GuestKind().Tool(), guest.VMID, k.slot, k.device, copied)
+			"run `%s set %d --%s '%s'` on the node, and delete %s", damage, err, guest.GuestKind().Tool(), guest.VMID, k.slot, k.device, copied)
 	case err != nil:
-		return &LeftoverError{VMID: guest.VMID, Volumes: []string{copied}, Err: errors.Join(err, fmt.Errorf("%w. The guest keeps %s", damage, source))}
+		return fmt.Errorf("%w. The guest keeps %s, but %w", damage, source, err)
 	}
 	return fmt.Errorf("%w. The copy was deleted, and the guest keeps %s", damage, source)
 }
@@ -87,7 +87,7 @@ func (k *keptSource) deleteSource(ctx context.Context, c *proxmox.Client, guest 
 	return err
 }
 
-// putBack returns the source to its slot, which makes the copy an unused volume.
+// putBack returns the source to its slot. PVE makes the copy an unused volume, unless that is a root volume.
 func (k *keptSource) putBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, copied string) error {
 	status, err := c.Guests(guest.GuestKind()).Status(ctx, k.copied.Node, guest.VMID)
 	if err != nil {

@@ -48,10 +48,11 @@ type Capacity struct {
 	Memory     codec.Size
 }
 
-// The cache keys of the nodes' sizes and of the storages' free space: see [partOfInventory].
+// The cache keys of the nodes' sizes, and of the storages' free space and types: see [partOfInventory].
 var (
-	capacitiesKey = viewKey[map[string]Capacity]{viewID{what: "capacities", ttl: time.Hour}}
-	freeKey       = viewKey[map[nodeStorage]codec.Size]{viewID{what: "free space"}}
+	capacitiesKey   = viewKey[map[string]Capacity]{viewID{what: "capacities", ttl: time.Hour}}
+	freeKey         = viewKey[map[nodeStorage]codec.Size]{viewID{what: "free space"}}
+	storageTypesKey = viewKey[map[string]storageType]{viewID{what: "storage types", ttl: time.Hour}}
 )
 
 // partOfInventory returns a part of the resource list that is also cached under a key of its own. It outlasts the list,
@@ -104,6 +105,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	found, nodes := Inventory{indexes: make(map[int]int, len(resources)), storages: map[nodeStorage]string{}, pools: map[string]bool{}}, nodeStatuses{}
 	found.shared, found.named = map[string]bool{}, make(map[string][]int, len(resources))
 	found.free, found.capacities = map[nodeStorage]codec.Size{}, map[string]Capacity{}
+	storageTypes := map[string]storageType{}
 	for _, r := range resources {
 		switch r.Type {
 		case "pool":
@@ -119,6 +121,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 			}
 		case "storage":
 			found.shared[r.Storage] = bool(r.Shared)
+			storageTypes[r.Storage] = storageType{plugin: r.StorageType, content: r.Content}
 			if r.Status == storageAvailable && !(NodeStorage{Type: r.StorageType}).HasOnlyLUNs() {
 				found.storages[nodeStorage{r.Node, r.Storage}] = r.Content
 				found.free[nodeStorage{r.Node, r.Storage}] = codec.Size(r.MaxDisk - r.Disk)
@@ -144,6 +147,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	cacheValue(c.View, architecturesKey, found.architectures)
 	cacheValue(c.View, capacitiesKey, found.capacities)
 	cacheValue(c.View, freeKey, found.free)
+	cacheValue(c.View, storageTypesKey, storageTypes)
 	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
 	if wire.NeedOf(ctx) == wire.NeedsNothing && !nodes.majorityOnline() {

@@ -63,10 +63,22 @@ func isAfter(times *sync.Map, key any, other time.Time) bool {
 	return last.After(other)
 }
 
+// storageType is a storage's plugin, and its content types as a list with commas.
+type storageType struct{ plugin, content string }
+
+// typeOf makes no call for a storage that the run has seen in the cluster's resource list.
+func (v *View) typeOf(ctx context.Context, storage string) (storageType, error) {
+	if listed, _ := cached(v, storageTypesKey); listed[storage].plugin != "" {
+		return listed[storage], nil
+	}
+	config, _, err := v.StorageConfig(ctx, storage)
+	return storageType{plugin: config.Type, content: strings.Join(config.Content, ",")}, err
+}
+
 // MayDropWrites reports whether a storage is LVM-thin, or may be. Who may allocate a volume may also see its storage.
 func (v *View) MayDropWrites(ctx context.Context, storage string) bool {
-	config, _, err := v.StorageConfig(ctx, storage)
-	return err != nil || config.Type == "lvmthin"
+	found, err := v.typeOf(ctx, storage)
+	return err != nil || found.plugin == "lvmthin"
 }
 
 // ProveCopy returns a [*DamagedCopyError] unless a copy is proven to be whole. Call it before the copy replaces data.
@@ -123,8 +135,8 @@ func (c *Client) CheckCopy(ctx context.Context, copied Copy) error {
 // content filter, so the filter keeps an unresponsive storage for backups or ISO images out of the way.
 func (c *Client) isFullPool(ctx context.Context, pool nodeStorage) (bool, error) {
 	params := url.Values{"storage": {pool.storage}}
-	config, _, _ := c.View.StorageConfig(ctx, pool.storage) // The filter is optional.
-	setNonEmpty(params, "content", strings.Join(config.Content, ","))
+	found, _ := c.View.typeOf(ctx, pool.storage) // The filter is optional.
+	setNonEmpty(params, "content", found.content)
 	var listed NodeStorages
 	if err := c.get(ctx, at("nodes", pool.node, "storage"), params, &listed); err != nil {
 		return false, err

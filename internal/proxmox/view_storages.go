@@ -80,7 +80,7 @@ func (v *View) dropStorages() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool {
-		return slices.Contains([]string{"storages", "storage configs", "files"}, key.of().what)
+		return slices.Contains([]string{"storages", "storage configs", "storage types", "files"}, key.of().what)
 	})
 }
 

@@ -17,7 +17,18 @@ var Range = proxmox.VMIDRange{First: 10000, Last: 10009}
 // Script returns a client for a fake PVE that expects exactly these requests, in order.
 func Script(t *testing.T, steps ...pvetest.Step) *proxmox.Client {
 	t.Helper()
-	return Fake(t, pvetest.Play(t, steps...))
+	return Fake(t, withoutThinPools(pvetest.Play(t, steps...)))
+}
+
+// withoutThinPools responds to the list of storages as a cluster without LVM-thin. Damaged copies are tested against the lab.
+func withoutThinPools(handler http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if pvetest.CallOf(r) != "GET /storage" {
+			handler.ServeHTTP(w, r)
+			return
+		}
+		_, _ = w.Write([]byte(`{"data":[]}`))
+	})
 }
 
 // withoutOperations responds to [proxmox.Client.Operations] as a node with no running tasks.

@@ -89,7 +89,7 @@ func restoredFromBackup(u *user) {
 }
 
 var (
-	importedDisk = object{"storage": thinPool, "source_image": cloudImage}
+	importedDisk = object{"storage": thinPool, "import_from": cloudImage}
 	stoppedVM    = do(applied("power", "stopped", "disks.scsi0", object{"storage": "local-zfs"}), hasData("-20000-"))
 	movedVM      = do(stoppedVM, set("disks.scsi0.storage", thinPool))
 	movedRoot    = do(applied("reboot", "auto"), hasData("-20000-"), set("root_volume.storage", thinPool))
