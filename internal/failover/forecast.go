@@ -51,14 +51,18 @@ func Forecasts(ctx context.Context, client *proxmox.Client, vmids []int, maxLag 
 			managed = append(managed, guest.VMID)
 		}
 	}
-	if vmids == nil {
+	wantsAll := vmids == nil
+	if wantsAll {
 		vmids = managed
 	}
 	var all []Forecast
 	for _, vmid := range slices.Compact(slices.Sorted(slices.Values(vmids))) {
 		guest := listed[vmid]
 		guest.VMID = vmid
-		all = append(all, f.forecast(ctx, guest))
+		forecast, hasVanished := f.forecast(ctx, guest)
+		if !hasVanished || !wantsAll {
+			all = append(all, forecast)
+		}
 	}
 	return all, ctx.Err()
 }
@@ -81,16 +85,16 @@ func newForecaster(ctx context.Context, client *proxmox.Client, maxLag time.Dura
 	return f, err
 }
 
-func (f *forecaster) forecast(ctx context.Context, listed proxmox.Resource) Forecast {
+func (f *forecaster) forecast(ctx context.Context, listed proxmox.Resource) (_ Forecast, hasVanished bool) {
 	result := Forecast{Guest: listed}
 	if found := f.checkService(listed); found.text != "" {
 		result.add(found)
-		return result
+		return result, false
 	}
 	g, err := ReadGuest(ctx, f.client, listed)
 	if err != nil {
 		result.add(unknown("The guest cannot be read: %v.", err))
-		return result
+		return result, f.client.HasVanished(ctx, listed.VMID, err)
 	}
 	g.Group = f.status.Service(g.VMID).Group
 	available := slices.DeleteFunc(slices.Clone(f.online), func(node string) bool { return node == g.Node || slices.Contains(f.status.InMaintenance, node) })
@@ -103,7 +107,7 @@ func (f *forecaster) forecast(ctx context.Context, listed proxmox.Resource) Fore
 		result.add(problem("No strict HA rule or restricted HA group keeps it on %s and %s.", g.Node, strings.Join(result.Nodes, ", ")))
 	}
 	result.add(f.ofCluster)
-	return result
+	return result, false
 }
 
 // checkService requires a guest that can be read, and that the HA manager would recover.

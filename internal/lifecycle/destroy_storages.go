@@ -40,7 +40,7 @@ func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 		if isListed || isAdded {
 			continue
 		}
-		if _, err := c.View.Files(ctx, config.Node, storage, content); isDeletedStorage(err) {
+		if _, err := c.View.Files(ctx, config.Node, storage, content); apierrors.IsDeletedStorage(err) {
 			return &MissingStorageError{Storage: storage}
 		}
 	}
@@ -53,11 +53,9 @@ func checkDeletedStorages(ctx context.Context, c *proxmox.Client, config *guestc
 		if !deletedStorage.Has(c.Facts, storage) {
 			continue
 		}
-		if _, err := c.Storage.Content(ctx, config.Node, storage, ""); isDeletedStorage(err) {
+		if _, err := c.Storage.Content(ctx, config.Node, storage, ""); apierrors.IsDeletedStorage(err) {
 			return &MissingStorageError{Storage: storage}
 		}
 	}
 	return nil
 }
-
-func isDeletedStorage(err error) bool { return apierrors.IsNoStorage(err) && apierrors.IsNotFound(err) }

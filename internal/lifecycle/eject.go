@@ -22,5 +22,8 @@ func Eject(ctx context.Context, c *proxmox.Client, user proxmox.VolumeUser, voli
 		update.Revert = slices.DeleteFunc(update.Revert, func(slot string) bool { return update.Set[slot] != "" })
 		return update, nil
 	})
+	if proxmox.HasOwnership(err, proxmox.Gone) {
+		return nil
+	}
 	return err
 }

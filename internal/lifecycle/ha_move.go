@@ -54,6 +54,7 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 		switch other, err := c.Gate.Marked(ctx, kind, vmid); {
 		case err == nil:
 			move.Along = append(move.Along, other)
+		case proxmox.HasOwnership(err, proxmox.Gone):
 		case errors.As(err, &notOurs), !c.VMIDRange().Contains(vmid):
 			unmanaged = append(unmanaged, listed.Describe())
 		default:

@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/sharedread"
@@ -23,6 +24,11 @@ type (
 	// ReservationPoolError reports that VMIDs cannot be reserved in the configured pool.
 	ReservationPoolError = vmids.ReservationPoolError
 )
+
+// IsOutOfVMIDs reports whether the range has no VMID left that a new guest may get.
+func IsOutOfVMIDs(err error) bool {
+	return errors.As(err, new(*ExhaustedError)) || errors.As(err, new(*ForbiddenRangeError))
+}
 
 // NewVMIDRange returns a range that excludes the given VMIDs.
 func NewVMIDRange(first, last int, except []int) VMIDRange {

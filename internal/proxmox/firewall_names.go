@@ -121,7 +121,7 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 // ReferencedBy returns, for each of a scope's names, the firewalls whose rules or IP sets refer to it. A
 // guest's names can be used only by that guest, and the cluster's by any firewall. PVE deletes a
 // name even if it is in use, after which those rules have no effect. A firewall that cannot be read
-// is assumed to refer to all names.
+// is assumed to refer to all names, unless it has vanished.
 func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
 	scopes := []FirewallScope{scope}
 	if !scope.IsGuest() {
@@ -136,6 +136,9 @@ func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope,
 	found := map[FirewallName][]string{}
 	readEach(scopes, func(each FirewallScope) {
 		used, err := s.namesUsed(ctx, each, names)
+		if s.HasVanished(ctx, each, err) {
+			return
+		}
 		who := each.String()
 		if err != nil {
 			used, who = names, fmt.Sprintf("possibly %s, which cannot be read (%s)", each, err)
@@ -150,6 +153,21 @@ func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope,
 		slices.Sort(who)
 	}
 	return found, ctx.Err()
+}
+
+// HasVanished reports whether a read of a firewall has failed because its guest, security group or VNet was deleted
+// after it was listed.
+func (s *FirewallService) HasVanished(ctx context.Context, scope FirewallScope, cause error) bool {
+	switch scope.Kind {
+	case FirewallVM, FirewallContainer:
+		return s.c.HasVanished(ctx, scope.VMID, cause)
+	case FirewallGroup:
+		return apierrors.IsNotFound(cause)
+	case FirewallVNet:
+		return apierrors.IsVNetNotApplied(cause)
+	default:
+		return false
+	}
 }
 
 // scopes returns all firewalls. Guest firewall files are stored cluster-wide, so any node can serve

@@ -80,6 +80,22 @@ func (c *Client) LiveStatus(ctx context.Context, kind guestconfig.Kind, node str
 	return c.Guests(kind).Status(ctx, node, vmid)
 }
 
+// HasVanished reports whether a read of a listed guest has failed because the guest was destroyed after the list was read.
+// PVE then responds with 403 to a token whose privileges come from a pool. A new list decides, and not the VMID, which
+// stays taken for a moment after the guest has left its pool, and which a successor may already have.
+func (c *Client) HasVanished(ctx context.Context, vmid int, cause error) bool {
+	if !apierrors.IsNotFound(cause) && !apierrors.IsPermission(cause) {
+		return false
+	}
+	_, isListed, err := c.Gate.listed(ctx, vmid)
+	return err == nil && !isListed
+}
+
+// HasLeft is [Client.HasVanished] for a caller that may also skip a guest which has migrated.
+func (c *Client) HasLeft(ctx context.Context, vmid int, cause error) bool {
+	return apierrors.IsNotFound(cause) || c.HasVanished(ctx, vmid, cause)
+}
+
 // findLimit is the number of configurations that are read concurrently.
 const findLimit = 8
 
@@ -128,12 +144,13 @@ type search struct {
 
 func (s *search) read(ctx context.Context, r Resource) {
 	config, err := s.c.Pending(ctx, s.kind, r.Node, r.VMID)
+	if s.c.HasLeft(ctx, r.VMID, err) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
-		if !apierrors.IsNotFound(err) {
-			s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", r.Describe(), err))
-		}
+		s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", r.Describe(), err))
 		return
 	}
 	if marker, ok := config.Marker(); ok && marker.UID == s.uid && (!config.Template() || s.c.managesTemplates) {

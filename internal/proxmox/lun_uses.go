@@ -63,12 +63,12 @@ func (v *View) surveyLUNs(ctx context.Context) (lunSurvey, error) {
 		if !v.c.wire.IsUnresponsive(ctx, guest.Node) {
 			config, err = v.GuestConfig(ctx, guestconfig.KindVM, guest.Node, guest.VMID)
 		}
+		if v.c.HasLeft(ctx, guest.VMID, err) {
+			return
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		switch {
-		case apierrors.IsNotFound(err):
-			return
-		case err != nil, config == nil:
+		if err != nil || config == nil {
 			unreadOn = append(unreadOn, guest.Node)
 			return
 		}

@@ -77,6 +77,10 @@ func list(ctx context.Context, client *proxmox.Client, self proxmox.Guest, group
 		member.unreadable = !slices.ContainsFunc(nodes, func(n proxmox.Node) bool { return n.Node == member.guest.Node && n.Online() })
 		if !member.unreadable {
 			status, err := client.LiveStatus(ctx, member.guest.GuestKind(), member.guest.Node, vmid)
+			isOtherMember := vmid != self.VMID && member.tags.StandsFor == 0
+			if isOtherMember && client.HasVanished(ctx, vmid, err) {
+				return list(ctx, client, self, groups...) // A holder may stand for it now.
+			}
 			isGone := apierrors.IsNotFound(err) || apierrors.IsPermission(err) // A destroyed guest has left the token's pool.
 			member.unreadable = err != nil && (!isGone || member.tags.StandsFor == 0)
 			member.stopped = !member.unreadable && !status.Running()
@@ -128,6 +132,9 @@ func RosterOf(ctx context.Context, client *proxmox.Client, group string) (Roster
 		}
 		member := listingOf(resource, tags)
 		status, unread := client.LiveStatus(ctx, member.guest.Kind, resource.Node, resource.VMID)
+		if client.HasVanished(ctx, resource.VMID, unread) {
+			continue
+		}
 		obstacle := Obstacle{VMID: resource.VMID, Name: member.name, Failed: tags.NotReady}
 		switch {
 		case unread != nil && !apierrors.IsNotFound(unread):

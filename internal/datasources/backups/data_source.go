@@ -182,7 +182,7 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 			continue
 		}
 		volumes, err := client.Storage.Backups(ctx, node, s.Storage, int(m.VMID.ValueInt64()))
-		if err != nil && !apierrors.IsPermission(err) {
+		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsDeletedStorage(err) {
 			return fmt.Errorf("cannot list the backups on storage %s of node %s: %w", s.Storage, node, err)
 		}
 		found.read[s.Storage] = bool(s.Shared)

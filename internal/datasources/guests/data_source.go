@@ -160,7 +160,7 @@ func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed pr
 	case apierrors.IsUnavailable(err):
 		g.silence = err
 		return g, nil
-	case apierrors.IsNotFound(err):
+	case client.HasLeft(ctx, r.VMID, err):
 		return nil, nil //nolint:nilnil // The guest went between two calls.
 	case err != nil:
 		return nil, err

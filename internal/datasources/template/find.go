@@ -105,6 +105,9 @@ func find(ctx context.Context, client *proxmox.Client, w criteria) (*guestconfig
 			return nil, err
 		}
 		config, err := client.View.VMConfig(ctx, guest.Node, guest.VMID)
+		if client.HasVanished(ctx, guest.VMID, err) {
+			continue
+		}
 		if apierrors.IsUnavailable(err) && ctx.Err() == nil {
 			if w.vmid != 0 || guest.IsKnownTemplate() {
 				return nil, &silentError{guest, err}

@@ -212,7 +212,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	a.createdGuest.releaseRoom()
 	if err != nil {
 		a.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
-		a.Power.warnIfLeftStopped(bounded)
+		a.Power.warnIfLeftDown(bounded)
 		a.createdGuest.releaseName(bounded, err)
 	}
 	defer a.createdGuest.recordCandidate(err)

@@ -146,15 +146,23 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 	return cmp.Or(err, p.Complete(ctx))
 }
 
-// warnIfLeftStopped warns if a failed update has stopped a guest that should run, and has not started it again.
-func (p *Power) warnIfLeftStopped(expired context.Context) {
+// warnIfLeftDown warns if a failed update has stopped a guest that should run, and has not started it again, or if
+// the guest no longer exists.
+func (p *Power) warnIfLeftDown(expired context.Context) {
 	writes := slices.DeleteFunc(p.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
-	if !writes.Has(proxmox.OpStop) || !guests.WasSeenUp(p.State) || !guests.ShouldRun(p.Plan) {
+	wasShutDown := writes.Has(proxmox.OpStop) && guests.WasSeenUp(p.State) && guests.ShouldRun(p.Plan)
+	wasDestroyed := p.writes().Has(proxmox.OpDestroy)
+	wasReinstalled := wasDestroyed && p.Decided.RunsReinstall
+	if !wasShutDown && !wasReinstalled {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 	defer cancel()
 	status, err := p.Client.Status(ctx, p.Kind.Kind, p.Guest.Node, p.Guest.VMID)
+	mayBeGone := err != nil && p.warnIfGone(ctx, wasDestroyed)
+	if mayBeGone || !wasShutDown {
+		return
+	}
 	mayStillStop := expired.Err() != nil && !p.Started && writes[len(writes)-1].Op == proxmox.OpStop
 	const remedy = "Fix the cause and apply again. If the guest is still stopped after that, start it in Proxmox VE."
 	switch {
@@ -165,6 +173,21 @@ func (p *Power) warnIfLeftStopped(expired context.Context) {
 		p.Diags.AddWarning("The guest may be left stopped",
 			fmt.Sprintf("%s was asked to shut down for the update, which ended before the guest was seen running again. %s", p.Kind.Describe(p.State), remedy))
 	}
+}
+
+// warnIfGone warns if a guest that cannot be read does not exist, or may not, and reports whether it has warned.
+func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
+	switch isFree, _ := p.Client.Cluster.VMIDFree(ctx, p.Guest.VMID); {
+	case isFree:
+		p.Diags.AddWarning("The guest is gone",
+			p.Kind.Describe(p.State)+" was destroyed during the update, and no longer exists. Fix the cause and apply again to create it.")
+	case wasDestroyed && !p.Started:
+		p.Diags.AddWarning("The guest may be gone",
+			p.Kind.Describe(p.State)+" was to be destroyed and created again, and cannot be read now. Fix the cause and apply again.")
+	default:
+		return false
+	}
+	return true
 }
 
 // BringUp applies any planned power state other than stopped to an updated guest, then configures

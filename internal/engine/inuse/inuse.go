@@ -84,7 +84,7 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
 				found[i].IsStranded = u.Strands != nil && u.Strands(config)
 			}
-			if apierrors.IsNotFound(err) {
+			if c.Client.HasLeft(ctx, guest.VMID, err) {
 				return nil
 			}
 			return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // Inventory finds files across the cluster. Files on a shared storage are found once.
@@ -81,6 +82,9 @@ func (c *Inventory) searchNode(ctx context.Context, node proxmox.Node) error {
 			continue
 		}
 		files, err := c.read(ctx, node.Node, storage)
+		if apierrors.IsDeletedStorage(err) {
+			continue
+		}
 		if err != nil {
 			err = fmt.Errorf("images of storage %s on node %s are not listed: %w", storage.Storage, node.Node, err)
 			c.missed = append(c.missed, missed{storage, err})

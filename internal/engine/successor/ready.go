@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/rolling"
@@ -156,7 +155,7 @@ func (o *oldGuest) managedGuestsNamed(ctx context.Context, name string) (found [
 			continue
 		}
 		config, err := o.client.View.GuestConfig(ctx, o.kind.Kind, listed.Node, listed.VMID)
-		if apierrors.IsNotFound(err) {
+		if o.client.HasLeft(ctx, listed.VMID, err) {
 			continue
 		}
 		if err != nil {

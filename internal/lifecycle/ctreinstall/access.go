@@ -87,6 +87,9 @@ func readFirewall(ctx context.Context, c *proxmox.Client, scope proxmox.Firewall
 	}
 	for name, comment := range comments {
 		members, _, err := c.Firewall.Members(ctx, scope, name)
+		if apierrors.IsNotFound(err) {
+			continue
+		}
 		if err != nil {
 			return guestAccess{}, err
 		}

@@ -82,6 +82,9 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
+		if c.HasVanished(ctx, r.VMID, err) {
+			continue
+		}
 		if apierrors.IsNotFound(err) {
 			config, err = c.ConfigElsewhere(ctx, r)
 		}
@@ -204,10 +207,16 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 		if err := r.findReplicas(ctx); err != nil {
 			return err
 		}
-		if len(r.spec.Keep)+len(r.foreign)+len(r.replicas) == 0 && !r.spec.ForceHolder && access.isEmpty() {
+		isNeeded := len(r.spec.Keep)+len(r.foreign)+len(r.replicas) > 0 || r.spec.ForceHolder || !access.isEmpty()
+		if !isNeeded && !r.spec.ChangesTemplate {
 			return nil
 		}
-		if err := r.createHolder(ctx); err != nil {
+		err := r.createHolder(ctx)
+		if !isNeeded && proxmox.IsOutOfVMIDs(err) {
+			r.created.Warnings = append(r.created.Warnings, "The new template was not tried before the old container was destroyed: "+err.Error())
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -284,7 +293,7 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 		return r.adoptHolder(ctx, err)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot create a temporary container for the kept volumes: %w", err)
+		return fmt.Errorf("the container was not stopped, because a temporary container cannot be created from the new template: %w", err)
 	}
 	r.holder = created.Guest
 	return nil

@@ -49,6 +49,9 @@ type ReinstallSpec struct {
 	// ForceHolder creates a holder even if there is nothing to keep, so that the container's VMID stays in
 	// the state after a killed run. HA rules and replication jobs refer to it.
 	ForceHolder bool
+	// ChangesTemplate also creates a holder, whose creation proves that PVE can unpack the new template. If
+	// that is its only purpose and no VMID is left for it, the reinstall goes on with a warning.
+	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
 	// OldConfig is the container's configuration at the start of the reinstall, by key. The holder

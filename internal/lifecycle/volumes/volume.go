@@ -244,6 +244,9 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 			continue
 		}
 		status, err := c.Status(ctx, user.Guest.GuestKind(), user.Guest.Node, user.Guest.VMID)
+		if c.HasVanished(ctx, user.Guest.VMID, err) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

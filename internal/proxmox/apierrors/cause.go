@@ -363,6 +363,9 @@ func MayHaveExecuted(err error) bool {
 	if IsLostResponse(err) || matchesAny(reasons(err), textAgentSilent) {
 		return true
 	}
+	if e, ok := AsResponse(err); ok && hasForgottenUser(e) {
+		return false
+	}
 	return HasStatus(err, http.StatusInternalServerError) && !IsAgentUnavailable(err) && !IsAgentRefusal(err) && !IsNotFound(err) && !IsUnavailable(err)
 }
 

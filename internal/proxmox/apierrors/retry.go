@@ -4,7 +4,18 @@ import (
 	"context"
 	"errors"
 	"net/http"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
 )
+
+var textNoUser = lazyregexp.New(`^user name not set$`)
+
+// hasForgottenUser reports whether PVE's worker has lost the request's user. It sets the user when the header arrives, and
+// clears it after any request that it finishes before the body follows. The handlers fetch the user before their
+// first change, so nothing has happened. The same words within a longer text, or from a task, may come after a change.
+func hasForgottenUser(e *Error) bool {
+	return e.Status == http.StatusInternalServerError && textNoUser.MatchString(e.Message)
+}
 
 // CanResendChange reports whether a change [DidNotStart], and may be resent after ownership is checked
 // again. Nothing waits for a node that is offline or hung.
@@ -18,8 +29,8 @@ func CanResendChange(err error) bool {
 var ErrUnresponsive = errors.New("it did not respond to a recent request")
 
 // DidNotStart reports whether a change certainly did not start, for reasons unrelated to its
-// content: no node was reached, a lock timed out, or the request waited too long to be sent. A task
-// that ran counts as started.
+// content: no node was reached, a lock timed out, PVE forgot the user, or the request waited too long to be sent.
+// A task that ran counts as started.
 func DidNotStart(err error) bool {
 	var late *PermissionExpiredError
 	if errors.As(err, &late) {
@@ -33,7 +44,7 @@ func DidNotStart(err error) bool {
 		return !connection.Sent
 	}
 	e, ok := AsResponse(err)
-	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e))
+	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e) || hasForgottenUser(e))
 }
 
 // CanRetryRead reports whether a read may be sent again: there was no response, or one that

@@ -71,3 +71,6 @@ var textNoTemporaryFile = lazyregexp.New(`write to temporary file failed`)
 // IsUploadNotBuffered reports whether a node could not write an upload to /var/tmp, where it keeps the file until
 // a task copies it to the storage. The response does not always have the reason.
 func IsUploadNotBuffered(err error) bool { return matchesAny(reasons(err), textNoTemporaryFile) }
+
+// IsDeletedStorage reports whether a storage does not exist, as opposed to being disabled or unavailable.
+func IsDeletedStorage(err error) bool { return IsNoStorage(err) && IsNotFound(err) }

@@ -94,7 +94,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
 		warnOfHeld(f.State, holders, f.Diags)
 		f.State.Values["provisioned"] = types.BoolValue(false)
-		f.State.SetStatus(guests.PowerStopped) // The holder records whether it was running.
+		f.State.Values["status"] = types.StringNull() // The status "gone" would force a replacement, which deletes the kept volumes.
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 		return
 	}

@@ -49,9 +49,10 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.Options(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
-		WasRunning:  a.Power.RunsAfterReinstall(),
-		ForceHolder: !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsMember(),
-		Tag:         a.Turn.TagSubstitute,
+		WasRunning:      a.Power.RunsAfterReinstall(),
+		ForceHolder:     !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsMember(),
+		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),
+		Tag:             a.Turn.TagSubstitute,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 			return a.renew(ctx, had, config, made)
 		},

@@ -88,7 +88,7 @@ func reportedAttributes() map[string]schema.Attribute {
 			"Static addresses come from the configuration; others are read from the running container and matched to interfaces by MAC address. " +
 			"Loopback, link-local and multicast addresses are omitted."),
 		"name":    computed.String("The same as `hostname`. The CLI shows it in each diff."),
-		"status":  computed.String("The actual power state: `running` or `stopped`. It is `gone` if the container no longer exists and a volume is not deleted yet."),
+		"status":  computed.String("The actual power state: `running` or `stopped`. It is `gone` if the container no longer exists and a volume is not deleted yet, and null while an unfinished reinstall has yet to create it again."),
 		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on. A volume whose removal is pending has a key such as `mp0_until_reboot`."),
 		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a volume, bind mount or device that the container does not own. " +
 			"The plan for a reinstall shows these values in advance."),

@@ -139,6 +139,9 @@ func (d definitions) fillGroups(ctx context.Context, client *proxmox.Client, rul
 			continue
 		}
 		list, err := readNormalizedRules(ctx, client, proxmox.FirewallScope{Kind: proxmox.FirewallGroup, Group: name})
+		if apierrors.IsNotFound(err) {
+			continue
+		}
 		if err != nil {
 			return err
 		}

@@ -112,6 +112,9 @@ func (c inventory) others(ctx context.Context) ([]listing.Candidate, error) {
 // item returns the list item of a firewall, or nil if the firewall is empty.
 func (c inventory) item(ctx context.Context, scope proxmox.FirewallScope, name, uid string) (*listing.Item, error) {
 	there, err := c.hasContent(ctx, scope)
+	if c.client.Firewall.HasVanished(ctx, scope, err) {
+		return nil, nil
+	}
 	if err != nil || !there {
 		return nil, err
 	}

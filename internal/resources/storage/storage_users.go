@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -113,6 +114,9 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 	var pools []string
 	for _, id := range all {
 		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
+		if apierrors.IsNotFound(err) {
+			continue
+		}
 		if err != nil {
 			return pools, err
 		}

@@ -35,12 +35,23 @@ func readZpools(ctx context.Context, client *proxmox.Client, names map[string]st
 			}
 			pool := maps.Clone(entry)
 			pools = append(pools, pool)
-			if names != nil {
-				return pools, addZpoolDetails(ctx, client, names, pool, refresh)
+			if names == nil {
+				continue
 			}
+			unread := addZpoolDetails(ctx, client, names, pool, refresh)
+			if unread != nil && hasZpoolVanished(ctx, client, names) {
+				return nil, nil
+			}
+			return pools, unread
 		}
 		return pools, err
 	})
+}
+
+// hasZpoolVanished reports whether the node no longer lists a pool. A failed read of the pool has only zpool's exit code.
+func hasZpoolVanished(ctx context.Context, client *proxmox.Client, at map[string]string) bool {
+	pools, err := client.Objects.Read(ctx, zpoolsPath, at, nil)
+	return err == nil && !slices.ContainsFunc(pools, func(pool proxmox.Object) bool { return pool["name"] == at["name"] })
 }
 
 // addZpoolDetails adds the disks of a pool, and the last task that has created one of its name.

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -64,21 +65,27 @@ func volumesOnZpool(ctx context.Context, client *proxmox.Client, at map[string]s
 		return nil, err
 	}
 	var found []proxmox.Volume
+	vanished := map[string]bool{}
 	for _, s := range storages {
 		if !isOnZpool(s, at["name"], storages) || s["nodes"] != "" && !slices.Contains(strings.Split(s["nodes"], ","), at["node"]) {
 			continue
 		}
 		volumes, err := wholeContent(ctx, client, at["node"], s["storage"])
+		if apierrors.IsDeletedStorage(err) {
+			vanished[s["storage"]] = true
+			continue
+		}
 		if err != nil && !isKept {
 			return nil, fmt.Errorf("storage %s is on it, and may have volumes: %w", s["storage"], err)
 		}
 		found = append(found, volumes...)
 	}
 	for _, s := range storagesDeletedBy(client) {
-		exists := slices.ContainsFunc(storages, func(other proxmox.Object) bool { return other["storage"] == s.config["storage"] })
+		name := s.config["storage"]
+		exists := !vanished[name] && slices.ContainsFunc(storages, func(other proxmox.Object) bool { return other["storage"] == name })
 		if left := s.content[at["node"]]; !isKept && !exists && len(left) > 0 && isOnZpool(s.config, at["name"], storages) {
 			return nil, fmt.Errorf("this apply has deleted storage %s, which still had volumes on it, such as %s. Add the storage again, and move or delete them",
-				s.config["storage"], left[0].VolID)
+				name, left[0].VolID)
 		}
 	}
 	slices.SortFunc(found, func(a, b proxmox.Volume) int { return strings.Compare(a.VolID, b.VolID) })

@@ -33,7 +33,7 @@ func deleteSeeds(ctx context.Context, d *guestapply.Deletion, saved vmmodel.Seed
 			left = append(left, each)
 			seedconfig.WarnLeft(d.Diags, each.Node, each.VolID,
 				" If this apply goes on to create a VM with the same name, you need not do that: the first apply after the node is back deletes the seed.")
-		case apierrors.IsNoStorage(err) && apierrors.IsNotFound(err):
+		case apierrors.IsDeletedStorage(err):
 			d.Diags.AddWarning("A seed stays on a deleted storage", "If the storage's files still exist, delete "+each.VolID+" there, because it may contain secrets.")
 		default:
 			explain.AddError(d.Diags, "delete the seed "+each.VolID+" of "+vmmodel.Kind.Describe(d.State), err,

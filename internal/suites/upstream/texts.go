@@ -54,6 +54,7 @@ var watched = map[string][]text{
 		{"textNoWorker", `"got no worker upid - start worker failed\n"`},
 		{"textNoWorker", `"got strange worker upid ('$readbuf' != '$upid') - start worker failed\n"`},
 		{"textNoWorker", `"starting worker failed: $1\n"`},
+		{"textNoUser", `"user name not set\n"`},
 		{"textNoNode", `"hostname lookup '$hostname' failed - $@"`},
 		{"textNoQuorum", `"unable to open file '$tmpname' - $!\n"`},
 		{"textUnknownParam", `"property is not defined in schema "`},

@@ -162,7 +162,7 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 		guest.Name = reported.Name
 	}
 	config, err := client.Pending(ctx, guest.Kind, r.Node, r.VMID)
-	if apierrors.IsNotFound(err) {
+	if client.HasLeft(ctx, r.VMID, err) {
 		return guest, false, nil
 	}
 	if err != nil {

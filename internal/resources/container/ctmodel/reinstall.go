@@ -18,6 +18,11 @@ func SourceDigest(d settings.Document) string {
 	return records.ContainerSource(d.Text("template"), trigger)
 }
 
+// ChangesTemplate reports whether a plan has, or may have, another OS template than the state.
+func ChangesTemplate(plan, state settings.Document) bool {
+	return plan.Text("template") != state.Text("template")
+}
+
 // KeptSlots returns the sorted mount points that a reinstall keeps.
 func KeptSlots(d settings.Document) []string {
 	return settings.ItemsOf(d.Reinstall()["keep"])

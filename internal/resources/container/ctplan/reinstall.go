@@ -186,9 +186,22 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 		return
 	}
 	guestcheck.VMIDIsReusable(ctx, c, f, settings.At("reinstall"), c.State.VMID(), explain.NextIDRemedy+" Or revert the edit that causes the reinstall.")
-	needsHolder := !c.HasHolder && len(ctmodel.KeptSlots(c.Plan)) > 0
-	if needsHolder && !f.HasError() {
+	switch {
+	case c.HasHolder, f.HasError():
+	case len(ctmodel.KeptSlots(c.Plan)) > 0:
 		guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary container of the reinstall")
+	case ctmodel.ChangesTemplate(c.Plan, c.State):
+		warnOfUntriedTemplate(ctx, c, f)
+	}
+}
+
+// warnOfUntriedTemplate warns if no VMID is left for the holder that would try the new template.
+func warnOfUntriedTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	ctx = proxmox.IgnoringNewGuests(ctx)
+	if err := cmp.Or(c.Client.IDs.CheckAvailable(ctx), c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
+		f.AddAttributeWarning(settings.At("template"), "A reinstall cannot try the new template first",
+			fmt.Sprintf("No VMID is left for a temporary container. If Proxmox VE rejects the template, %s is already destroyed. %s",
+				ctmodel.Kind.Describe(c.State), explain.Sentence(err.Error())))
 	}
 }
 
