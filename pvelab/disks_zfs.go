@@ -13,6 +13,8 @@ type zfsPool struct {
 	members []zfsMember
 	// written is set by [Faults.WriteToZFSPool].
 	written int64
+	// unavailable is set by [Faults.LoseZFSPool].
+	unavailable bool
 }
 
 // zfsMember is a partition in a pool, with the path under which it was added.
@@ -88,6 +90,18 @@ func (f *Faults) WriteToZFSPool(name, pool string, bytes int64) error {
 	})
 }
 
+// LoseZFSPool makes a pool unavailable, as after a boot without enough of its disks, or restores it. ZFS still lists
+// and destroys it, but has no numbers for it, which PVE reports as 0. Its storages are not affected: see [Faults.MissingPool].
+func (f *Faults) LoseZFSPool(name, pool string, lost bool) error {
+	return f.withNode(name, func(_ *Lab, n *node) error {
+		if n.zpools[pool] == nil {
+			return fmt.Errorf("no ZFS pool %q", pool)
+		}
+		n.zpools[pool].unavailable = lost
+		return nil
+	})
+}
+
 // storagesOnZpool returns the storages, also deleted ones, that keep their data in a pool.
 func (l *Lab) storagesOnZpool(name string) (found []*storage) {
 	for _, s := range l.lastStorages {
@@ -99,6 +113,9 @@ func (l *Lab) storagesOnZpool(name string) (found []*storage) {
 }
 
 func (p *zfsPool) health(n *node) string {
+	if p.unavailable {
+		return "UNAVAIL"
+	}
 	if slices.ContainsFunc(p.members, func(m zfsMember) bool { return !slices.Contains(n.disks, m.disk) }) {
 		return "DEGRADED"
 	}
@@ -108,14 +125,17 @@ func (p *zfsPool) health(n *node) string {
 func zpoolList(c *call) (any, error) {
 	n, list := c.lab.nodes[c.node], []map[string]any{}
 	for _, name := range sortedKeys(n.zpools) {
-		allocated := emptyZpool + n.zpools[name].written
+		size, allocated := int64(diskSize), emptyZpool+n.zpools[name].written
 		for _, s := range c.lab.storagesOnZpool(name) {
 			for _, v := range s.volumes[c.node] {
 				allocated += v.used + v.filled
 			}
 		}
+		if n.zpools[name].unavailable {
+			size, allocated = 0, 0
+		}
 		list = append(list, map[string]any{
-			"name": name, "size": int64(diskSize), "alloc": allocated, "free": diskSize - allocated, "frag": 0, "dedup": 1, "health": n.zpools[name].health(n),
+			"name": name, "size": size, "alloc": allocated, "free": size - allocated, "frag": 0, "dedup": 1, "health": n.zpools[name].health(n),
 		})
 	}
 	return list, nil

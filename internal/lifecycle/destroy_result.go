@@ -19,7 +19,7 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 	t.read(result.Log, false)
 	found := t.find(ctx, nil)
 	// PVE 8 ends the task OK in any case. A snapshot's memory, and unreferenced disks, can be on any storage.
-	mayHideFailure := config.Kind == guestconfig.KindVM && (config.Get("parent") != "" || found.partial) || d.o.DestroyUnreferencedDisks
+	mayHideFailure := config.Kind == guestconfig.KindVM && (config.Get("parent") != "" || found.partial || d.isOnLVMOfPVE8(ctx)) || d.o.DestroyUnreferencedDisks
 	if result.Log == nil && (mayHideFailure || !found.isEmpty()) {
 		var err error
 		result.Log, err = d.c.Tasks.ReadLog(ctx, result.UPID)
@@ -35,6 +35,17 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 			"If you add the storage again, delete its volumes with VMID %d.", storage, config.VMID))
 	}
 	d.result.Warnings = append(d.result.Warnings, slices.DeleteFunc(warningsOf(result), proxmox.IsAboutLeftover)...)
+}
+
+// isOnLVMOfPVE8 reports whether neither the task's status nor a storage's list shows that a volume group was missing.
+func (d *destruction) isOnLVMOfPVE8(ctx context.Context) bool {
+	if version, seen := d.c.View.CachedVersion(); !seen || version.Major >= 9 {
+		return false
+	}
+	return slices.ContainsFunc(d.tracker.storages(), func(name string) bool {
+		storage, _, err := d.c.View.StorageConfig(ctx, name)
+		return err != nil || storage.Type == "lvm"
+	})
 }
 
 // freeLeftovers deletes what is left of the guest, which no longer exists.

@@ -255,6 +255,9 @@ func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []prox
 	case len(listed) > 0 || !t.troubled:
 		return listed, true, nil
 	}
+	if err := view.CheckVolumeGroup(ctx, t.guest.Node, storage); err != nil {
+		return nil, false, err
+	}
 	return nil, view.ShowsVolumes(ctx, storage, t.guest.VMID, t.gone) && view.AllowsVolumesOf(ctx, t.guest.Node, storage, kind), nil
 }
 

@@ -177,7 +177,8 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 			continue
 		}
 		all = append(all, FirewallScope{Kind: FirewallNode, Node: each.Node})
-		if each.Status == nodeOnline {
+		// A node's status is unknown while its pvestatd does not report.
+		if each.Status == nodeOnline || online == "" && each.Status != nodeOffline {
 			online = each.Node
 		}
 	}

@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -143,6 +144,20 @@ func (v *View) ShowsVolumes(ctx context.Context, storage string, vmid int, gone 
 func (v *View) AllowsVolumesOf(ctx context.Context, node, storage string, kind guestconfig.Kind) bool {
 	storages, _ := v.Storages(ctx, node) // Without the list, nothing is known to be allowed.
 	return storages.Named(storage).Allows(contentOf(kind))
+}
+
+// CheckVolumeGroup returns an error if an LVM storage is not active on a node. PVE then lists no volumes on it,
+// while the list of any other type fails.
+func (v *View) CheckVolumeGroup(ctx context.Context, node, storage string) error {
+	storages, _ := v.Storages(ctx, node) // Without the list, [View.AllowsVolumesOf] leaves the volumes unknown.
+	if storages.Named(storage).Type != "lvm" {
+		return nil
+	}
+	storages, err := v.FreshStorages(ctx, node)
+	if err == nil && !storages.Named(storage).Active {
+		return fmt.Errorf("storage %s is not active on node %s, which does not find its volume group", storage, node)
+	}
+	return err
 }
 
 // Recreate creates an empty raw volume under the name of one that a guest refers to. PVE rejects

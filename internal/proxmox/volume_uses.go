@@ -96,8 +96,9 @@ func (u ForeignUse) String() string {
 	return fmt.Sprintf("%s is in use by %s (%s)", u.Volume, u.User.Describe(), u.Slot)
 }
 
-// foreignUsesTTL is long, because the list costs a call for each guest that was not just refreshed.
-const foreignUsesTTL = 10 * time.Minute
+// foreignUsesTTL is longer than [viewTTL], because the list costs a call for each guest that was not just refreshed.
+// Volumes are deleted on its word, so it must not last for a whole apply.
+const foreignUsesTTL = 2 * time.Minute
 
 // ForeignUses returns where other guests have attached the volumes of a guest. All guests are read
 // once for all callers. Those that cannot be read are omitted.
@@ -147,14 +148,7 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 			configs[guest.VMID] = config
 		}
 	}
-	readEach(slices.DeleteFunc(slices.Clone(guests), Resource.IsKnownTemplate), read)
-	byOwner := v.usesByOwner(ctx, guests, configs)
-	// A template is worth a call only if another guest has one of its volumes.
-	lenders := slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool { return !guest.IsKnownTemplate() || len(byOwner[guest.VMID]) == 0 })
-	if len(lenders) == 0 {
-		return byOwner, nil
-	}
-	readEach(lenders, read)
+	readEach(guests, read) // One that is listed as a template may be a later guest with its VMID.
 	return v.usesByOwner(ctx, guests, configs), nil
 }
 

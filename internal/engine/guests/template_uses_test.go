@@ -1,11 +1,16 @@
 package guests_test
 
 import (
+	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
+
+var ownerOfADisk = protocol.Object{"name": "web", "node": "pve1", "template": 9000, "storage": "local-lvm", "power": "stopped"}
 
 func TestTemplateStaysWhileAnotherGuestHasItsVolume(t *testing.T) {
 	t.Parallel()
@@ -29,4 +34,33 @@ func TestTemplateStaysWhileAnotherGuestHasItsVolume(t *testing.T) {
 			wantVerb(t, template, protocol.Step{}, protocol.Delete)
 		})
 	}
+}
+
+// The cluster's list shows a new guest as the previous one with its VMID, until pvestatd reports it.
+func TestUserOfAVolumeThatIsListedAsATemplateIsFound(t *testing.T) {
+	t.Parallel()
+	const volid = "local-lvm:vm-20000-disk-0"
+	lab := newMigrationLab(t)
+	owner := lab.Manage(t, "proxmox_vm")
+	settleWith(t, owner, ownerOfADisk, protocol.Create)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 700, byhand.Params{"name": "base", "template": 1}))
+	lab.Faults().DelayStatd(true)
+	objecttest.Call{Method: http.MethodDelete, Path: "/nodes/pve1/qemu/700"}.Send(t, lab)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 700, byhand.Params{"name": "rescue", "scsi1": volid}))
+	lab.NextRun(t)
+	owner.Save(t, protocol.Step{}).Planning.Errors().Single(t, volid+" is in use by VM 700")
+}
+
+func TestUsersOfVolumesAreReadAgainInALongRun(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		const volid = "local-lvm:vm-20000-disk-0"
+		lab := newMigrationLab(t)
+		owner := lab.Manage(t, "proxmox_vm")
+		settleWith(t, owner, ownerOfADisk, protocol.Create)
+		plan, _ := owner.Plan(t, nil)
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 700, byhand.Params{"name": "rescue", "scsi1": volid}))
+		time.Sleep(3 * time.Minute)
+		plan.Apply(t).Errors().Single(t, volid+" is in use by VM 700")
+	})
 }

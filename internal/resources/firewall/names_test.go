@@ -6,6 +6,8 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/pvelab"
 )
 
 func TestNamesAreAddedToAnEnabledFirewall(t *testing.T) {
@@ -73,4 +75,17 @@ func TestUnknownMembersAndRules(t *testing.T) {
 		t.Error(said)
 	}
 	wall.WantSettled(t, step)
+}
+
+// A node's status is unknown after a boot, and five minutes after pvestatd's last report.
+func TestSetIsDeletedWhilePvestatdIsDown(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLabOf(t, pvelab.Options{Nodes: []string{"pve1"}}, provider.New("test")(), "full", object{})
+	wall := applied(t, lab, ofCluster(object{"ip_sets": object{"blocked": []any{}}}))
+	lab.Faults().DelayStatd(true)
+	protocol.Must(t, lab.Faults().NodeOffline("pve1"))
+	protocol.Must(t, lab.Faults().NodeOnline("pve1"))
+	if found := wall.Apply(t, ofCluster(nil)); len(found) != 0 {
+		t.Error(found)
+	}
 }

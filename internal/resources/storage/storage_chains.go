@@ -65,9 +65,9 @@ func warnOfOtherSnapshots(ctx context.Context, c *objects.Change) {
 }
 
 func qcow2Disks(ctx context.Context, c *objects.Change) (volids []string) {
-	volumes, err := guestVolumesOn(ctx, c.Client, c.State.Text("name"))
+	listed, err := contentOf(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+c.State.Text("name"), err)
-	for _, volume := range volumes {
+	for _, volume := range listed.ofGuests() {
 		if volume.Format == "qcow2" {
 			volids = append(volids, volume.VolID)
 		}

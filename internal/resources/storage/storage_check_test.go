@@ -198,6 +198,23 @@ func TestStorageDeletionNamesAnUnmanagedGuest(t *testing.T) {
 	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "cannot start or be destroyed")
 }
 
+func TestStorageDeletionWarnsOfGuestsThatNoListShows(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	object := objecttest.Created(t, lab, "proxmox_storage", o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 101, byhand.Params{"scsi0": "extra:1"}))
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"scsi0": "local-lvm:1"}))
+	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
+	objecttest.PlanOf(t, lab, object, nil).Single(t, "check which guests use storage extra", "pve2")
+
+	protocol.Must(t, lab.Faults().NodeOnline("pve2"))
+	lab.Faults().StorageAway("extra", true)
+	objecttest.PlanOf(t, lab, object, nil).Single(t, "These guests have volumes on storage extra: 101. ")
+	if failed := object.Apply(t, nil).Errors(); len(failed) != 0 {
+		t.Error(failed)
+	}
+}
+
 // Two storages on one pool list the same volumes.
 func TestStorageWarnsOnlyOfGuestsThatReferToIt(t *testing.T) {
 	t.Parallel()

@@ -25,21 +25,21 @@ func checkBaseIsFree(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// usedVolumes is [guestVolumesOn] for a storage that is changed or deleted. A LUN has no owner, so it
-// is returned with the VMID of each VM that has it.
-func usedVolumes(ctx context.Context, c *objects.Change) ([]proxmox.Volume, error) {
+// usedVolumes returns the guest volumes on a storage that is changed or deleted, and [storageContent.unlistedOn]. A LUN
+// has no owner, so it is returned with the VMID of each VM that has it.
+func usedVolumes(ctx context.Context, c *objects.Change) (_ []proxmox.Volume, unlistedOn []string, _ error) {
 	name := c.State.Text("name")
 	if storageTypeOf(c.State) != "iscsi" {
-		listed, err := contentOf(ctx, c.Client, name)
+		listed, err := contentOf(ctx, c)
 		if c.Rechecks {
 			rememberContent(c, listed)
 		}
-		return listed.ofGuests(), err
+		return listed.ofGuests(), listed.unlistedOn, err
 	}
 	uses, err := c.Client.View.LUNUses(ctx, func(volid string) bool { return codec.Disk{Volume: volid}.Storage() == name })
 	var volumes []proxmox.Volume
 	for _, use := range uses {
 		volumes = append(volumes, proxmox.Volume{VolID: use.Volume, Content: "images", VMID: codec.Int(use.User.VMID)})
 	}
-	return volumes, err
+	return volumes, nil, err
 }

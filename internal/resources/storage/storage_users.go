@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -9,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -19,7 +21,7 @@ import (
 
 const haveVolumesOn = "These guests have volumes on storage "
 
-// ownersOfVolumes returns the guests with volumes on a storage that is deleted. One that is disabled or not active lists
+// ownersOfVolumes returns the guests with volumes on a storage that is deleted. One that is disabled or not active strands
 // none, and so can always be deleted.
 func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	effect := objects.Effect{
@@ -126,7 +128,7 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 // ownersOf returns the guests that own affected volumes on the storage. strands is set if those are out of reach for good.
 func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected func(proxmox.Volume) bool) []objects.User {
 	name := c.State.Text("name")
-	volumes, err := usedVolumes(ctx, c)
+	volumes, unlistedOn, err := usedVolumes(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	var guests []objects.User
 	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
@@ -136,6 +138,9 @@ func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected fun
 			owner.IsStranded = strands && isOfManagedGuest(ctx, c.Client, volume)
 			guests = append(guests, owner)
 		}
+	}
+	if c.Deletes && err == nil && len(unlistedOn) > 0 {
+		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn)...)
 	}
 	return guests
 }
@@ -187,52 +192,65 @@ func isOfManagedGuest(ctx context.Context, client *proxmox.Client, volume proxmo
 	return isMarked && marker.VMID == config.VMID && config.RefersTo(volume.VolID)
 }
 
-// guestVolumesOn returns the guest volumes on a storage, as the online nodes list them, sorted by
-// VMID.
-func guestVolumesOn(ctx context.Context, client *proxmox.Client, storage string) ([]proxmox.Volume, error) {
-	listed, err := contentOf(ctx, client, storage)
-	return listed.ofGuests(), err
+// guestsWithoutList returns the guests on some nodes whose configurations refer to a volume on the storage.
+func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string) []objects.User {
+	name := c.State.Text("name")
+	use := inuse.GuestUse{
+		OnNode: func(node string) bool { return slices.Contains(nodes, node) },
+		Matches: func(config *guestconfig.Config) bool {
+			return slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return strings.HasPrefix(volid, name+":") })
+		},
+	}
+	guests, _ := use.Find(ctx, c, "", "storage "+name, "")
+	return guests
 }
 
-// nodeContent has the volumes and files of a storage by node.
-type nodeContent map[string][]proxmox.Volume
+// storageContent is what the nodes list of a storage.
+type storageContent struct {
+	// byNode has the volumes and files.
+	byNode map[string][]proxmox.Volume
+	// unlistedOn has the nodes on which the storage is enabled, but whose volumes no list shows.
+	unlistedOn []string
+}
 
-func (all nodeContent) ofGuests() []proxmox.Volume {
+// ofGuests returns the guest volumes, sorted by VMID.
+func (s storageContent) ofGuests() []proxmox.Volume {
 	var found []proxmox.Volume
-	for _, node := range slices.Sorted(maps.Keys(all)) {
-		found = append(found, all[node]...)
+	for _, node := range slices.Sorted(maps.Keys(s.byNode)) {
+		found = append(found, s.byNode[node]...)
 	}
 	found = slices.DeleteFunc(found, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })
 	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
 	return found
 }
 
-func contentOf(ctx context.Context, client *proxmox.Client, storage string) (nodeContent, error) {
-	nodes, err := client.View.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found := nodeContent{}
+// contentOf lists the storage of the state on each online node that has it active. With an error, it still returns what
+// the other nodes list.
+func contentOf(ctx context.Context, c *objects.Change) (storageContent, error) {
+	name, only := c.State.Text("name"), c.State.List("nodes")
+	nodes, failed := c.Client.View.Nodes(ctx)
+	found := storageContent{byNode: map[string][]proxmox.Volume{}}
 	for _, node := range nodes {
-		if !node.Online() {
-			continue
+		var storages proxmox.NodeStorages
+		var err error
+		if node.Online() {
+			storages, err = c.Client.View.Storages(ctx, node.Node)
 		}
-		storages, err := client.View.Storages(ctx, node.Node)
-		if err != nil {
-			return nil, err
+		status := storages.Named(name)
+		if status.Active {
+			found.byNode[node.Node], err = c.Client.Storage.Content(ctx, node.Node, name, "")
 		}
-		status := storages.Named(storage)
-		if !status.Active {
-			continue
-		}
-		volumes, err := client.Storage.Content(ctx, node.Node, storage, "")
-		if err != nil {
-			return nil, err
-		}
-		found[node.Node] = volumes
-		if status.Shared {
-			break // Every node sees the same.
+		failed = cmp.Or(failed, err)
+		isListed := bool(status.Active) && err == nil
+		isEnabled := !settings.IsFalse(c.State.Values["enabled"]) && (len(only) == 0 || slices.Contains(only, node.Node))
+		switch {
+		case isListed && bool(status.Shared): // Every node sees the same.
+			return storageContent{byNode: found.byNode}, nil
+		case bool(status.Active) && bool(status.Shared): // The other nodes would wait for the same server.
+			return storageContent{unlistedOn: []string{node.Node}}, err
+		case !isListed && isEnabled:
+			found.unlistedOn = append(found.unlistedOn, node.Node)
 		}
 	}
-	return found, nil
+	return found, failed
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -109,14 +110,19 @@ func isSameZpool(known settings.Document, found proxmox.Object) bool {
 	})
 }
 
-// allocatedIn returns the bytes that are in use in a pool.
+// allocatedIn returns the bytes that are in use in a pool. PVE reports 0 for every number of a pool that ZFS cannot open.
 func allocatedIn(ctx context.Context, client *proxmox.Client, at map[string]string) (int64, error) {
 	pools, err := client.Objects.Read(ctx, zpoolsPath, at, nil)
 	for _, pool := range pools {
-		if pool["name"] == at["name"] {
-			bytes, err := strconv.ParseFloat(pool["alloc"], 64)
-			return int64(bytes), err
+		if pool["name"] != at["name"] {
+			continue
 		}
+		if pool["size"] == "0" {
+			return 0, fmt.Errorf("it is %s and ZFS reports no usage, so it may have data. Bring its disks back (`zpool status %s` shows them), "+
+				"or destroy the pool in the web interface. %s", pool["health"], at["name"], forgetInstead)
+		}
+		bytes, err := strconv.ParseFloat(pool["alloc"], 64)
+		return int64(bytes), err
 	}
 	return 0, err
 }

@@ -263,3 +263,37 @@ func TestZFSPoolWarnsOfALittleUnlistedData(t *testing.T) {
 	pool.Run(t, protocol.Step{}).Diagnostics().Single(t, "400 MiB")
 	wantZpools(t, lab, "[]")
 }
+
+func TestZFSPoolThatIsUnavailableIsNotDestroyed(t *testing.T) {
+	t.Parallel()
+	lab := diskLab(t)
+	pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+	protocol.Must(t, lab.Faults().LoseZFSPool("pve1", "tank", true))
+	pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "it is UNAVAIL and ZFS reports no usage", "zpool status tank")
+	wantZpools(t, lab, "[{tank}]")
+	protocol.Must(t, lab.Faults().LoseZFSPool("pve1", "tank", false))
+	objecttest.Settle(t, lab, pool, nil)
+	wantZpools(t, lab, "[]")
+}
+
+func TestZFSPoolStaysIfItsDeletedStorageWasNotListed(t *testing.T) {
+	t.Parallel()
+	for want, fail := range map[string]func(*protocol.Lab){
+		"could not list": func(lab *protocol.Lab) { lab.Faults().StorageAway("data", true) },
+		"data:vm-110-disk-0": func(lab *protocol.Lab) {
+			lab.InjectFault(t, pvelab.Fault{Path: "^/nodes/pve2/storage/data/content$", Status: http.StatusInternalServerError, Times: -1})
+		},
+	} {
+		lab := diskLab(t)
+		pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
+		storage := objecttest.Created(t, lab, "proxmox_storage", o{"name": "data", "zfspool": o{"pool": "tank"}})
+		objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "data:0.1"})
+		fail(lab)
+		lab.NextRun(t)
+		if failed := storage.Apply(t, nil).Errors(); len(failed) != 0 {
+			t.Fatal(failed)
+		}
+		pool.DestroyUnplanned(t).Errors().Single(t, want)
+		wantZpools(t, lab, "[{tank}]")
+	}
+}

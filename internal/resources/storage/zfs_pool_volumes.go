@@ -23,10 +23,10 @@ type deletedStorages struct {
 
 type deletedStorage struct {
 	config  proxmox.Object
-	content nodeContent
+	content storageContent
 }
 
-func rememberContent(c *objects.Change, content nodeContent) {
+func rememberContent(c *objects.Change, content storageContent) {
 	config := proxmox.Object{"storage": c.State.Text("name"), "type": storageTypeOf(c.State)}
 	fields := settings.Fields(c.State.Values[config["type"]])
 	for _, key := range []string{"pool", "path"} {
@@ -76,9 +76,16 @@ func volumesOnZpool(ctx context.Context, client *proxmox.Client, at map[string]s
 	}
 	for _, s := range storagesDeletedBy(client) {
 		exists := slices.ContainsFunc(storages, func(other proxmox.Object) bool { return other["storage"] == s.config["storage"] })
-		if left := s.content[at["node"]]; !isKept && !exists && len(left) > 0 && isOnZpool(s.config, at["name"], storages) {
+		if isKept || exists || !isOnZpool(s.config, at["name"], storages) {
+			continue
+		}
+		if left := s.content.byNode[at["node"]]; len(left) > 0 {
 			return nil, fmt.Errorf("this apply has deleted storage %s, which still had volumes on it, such as %s. Add the storage again, and move or delete them",
 				s.config["storage"], left[0].VolID)
+		}
+		if slices.Contains(s.content.unlistedOn, at["node"]) {
+			return nil, fmt.Errorf("this apply has deleted storage %s, and could not list its volumes before that. Check with `zfs list -r %s` on the node, and destroy again",
+				s.config["storage"], at["name"])
 		}
 	}
 	slices.SortFunc(found, func(a, b proxmox.Volume) int { return strings.Compare(a.VolID, b.VolID) })

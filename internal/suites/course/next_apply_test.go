@@ -228,11 +228,11 @@ func TestSavedMemoryOfSnapshots(t *testing.T) {
 	c.apply(t, r, protocol.Step{})
 }
 
-// TestDestroyWhileStorageIsOffline covers a storage that can be neither changed nor listed.
+// TestDestroyWhileStorageIsOffline covers a storage that can be neither changed nor listed. LVM lists no volumes instead of failing.
 func TestDestroyWhileStorageIsOffline(t *testing.T) {
 	t.Parallel()
-	for _, s := range []setup{{"9.2", rbd, "least"}, {"8.4", rbd, "full"}} {
-		t.Run(s.token, func(t *testing.T) {
+	for _, s := range []setup{{"9.2", rbd, "least"}, {"8.4", rbd, "full"}, {"9.2", "lvm", "full"}, {"8.4", "lvm", "least"}} {
+		t.Run(s.storageType+" "+s.token, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, s, nil)
 			r := c.create(t, "proxmox_vm", c.newVM("vm"))
@@ -242,6 +242,19 @@ func TestDestroyWhileStorageIsOffline(t *testing.T) {
 			c.Faults().StorageAway(c.storage, false)
 			c.apply(t, r, protocol.Step{})
 		})
+	}
+}
+
+func TestDestroyEndsOnceALostVolumeGroupIsGivenUp(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{"9.2", "lvm", "full"}, nil)
+	r := c.create(t, "proxmox_vm", c.newVM("vm"))
+	c.Faults().StorageAway(c.storage, true)
+	wantFailure(t, r, protocol.Step{}, "does not find its volume group")
+	_, err := c.Do(http.MethodDelete, "/storage/"+c.storage, nil)
+	protocol.Must(t, err)
+	if errs := r.Run(t, protocol.Step{}).Diagnostics().Errors(); len(errs) > 0 || r.State != nil {
+		t.Errorf("the VM is not destroyed: %s", errs)
 	}
 }
 
