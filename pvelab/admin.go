@@ -46,6 +46,7 @@ func newAdmin(l *Lab) *admin {
 	mux.HandleFunc("GET /replicas", a.replicas)
 	mux.HandleFunc("POST /volume-writes", a.writeVolume)
 	mux.HandleFunc("POST /luns", a.addLUN)
+	mux.HandleFunc("POST /snippets", a.addSnippet)
 	mux.HandleFunc("PUT /churn", a.setChurn)
 	mux.HandleFunc("PUT /ha", a.setHA)
 	mux.HandleFunc("PUT /clock", a.setClock)

@@ -73,10 +73,11 @@ func (f *Faults) AddSourcedBridge(nodeName, name string) error {
 	})
 }
 
-// addBridge adds an active bridge without ports or an address.
-func (n *node) addBridge(name string) {
-	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": "", "bridge_stp": "off", "bridge_fd": "0"})
-	n.active[name] = true
+// addBridge adds a network card, and an active bridge on it without an address.
+func (n *node) addBridge(name, port string) {
+	n.network.set(port, iface{"type": "eth"})
+	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": port, "bridge_stp": "off", "bridge_fd": "0"})
+	n.active[port], n.active[name] = true, true
 }
 
 // configured returns the file as PVE reads it, including pending changes.

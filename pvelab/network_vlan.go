@@ -7,8 +7,8 @@ import (
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 )
 
-// MakeVLANAware makes the Linux bridges of a node VLAN-aware, as if that had been applied. Without that, vmbr0
-// carries no trunks, and vmbr1, which has no port, no VLAN at all.
+// MakeVLANAware makes the Linux bridges of a node VLAN-aware, as if that had been applied. Without that, they
+// carry no trunks, and one without a port no VLAN at all.
 func (f *Faults) MakeVLANAware(nodeName string) error {
 	return f.withNode(nodeName, func(_ *Lab, n *node) error {
 		for _, each := range n.network.byName {

@@ -16,9 +16,9 @@ func (f *Faults) RemoveCPUFlags(name string, flags ...string) error {
 	})
 }
 
-// processorFlags returns a part of the features of a recent AMD EPYC.
+// processorFlags returns a part of the features of both Intel's and AMD's processors, so that the node runs every x86 CPU type.
 func (n *node) processorFlags() []string {
-	all := words("fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2 ht svm aes avx avx2 sse4a avx512f")
+	all := words("fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2 ht svm aes avx avx2 sse4a avx512f rtm")
 	return slices.DeleteFunc(all, func(flag string) bool { return slices.Contains(n.removedFlags, flag) })
 }
 
@@ -30,12 +30,19 @@ var modelFlags = map[string]string{
 	"SapphireRapids": "avx512f rtm", "GraniteRapids": "avx512f rtm",
 }
 
-// modelsWithTSX are the CPU types whose first version needs rtm, which no processor of AMD has.
+// modelsWithTSX are the CPU types whose first version needs rtm.
 var modelsWithTSX = words("Haswell Broadwell Skylake-Client Skylake-Server Cascadelake-Server Icelake-Server")
 
-// checkProcessor fails if the node lacks a feature of the VM's CPU type, which QEMU enforces with KVM.
+// checkProcessor fails if the node lacks a feature of the VM's CPU type, which QEMU enforces with KVM, or if QEMU
+// does not support its width of addresses.
 func (l *Lab) checkProcessor(g *guest, t *task) error {
-	model := guestconf.ParseProps(g.conf["cpu"], "cputype")["cputype"]
+	cpu := guestconf.ParseProps(g.conf["cpu"], "cputype")
+	model := cpu["cputype"]
+	takesNodeWidth := model == "host" || model == "max" || cpu["phys-bits"] == "host"
+	if bits := parseCount(cpu["phys-bits"]); bits != 0 && (bits < 32 || bits > 52) && !takesNodeWidth {
+		t.logf("kvm: phys-bits should be between 32 and 52 (but is %d)", bits)
+		return fail(qemuExited)
+	}
 	var needed []string
 	for family, flags := range modelFlags {
 		if strings.HasPrefix(model, family) {

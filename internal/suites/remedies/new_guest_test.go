@@ -84,7 +84,7 @@ func TestMistakesOfANewGuestFailInTheLab(t *testing.T) {
 		},
 		{forecast.Storage, container, do(replaced, withGoneVolume), "mount point is missing", "subvol-8000-disk-7"},
 		{forecast.Storage, container, do(reinstalled, again, withGoneVolume), "does not exist on node pve1", "subvol-8000-disk-7"},
-		{forecast.Settings, vm, do(replaced, templateHas(params{"cpu": "Skylake-Server"})), "lacks rtm", "QEMU exited"},
+		{forecast.Settings, vm, do(replaced, withoutFeature("rtm"), templateHas(params{"cpu": "Skylake-Server"})), "lacks rtm", "QEMU exited"},
 		{forecast.Settings, vm, do(replaced, withoutFeature("sse4a"), set("cpu.type", "Opteron_G5")), "lacks sse4a", "QEMU exited"},
 		{forecast.Settings, vm, do(replaced, inTemplateByRoot("affinity", "8-15,20")), "has the processors 0-7", "QEMU exited"},
 		{forecast.Settings, vm, do(asRoot, apply, set("cpu.affinity", "8", "reboot", "auto")), "has the affinity 8", "QEMU exited"},

@@ -23,6 +23,11 @@ func withBridgeOnUSBAdapter(u *user) {
 	inPVE(http.MethodPut, "/nodes/pve1/network", nil)(u)
 }
 
+func withPortlessBridge(u *user) {
+	post("/nodes/pve1/network", params{"iface": "vmbr3", "type": "bridge", "autostart": "1"})(u)
+	inPVE(http.MethodPut, "/nodes/pve1/network", nil)(u)
+}
+
 func onPort(bridge, attribute string) action {
 	values := object{"vlan": 20, "trunks": list{"10", "20"}}
 	return set("network.net0.bridge", bridge, "network.net0."+attribute, values[attribute])
@@ -40,14 +45,14 @@ func isQuietlyApplied(u *user) {
 
 func TestVLANsThatABridgeCannotCarry(t *testing.T) {
 	t.Parallel()
-	networks := do(withVNet(), withBridgeOnUSBAdapter)
+	networks := do(withVNet(), withBridgeOnUSBAdapter, withPortlessBridge)
 	vnetIsVLANAware := do(inPVE(http.MethodPut, "/cluster/sdn/vnets/inner", params{"vlanaware": "1"}), inPVE(http.MethodPut, "/cluster/sdn", nil), later)
 	for _, test := range []struct {
 		bridge, attribute, labSays string
 		remedy                     action
 	}{
 		{"vmbr0", "trunks", "vlan aware feature need to be enabled", vlanAware},
-		{"vmbr1", "vlan", "no physical interface on bridge", vlanAware},
+		{"vmbr3", "vlan", "no physical interface on bridge", vlanAware},
 		{"vmbr2", "vlan", "enx00e04c680001.20 is too long", vlanAware},
 		{"inner", "vlan", "vm vlans are not allowed on vnet", vnetIsVLANAware},
 		{"inner", "trunks", "vm vlans are not allowed on vnet", vnetIsVLANAware},
