@@ -157,7 +157,7 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 		case listed:
 			rejectInactiveBridge(ctx, c, f, name, at)
 		case c.Creates() && !f.HasError(): // The token may lack the privilege for it, which is reported already.
-			f.WillNotRun(forecast.Bridge.Finds(at, "A guest cannot be started: an inherited bridge is missing",
+			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: an inherited bridge is missing",
 				fmt.Sprintf("%s of %s inherits the bridge %s, which node %s does not list. Set the bridge of network.%[1]s to one that the node has. "+
 					"If this apply creates %[3]s, name its resource in depends_on. "+
 					"Proxmox VE does not list a bridge from /etc/network/interfaces.d, although guests can use it.", slot, plannedName(c), name, c.Node)))

@@ -2,21 +2,29 @@ package guestcheck
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // LacksSnippet reports whether a storage's list proves that a snippet is missing. PVE omits all snippets
-// from the list for a token without Datastore.Allocate, but still lets it use them.
+// from the list for a token without Datastore.Allocate, and on a storage without that content type, but still uses them.
 func LacksSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, listed []proxmox.Volume, volid string) bool {
 	if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return false
 	}
+	what, storage := "whether the snippet "+volid+" exists", codec.Disk{Volume: volid}.Storage()
 	granted, err := c.Client.View.Permissions(ctx)
-	return !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && granted.Holds("/storage/"+codec.Disk{Volume: volid}.Storage(), "Datastore.Allocate")
+	if f.CouldNotCheck(what, err) || !granted.Holds("/storage/"+storage, "Datastore.Allocate") {
+		return false
+	}
+	storages, err := c.Client.View.Storages(ctx, c.Node)
+	return !f.CouldNotCheck(what, err) && storages.Named(storage).Allows("snippets")
 }
 
 // LacksHookScript reports whether the guest's node is known to lack a hook script. Another provider may still upload it
@@ -28,4 +36,12 @@ func LacksHookScript(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 	listed, err := c.Client.View.Files(ctx, c.Node, storage, "snippets")
 	return !f.CouldNotCheck("whether the hook script "+volid+" exists", err) && LacksSnippet(ctx, c, f, listed, volid)
+}
+
+// WarnOfMissingHookScript warns if the guest's node lacks the hook script that the apply sets, or starts the guest with.
+func WarnOfMissingHookScript(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) {
+	if LacksHookScript(ctx, c, f, volid) {
+		f.MayNotRun(forecast.File.Finds(settings.At("hook_script"), fmt.Sprintf("A %s's hook script is missing", c.Kind),
+			fmt.Sprintf("Put %s on node %s, or set hook_script to a snippet that the node has. The apply fails unless it uploads that file first.", volid, c.Node)))
+	}
 }

@@ -100,6 +100,10 @@ func (f *Findings) WillNotStart(c *Change, finding forecast.Finding) {
 	f.WillNotRun(finding)
 }
 
+// MayNotRun is [Findings.WillNotRun] for what a list lacks that may be incomplete, or that the same run may add to.
+// That proves nothing, so it always only warns. Placement still prefers a node without it.
+func (f *Findings) MayNotRun(finding forecast.Finding) { f.Append(finding.AsWarning()) }
+
 // Halt skips the remaining checks of the cluster and the node, which would only repeat an error.
 func (f *Findings) Halt() { f.isHalted = true }
 

@@ -53,7 +53,8 @@
 // alone does not force replacement (unknown.go).
 //
 // The checks see a replacement only as a creation with a [Change.OldVMID], and need not know that the CLI hides the
-// warnings of its second plan (preview.go). Report a new guest that will not run with [Findings.WillNotRun].
+// warnings of its second plan (preview.go). Report a new guest that will not run with [Findings.WillNotRun], or
+// with [Findings.MayNotRun] if a list is the only evidence, and may be incomplete or grow in the same run.
 //
 // # States
 //

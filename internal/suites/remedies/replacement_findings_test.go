@@ -16,7 +16,7 @@ type creationFinding struct {
 	says string
 	// before is what the old guest is created with, and mistake what leads to the finding.
 	before, mistake action
-	// stops is the check that fails a replacement, or "" if the new guest would run.
+	// stops is the check that fails a replacement, or "" if the new guest may run.
 	stops forecast.Check
 	// onlyWarns is set if a plain creation passes its plan despite that.
 	onlyWarns bool
@@ -30,20 +30,20 @@ func creationFindings() []creationFinding {
 	clone := do(clonedContainer, containerSourceHas(params{"delete": "mp0"}), containerSourceHas(params{"delete": "unused0"}))
 	login := object{"user": "admin", "password_wo": "secret", "password_wo_version": 1}
 	return []creationFinding{
-		{subject: vm, says: "an inherited bridge is missing", mistake: templateHas(params{"net0": "virtio,bridge=vmbr9"}), stops: forecast.Bridge, onlyWarns: true},
+		{subject: vm, says: "an inherited bridge is missing", mistake: templateHas(params{"net0": "virtio,bridge=vmbr9"})},
 		{
 			subject: container, says: "an inherited bridge is missing", before: clone,
-			mistake: containerSourceHas(params{"net0": "name=eth0,bridge=vmbr9"}), stops: forecast.Bridge, onlyWarns: true,
+			mistake: containerSourceHas(params{"net0": "name=eth0,bridge=vmbr9"}),
 		},
-		{subject: vm, says: "an inherited snippet is missing", mistake: templateHas(params{"cicustom": "vendor=local:snippets/none.yaml"}), stops: forecast.File, onlyWarns: true},
+		{subject: vm, says: "an inherited snippet is missing", mistake: templateHas(params{"cicustom": "vendor=local:snippets/none.yaml"})},
 		{subject: vm, says: "cannot carry the trunks", mistake: templateHas(params{"net0": "virtio,bridge=vmbr0,trunks=10;20"}), stops: forecast.Bridge},
 		{
 			subject: container, says: "cannot carry the vlan", before: clone,
-			mistake: containerSourceHas(params{"net0": "name=eth0,bridge=vmbr1,tag=20"}), stops: forecast.Bridge,
+			mistake: do(withPortlessBridge, containerSourceHas(params{"net0": "name=eth0,bridge=vmbr3,tag=20"})), stops: forecast.Bridge,
 		},
 		{subject: vm, says: "an inherited ISO image is missing", mistake: do(templateHas(params{"ide0": installer + ",media=cdrom"}), freed(installer)), stops: forecast.File},
-		{subject: vm, says: "its node lacks a resource mapping", mistake: do(gpuOn("pve2"), templateHas(params{"hostpci0": "mapping=gpu"})), stops: forecast.Settings, onlyWarns: true},
-		{subject: vm, says: "an inherited hook script is missing", mistake: withLostHookScript, stops: forecast.File, onlyWarns: true},
+		{subject: vm, says: "its node lacks a resource mapping", mistake: do(gpuOn("pve2"), templateHas(params{"hostpci0": "mapping=gpu"}))},
+		{subject: vm, says: "an inherited hook script is missing", mistake: withLostHookScript},
 		{subject: vm, says: "has no boot device", mistake: set("boot_order", list{"virtio0"}), stops: forecast.Settings},
 		{subject: vm, says: "Too many vCPUs", mistake: templateHas(params{"cores": "500"}), stops: forecast.Settings},
 		{subject: vm, says: "more memory than its node", mistake: set("memory.mib", 81920)},
@@ -66,7 +66,7 @@ func creationFindings() []creationFinding {
 		{subject: container, says: "may not set its tags", mistake: withRegisteredTag, stops: forecast.Privileges, onlyWarns: true},
 		{subject: template, says: "may not set its tags", mistake: withRegisteredTag},
 		{subject: container, says: "mount point is missing", mistake: withGoneVolume, stops: forecast.Storage, onlyWarns: true},
-		{subject: vm, says: "cannot run the CPU type", mistake: templateHas(params{"cpu": "Skylake-Server"}), stops: forecast.Settings},
+		{subject: vm, says: "cannot run the CPU type", mistake: do(withoutFeature("rtm"), templateHas(params{"cpu": "Skylake-Server"})), stops: forecast.Settings},
 		{subject: vm, says: "affinity has no processor", mistake: inTemplateByRoot("affinity", "8"), stops: forecast.Settings, onlyWarns: true},
 		{subject: vm, says: "PCI mapping are in use", mistake: do(withGPUInUse, set("pci.hostpci0.mapping", "gpu"))},
 		{subject: vm, says: `The ignored check "bridge"`, mistake: do(ignoresChecks(forecast.Bridge), set("network.net0.bridge", "vmbr9"))},
@@ -127,12 +127,12 @@ func TestReplacementSaysWhatItsCreationSays(t *testing.T) {
 
 func TestReplacementThatCostsNoRunningGuestOnlyWarns(t *testing.T) {
 	t.Parallel()
-	const says = "an inherited bridge is missing"
-	lacksBridge := templateHas(params{"net0": "virtio,bridge=vmbr9"})
-	story(t, vm, apply, inPVE(http.MethodPost, "status/stop", nil), lacksBridge, replace, verbIs(protocol.Replace), withAnotherVMID, planSays(says), verbIs(protocol.Replace))
-	story(t, vm, apply, lacksBridge, withAnotherVMID, stopped, isNotTold(says), apply, isSettled)
-	story(t, vm, apply, lacksBridge, withAnotherVMID, inDestroy, destroy)
-	story(t, vm, apply, lacksBridge, withAnotherVMID, isForecast(forecast.Bridge, says), applied("network.net0.bridge", "vmbr0"), has("status", "running"), isSettled)
+	const says = "affinity has no processor"
+	cannotStart := inTemplateByRoot("affinity", "8")
+	story(t, vm, apply, inPVE(http.MethodPost, "status/stop", nil), cannotStart, replace, verbIs(protocol.Replace), withAnotherVMID, planSays(says), verbIs(protocol.Replace))
+	story(t, vm, apply, cannotStart, withAnotherVMID, stopped, isNotTold(says), apply, isSettled)
+	story(t, vm, apply, cannotStart, withAnotherVMID, inDestroy, destroy)
+	story(t, vm, apply, cannotStart, withAnotherVMID, isForecast(forecast.Settings, says), asRoot, applied("cpu.affinity", "0"), has("status", "running"), isSettled)
 }
 
 // The first plan of a replacement has the ignored values of the old guest, with which no new one is created.
@@ -200,7 +200,7 @@ func TestVMIDRangeIsCountedAsItIsAllocated(t *testing.T) {
 				u.t.Errorf("with a guest at %d: %s", highest, said)
 			}
 		}
-		story(t, vm, func(u *user) {
+		story(t, vm, provide("defaults.pool", "terraform"), func(u *user) {
 			replaced := threeReplacements(u)
 			do(unmanagedVM(params{"vmid": highest}), later)(u)
 			check(u, planTogether(replaced...))
@@ -211,7 +211,7 @@ func TestVMIDRangeIsCountedAsItIsAllocated(t *testing.T) {
 				ends(each)
 			}
 		})
-		story(t, vm, set("name", "dns", "vmid", highest), func(u *user) {
+		story(t, vm, provide("defaults.pool", "terraform"), set("name", "dns", "vmid", highest), func(u *user) {
 			replaced := threeReplacements(u)
 			check(u, planTogether(append(replaced, u)...))
 			check(u, planTogether(append([]*user{u}, replaced...)...))

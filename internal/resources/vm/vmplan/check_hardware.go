@@ -131,6 +131,15 @@ func checkAffinity(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 			c.Kind, c.Plan.Name(), affinity, c.Node, node.Processors-1)))
 }
 
+// reportFailingStart reports a finding that fails the plan only if it would cost a running VM.
+func reportFailingStart(c *guestplan.Change, f *guestplan.Findings, finding forecast.Finding) {
+	if restarts := boots(c) && c.Before().Up == predict.Yes; restarts {
+		f.Forecast(finding)
+	} else {
+		f.WillNotRun(finding)
+	}
+}
+
 // runsWithAffinity reports whether the VM, or the one that it replaces, runs on the checked node with an affinity.
 func runsWithAffinity(ctx context.Context, c *guestplan.Change, affinity string) bool {
 	if before := c.Before(); !c.Creates() {

@@ -30,8 +30,9 @@ var allMappedDevices = []mappedDevices{
 	{kind: "dir", noun: "directory", attribute: "virtiofs", slots: guestconfig.Slots{"virtiofs"}, property: settings.Prop{Name: "dirid", Bare: true}},
 }
 
-// checkMappings reports the resource mappings, configured or inherited, with which the VM does not start on its node.
+// checkMappings warns of the resource mappings, configured or inherited, with which the VM does not start on its node.
 // PVE stores any name, and looks it up only for a start or a hotplug. The check of a migration covers its target.
+// The run may create or change a mapping that the CLI has not planned yet.
 func checkMappings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	after, starts := c.After(), boots(c)
 	if !starts && after.Up != predict.Yes || f.HasError() {
@@ -48,20 +49,10 @@ func checkMappings(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 			if problem == "" {
 				continue
 			}
-			finding := forecast.Settings.Finds(settings.At(devices.attribute).AtMapKey(slot), "A VM cannot be started: its node lacks a resource mapping",
+			f.MayNotRun(forecast.Settings.Finds(settings.At(devices.attribute).AtMapKey(slot), "A VM may not start: its node lacks a resource mapping",
 				fmt.Sprintf("The %s %q has the %s mapping %q in %s, which %s. %s If this apply creates or changes the mapping, refer to its resource, or name that in depends_on.",
-					c.Kind, c.Plan.Name(), devices.noun, name, slot, problem, remedy))
-			reportFailingStart(c, f, finding) // A mapping that the run plans later usually exists before the start.
+					c.Kind, c.Plan.Name(), devices.noun, name, slot, problem, remedy)))
 		}
-	}
-}
-
-// reportFailingStart reports a finding that fails the plan only if it would cost a running VM.
-func reportFailingStart(c *guestplan.Change, f *guestplan.Findings, finding forecast.Finding) {
-	if restarts := boots(c) && c.Before().Up == predict.Yes; restarts {
-		f.Forecast(finding)
-	} else {
-		f.WillNotRun(finding)
 	}
 }
 

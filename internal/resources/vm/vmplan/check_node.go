@@ -27,14 +27,16 @@ func checkNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		switch {
 		case s.Name == "mdev", s.Name == "mapping" && strings.HasPrefix(at.String(), "pci["):
 			checkMediated(ctx, c, f, at.ParentPath())
-		case s.Key == "cicustom", s.Key == "hookscript":
+		case s.Key == "cicustom":
 			checkSnippet(ctx, c, f, at, settings.TextOf(planned))
+		case s.Key == "hookscript":
+			guestcheck.WarnOfMissingHookScript(ctx, c, f, settings.TextOf(planned))
 		}
 	})
 }
 
-// warnOfInheritedSnippets warns of the snippets of a new VM's source that its node lacks. That is no error for a
-// plain creation, because another provider may upload them in the same apply.
+// warnOfInheritedSnippets warns of the snippets of a new VM's source that its node lacks. That is no error,
+// because another provider may upload them in the same apply.
 func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.Creates() || f.HasError() || c.After().CloudInitDrive() == "" {
 		return
@@ -46,7 +48,7 @@ func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestp
 		}
 		listed, err := c.Client.View.Files(ctx, c.Node, codec.Disk{Volume: volid}.Storage(), "snippets")
 		if !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && guestcheck.LacksSnippet(ctx, c, f, listed, volid) {
-			f.WillNotStart(c, forecast.File.Finds(settings.At("cloud_init"), "A VM cannot be started: an inherited snippet is missing",
+			f.MayNotRun(forecast.File.Finds(settings.At("cloud_init"), "A VM may not start: an inherited snippet is missing",
 				fmt.Sprintf("The VM %q cannot start without the snippet %s, which it inherits from %s. Put that file on node %s, or set cloud_init.custom.%s to another snippet.",
 					c.Plan.Name(), volid, origin(c.Source), c.Node, part)))
 		}
@@ -59,7 +61,7 @@ func checkInheritedHookScript(ctx context.Context, c *guestplan.Change, f *guest
 	volid, _ := c.After().Wanted.Get("hookscript").Plain()
 	isInherited := c.Creates() && c.Source != nil && volid == c.Source.Get("hookscript")
 	if isInherited && boots(c) && guestcheck.LacksHookScript(ctx, c, f, volid) {
-		f.WillNotRun(forecast.File.Finds(settings.At("template"), "A VM cannot be started: an inherited hook script is missing",
+		f.MayNotRun(forecast.File.Finds(settings.At("template"), "A VM may not start: an inherited hook script is missing",
 			fmt.Sprintf("The VM %q cannot start without the hook script %s, which it inherits from %s. Put that file on node %s, or choose another node.",
 				c.Plan.Name(), volid, origin(c.Source), c.Node)))
 	}

@@ -95,7 +95,7 @@ func checkWatchdog(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 }
 
-// checkMediated reports mdev on a mapping without mediated devices. The same apply may change the mapping.
+// checkMediated warns of mdev on a mapping without mediated devices. The same apply may change the mapping.
 func checkMediated(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
 	device := settings.Fields(c.Config.At(at))
 	name := settings.TextOf(device["mapping"])
@@ -104,7 +104,7 @@ func checkMediated(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 	mapping, err := c.Client.View.Object(ctx, "/cluster/mapping/pci", "id", name)
 	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && mapping != nil && mapping["mdev"] != "1" && mapping["mdev"] != proxmox.UnknownValue {
-		f.WillNotStart(c, forecast.Settings.Finds(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
+		f.MayNotRun(forecast.Settings.Finds(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
 			fmt.Sprintf("The PCI mapping %s is not mediated, so Proxmox VE would not start the VM. Remove mdev, or use a mapping with mediated = true.", name)))
 	}
 }
