@@ -17,17 +17,21 @@ import (
 func TestAllocatorExhausted(t *testing.T) {
 	t.Parallel()
 
-	names := pvetest.On("GET /nodes/pve1/qemu").Data([]any{map[string]any{"vmid": 10009, "name": "last"}, map[string]any{"vmid": 10002, "name": "x"}})
-	c := clienttest.Script(t, pvetest.Steps(idleCluster(pvetest.VMResource(10009, "pve1", "last"), pvetest.VMResource(10002, "pve1", "x"), pvetest.VMResource(500, "pve1", "y")), names)...)
+	guests, names := []map[string]any{pvetest.VMResource(500, "pve1", "y")}, []any{}
+	for vmid := 10000; vmid <= 10009; vmid++ {
+		guests = append(guests, pvetest.VMResource(vmid, "pve1", "x"))
+		names = append(names, map[string]any{"vmid": vmid, "name": "x"})
+	}
+	c := clienttest.Script(t, pvetest.Steps(idleCluster(guests...), pvetest.On("GET /nodes/pve1/qemu").Data(names))...)
 	created, err := CreateClone(t.Context(), c, webSpec())
 	var exhausted *proxmox.ExhaustedError
 	if !errors.As(err, &exhausted) || created.Guest != (proxmox.Guest{}) {
 		t.Fatalf("got %+v, %v; want an ExhaustedError", created, err)
 	}
-	if exhausted.Range.String() != clienttest.Range.String() || exhausted.Used != 2 || exhausted.Highest != 10009 || exhausted.Pool != "" {
+	if exhausted.Range.String() != clienttest.Range.String() || exhausted.Used != 10 || exhausted.Highest != 10009 || exhausted.Pool != "" {
 		t.Errorf("got %+v", *exhausted)
 	}
-	if want := "2 of its 10 VMIDs are in use"; !strings.Contains(err.Error(), want) {
+	if want := "none of its 10 VMIDs is free"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%q lacks %q", err, want)
 	}
 }

@@ -77,6 +77,11 @@ func (a allocationCalls) MayForbid(ctx context.Context) (bool, error) {
 	return a.c.Cluster.mayHaveOptionsOf93(ctx)
 }
 
+func (a allocationCalls) MayReserve(ctx context.Context, pool string) (bool, error) {
+	granted, err := a.c.View.Permissions(ctx)
+	return granted.Holds("/pool/"+pool, "Pool.Allocate"), err
+}
+
 func (a allocationCalls) Pools(ctx context.Context) ([]string, error) {
 	pools, err := a.c.Pools.List(ctx)
 	names := make([]string, len(pools))

@@ -11,14 +11,18 @@ import (
 func TestAllocatorDetectsExhaustedRange(t *testing.T) {
 	t.Parallel()
 
-	full := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "last")}))
+	var all []any
+	for vmid := 10000; vmid <= 10009; vmid++ {
+		all = append(all, pvetest.VMResource(vmid, "pve1", "x"))
+	}
+	full := script(t, pvetest.On(pvetest.ListGuests).Data(all))
 	var exhausted *ExhaustedError
 	if err := full.IDs.CheckAvailable(t.Context()); !errors.As(err, &exhausted) {
 		t.Errorf("full range: got %v, want an ExhaustedError", err)
 	}
-	roomy := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10008, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")}))
+	roomy := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")}))
 	if err := roomy.IDs.CheckAvailable(t.Context()); err != nil {
-		t.Errorf("one VMID left: got %v, want no error", err)
+		t.Errorf("lower VMIDs left: got %v, want no error", err)
 	}
 }
 
@@ -52,6 +56,43 @@ func TestTemplateVMIDsUseOwnRange(t *testing.T) {
 	var exhausted *ExhaustedError
 	if got, err := c.IDs.Take(t.Context(), 0, &found, false); !errors.As(err, &exhausted) {
 		t.Errorf("all VMIDs in use: got %d (%v), want an ExhaustedError", got, err)
+	}
+}
+
+// TestVMIDOfADestroyedGuestIsTheLastResort uses one list throughout, as parallel creates may.
+func TestVMIDOfADestroyedGuestIsTheLastResort(t *testing.T) {
+	t.Parallel()
+
+	ids := fakeClient(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10003} }).IDs
+	found := Inventory{inUse: vmids.InUse{Guests: []int{10000, 10001, 10002}}}
+	want := func(vmid int) {
+		t.Helper()
+		got, err := ids.Take(t.Context(), 0, &found, false)
+		if got != vmid || errors.As(err, new(*ExhaustedError)) != (vmid == 0) {
+			t.Fatalf("got %d (%v), want %d", got, err, vmid)
+		}
+		ids.Created(got)
+	}
+	for _, vmid := range found.inUse.Guests {
+		ids.BeginDestroy(vmid)
+	}
+	ids.EndDestroy(10000, false)
+	ids.EndDestroy(10002, true)
+	want(10003)
+	want(10002)
+	want(0)
+	ids.EndDestroy(10001, true)
+	want(10001)
+}
+
+// TestVMIDIsNotReusedWhileItsDestroyGoesOn covers the steps that follow once the cluster no longer lists the guest.
+func TestVMIDIsNotReusedWhileItsDestroyGoesOn(t *testing.T) {
+	t.Parallel()
+
+	ids := fakeClient(t, pvetest.Play(t)).IDs
+	ids.BeginDestroy(10000)
+	if got, err := ids.Take(t.Context(), 0, &Inventory{inUse: vmids.InUse{Guests: []int{10009}}}, false); got != 10001 {
+		t.Errorf("got %d (%v), want 10001", got, err)
 	}
 }
 

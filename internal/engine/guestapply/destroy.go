@@ -45,6 +45,8 @@ type Deletion struct {
 	kept *tfsdk.State
 	// last is the configuration of the guest that was destroyed, or nil.
 	last *guestconfig.Config
+	// isGone is set once no guest has the VMID.
+	isGone bool
 }
 
 // failedBackup keeps a guest whose backup action has failed. In `terraform destroy`, the CLI only warns of that, and goes on.
@@ -80,7 +82,12 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	return ctx, d, cancel
+	vmid := d.State.VMID()
+	d.Client.IDs.BeginDestroy(vmid)
+	return ctx, d, func() {
+		cancel()
+		d.Client.IDs.EndDestroy(vmid, d.isGone)
+	}
 }
 
 // restoreMarker writes the marker if the guest has lost it, because the gate lets only a marked guest be destroyed.
@@ -159,6 +166,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	if err == nil {
 		d.last = journal.LastRead(guest.VMID)
+		d.isGone = destroyed.Unmanaged == nil
 		guests.RecordDestroyed(d.Client, d.State)
 		if needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, d.private, d.Diags); isReplaced {
 			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts)

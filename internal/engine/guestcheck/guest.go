@@ -124,7 +124,8 @@ func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid := c.Config.Values["vmid"]
 	if settings.IsNull(vmid) {
-		if err := c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx)); err != nil {
+		err := c.Client.IDs.CheckAvailable(proxmox.IgnoringNewGuests(ctx))
+		if err != nil && !freesVMID(ctx, c) {
 			f.Forecast(forecast.Cluster.FailsAgain(path.Empty(), fmt.Sprintf("allocate a VMID for the %s", c.Kind), err))
 			return
 		}

@@ -22,10 +22,12 @@ type vmidDemand struct {
 	// added has those that replace no guest. replaced has the old VMIDs of the others, which are planned more than once.
 	added    []handover.Resource
 	replaced map[int]bool
+	// freed counts the old VMIDs that can be allocated again.
+	freed int
 }
 
-// count adds a new guest, and returns the number of all guests and of the replacements among them.
-func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource) (all, replacements int) {
+// count adds a new guest. It returns the number of all guests, of the replacements among them, and of the VMIDs that those free.
+func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource, frees bool) (all, replacements, freed int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.replaced == nil {
@@ -41,8 +43,22 @@ func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource) (all
 			d.added = slices.Delete(d.added, i, i+1)
 		}
 		d.replaced[c.OldVMID()] = true
+		if frees {
+			d.freed++
+		}
 	}
-	return len(d.added) + len(d.replaced), len(d.replaced)
+	return len(d.added) + len(d.replaced), len(d.replaced), d.freed
+}
+
+// freesVMID reports whether a replacement makes the old guest's VMID available. With create_before_destroy it does so
+// too late, but then the failed creation costs no guest.
+func freesVMID(ctx context.Context, c *guestplan.Change) bool {
+	old := c.OldVMID()
+	if old == 0 || !c.Client.IDs.Reuses(proxmox.IgnoringNewGuests(ctx), old) {
+		return false
+	}
+	whyNot, _ := c.Client.View.WhyVMIDIsNotReusable(ctx, old) // An option that cannot be read proves nothing.
+	return whyNot == ""
 }
 
 // EnoughVMIDsInRange rejects a plan that replaces a guest, and exhausts vmid_range. It also runs for a guest with a
@@ -53,17 +69,21 @@ func EnoughVMIDsInRange(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	if !c.Creates() || c.Data.Command.Destroys {
 		return
 	}
-	needed, replacements := runfacts.Of[vmidDemand](c.Client.Facts).count(c, handover.PlanOf(ctx).Resource)
+	needed, replacements, freed := runfacts.Of[vmidDemand](c.Client.Facts).count(c, handover.PlanOf(ctx).Resource, freesVMID(ctx, c))
 	if replacements == 0 {
 		return
 	}
 	outlook, err := c.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx))
-	if err != nil || needed <= outlook.Left { // checkVMID reports the error.
+	room := outlook.Left + freed
+	if err != nil || needed <= room { // checkVMID reports the error.
 		return
 	}
+	cause := fmt.Sprintf("Automatic VMIDs continue above %d, the highest one that is or was in use, or is configured.", outlook.Highest)
+	if outlook.Reuses {
+		cause = "The other VMIDs are in use or configured, or the cluster option next-id forbids them."
+	}
 	f.Forecast(forecast.Cluster.Finds(path.Empty(), "vmid_range has too few VMIDs left for the new guests",
-		fmt.Sprintf("The plan creates or replaces at least %d guests without vmid, but the range %s has room for only %d. "+
-			"Automatic VMIDs continue above %d, the highest one that is or was in use, or is configured. "+
+		fmt.Sprintf("The plan creates or replaces at least %d guests without vmid, but the range %s has room for only %d. %s "+
 			"The apply could destroy a guest, and then fail to create its replacement.\n\n"+
-			"Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.", needed, c.Data.VMIDRange, outlook.Left, outlook.Highest)))
+			"Raise vmid_range.last, or PROXMOX_VMID_RANGE if the range is set there.", needed, c.Data.VMIDRange, room, cause)))
 }

@@ -4,6 +4,7 @@ package vmids
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,8 @@ type Cluster interface {
 	SeemsFree(ctx context.Context, vmid int) (bool, error)
 	// MayForbid reports whether the cluster's version can forbid a VMID that no guest has.
 	MayForbid(ctx context.Context) (bool, error)
+	// MayReserve reports whether the token may create reservations in a pool.
+	MayReserve(ctx context.Context, pool string) (bool, error)
 	// Pools returns the names of the pools that the token can see.
 	Pools(ctx context.Context) ([]string, error)
 	CreatePool(ctx context.Context, name, comment string) error
@@ -32,6 +35,8 @@ type Cluster interface {
 type InUse struct {
 	// Guests are those of the guests that the token can see, and Reserved those of reservation pools.
 	Guests, Reserved []int
+	// allowsReuse is the result of [Allocator.allowsReuse].
+	allowsReuse bool
 }
 
 func (u InUse) has(vmid int) bool {
@@ -51,7 +56,7 @@ type Options struct {
 	Range Range
 	// Pool is the pool in which VMIDs are reserved. If it is empty, they are not.
 	Pool string
-	// Reuse allows lower VMIDs once the end of the range is reached, as templates need.
+	// Reuse allows lower VMIDs once the end of the range is reached, as templates need. Without reservations, that is always so.
 	Reuse bool
 	// Notes is nil if only this process knows the configured VMIDs.
 	Notes Notes
@@ -60,8 +65,8 @@ type Options struct {
 // Allocator allocates VMIDs in a range, counting up from a high-water mark: the highest
 // VMID that is in use or was ever allocated here. A VMID is therefore not reused while a higher one
 // exists, and parallel creates never request the same one. If another client takes a VMID in the
-// meantime, PVE rejects the clone and the next VMID is tried. Template VMIDs are reused once the
-// end of the range is reached, because each new version of a template takes another one.
+// meantime, PVE rejects the clone and the next VMID is tried. Once the end of the range is reached,
+// the lowest free VMID is reused, unless a pool reserves those that were used.
 type Allocator struct {
 	cluster      Cluster
 	options      Options
@@ -82,6 +87,9 @@ type Allocator struct {
 	busy, ours map[int]bool
 	// unavailable contains the VMIDs of unmanaged guests, whether or not the token can see them.
 	unavailable map[int]bool
+	// leaving contains the VMIDs of guests that this process is destroying, and freed those of the destroyed ones,
+	// which an older list still has.
+	leaving, freed map[int]bool
 	// kept contains the configured VMIDs whose guests do not exist yet.
 	kept map[int]bool
 	// isParallel is set once two guests have been created at the same time.
@@ -95,19 +103,25 @@ func New(cluster Cluster, o Options) *Allocator {
 		cluster: cluster, options: o, reservations: newReservations(cluster, o),
 		busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, kept: map[int]bool{},
 		forbidden: forbidden{vmids: map[int]bool{}}, countedFor: map[int]bool{},
+		leaving: map[int]bool{}, freed: map[int]bool{},
 	}
 }
 
-// ExhaustedError reports that a range has no VMID left above the highest one in use.
+// ExhaustedError reports that a range has no VMID left to allocate.
 type ExhaustedError struct {
 	Range Range
 	// Used is the number of VMIDs in use in the range, and Highest the highest of them.
 	Used, Highest int
 	// Pool is the pool that reserves the highest VMID, if no guest has that VMID.
 	Pool string
+	// IsFull is set if lower VMIDs would be reused, and none is free.
+	IsFull bool
 }
 
 func (e *ExhaustedError) Error() string {
+	if e.IsFull {
+		return fmt.Sprintf("the VMID range %s is exhausted: none of its %d VMIDs is free; raise the upper end of the range", e.Range, e.Range.Size())
+	}
 	if e.Pool != "" {
 		return fmt.Sprintf("the VMID range %s is exhausted: only %d of its %d VMIDs are in use, but the pool %q reserves %d, and lower "+
 			"VMIDs are not reused while that pool exists", e.Range, e.Used, e.Range.Size(), e.Pool, e.Highest)
@@ -129,12 +143,12 @@ func (e *TakenError) Error() string {
 // CheckAvailable returns an [*ExhaustedError] if no VMID is available according to the shared view of the
 // cluster.
 func (a *Allocator) CheckAvailable(ctx context.Context) error {
-	found, err := a.cluster.InUse(ctx)
+	found, err := a.inUse(ctx)
 	if err != nil {
 		return err
 	}
 	used, highest := a.usage(found)
-	if a.options.Range.above(highest) == 0 && (!a.options.Reuse || used == a.options.Range.Size()) {
+	if a.options.Range.above(highest) == 0 && a.countReusable(found) == 0 {
 		return a.exhausted(found, used, highest)
 	}
 	return nil
@@ -143,7 +157,7 @@ func (a *Allocator) CheckAvailable(ctx context.Context) error {
 // exhausted builds the error, naming what occupies the end of the range: a guest or a reservation
 // pool.
 func (a *Allocator) exhausted(found InUse, used, last int) *ExhaustedError {
-	err := &ExhaustedError{Range: a.options.Range, Used: used, Highest: last}
+	err := &ExhaustedError{Range: a.options.Range, Used: used, Highest: last, IsFull: found.allowsReuse}
 	if !found.has(last) && slices.Contains(found.Reserved, last) {
 		err.Pool = a.reservations.entry(last)
 	}
@@ -160,13 +174,16 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *InUse, unseen boo
 		}
 		return vmid, a.reservations.reserveConfigured(ctx, vmid, found.Reserved)
 	}
+	found.allowsReuse = a.hasNoPool()
 	for {
 		vmid, booked, err := a.tryReserve(ctx, found, unseen)
 		if booked {
 			return vmid, nil
 		}
 		a.Forget(vmid)
-		if err != nil {
+		if errors.As(err, new(*ExhaustedError)) && !found.allowsReuse && a.allowsReuse(ctx, *found) {
+			found.allowsReuse = true // Only now is the token's privilege worth a read.
+		} else if err != nil {
 			return 0, err
 		}
 	}
@@ -246,10 +263,8 @@ func (a *Allocator) next(found InUse) (int, error) {
 func (a *Allocator) candidate(found InUse, mark int) int {
 	for _, configured := range []func(int) bool{a.isKeptOrNoted, a.isKept} {
 		vmid := a.firstAfter(mark, configured)
-		if vmid == 0 && a.options.Reuse {
-			vmid = a.firstAfter(0, func(vmid int) bool {
-				return a.busy[vmid] || a.unavailable[vmid] || found.has(vmid) || configured(vmid)
-			})
+		if vmid == 0 && found.allowsReuse {
+			vmid = a.firstAfter(0, func(vmid int) bool { return a.isTaken(found, vmid) || configured(vmid) })
 		}
 		if vmid != 0 {
 			return vmid

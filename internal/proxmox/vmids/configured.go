@@ -49,20 +49,26 @@ type Outlook struct {
 	// Highest is the highest VMID that is in use, reserved or configured. Left counts the VMIDs
 	// above it, and Skipped the free ones below it.
 	Highest, Left, Skipped int
+	// Reuses is set if no pool reserves the lower VMIDs. Left then counts all free ones, and the other fields are 0.
+	Reuses bool
 }
 
 // Outlook returns the prospects for automatic VMIDs, according to the shared view of the cluster.
 func (a *Allocator) Outlook(ctx context.Context) (Outlook, error) {
-	found, err := a.cluster.InUse(ctx)
+	found, err := a.inUse(ctx)
 	if err != nil {
 		return Outlook{}, err
 	}
+	a.mu.Lock()
+	kept := slices.Sorted(maps.Keys(a.kept))
+	a.mu.Unlock()
+	if found.allowsReuse {
+		return Outlook{Left: a.countReusable(found, kept...), Reuses: true}, nil
+	}
 	bounds := a.options.Range
 	used, mark := a.usage(found)
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	o := Outlook{Highest: mark}
-	for _, vmid := range slices.Sorted(maps.Keys(a.kept)) {
+	for _, vmid := range kept {
 		if vmid <= o.Highest {
 			continue
 		}

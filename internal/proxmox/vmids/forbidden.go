@@ -84,7 +84,7 @@ func (a *Allocator) CountAllowed(ctx context.Context, replaced int) error {
 
 // findAllowed returns the next available VMID after the counted ones, or 0. The caller holds a.checking.
 func (a *Allocator) findAllowed(ctx context.Context) (int, error) {
-	found, err := a.cluster.InUse(ctx)
+	found, err := a.inUse(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -20,11 +20,14 @@ func planMinimally(t *testing.T, r *protocol.Resource, s step) *protocol.Saved {
 	return r.Save(t, s)
 }
 
+// withPool has the defaults with which used VMIDs stay reserved.
+var withPool = object{"node": "pve1", "storage": "shared-nfs", "pool": "terraform"}
+
 func TestMinimalRefreshCountsEachNewGuestOnce(t *testing.T) {
 	t.Parallel()
 	for _, isTainted := range []bool{false, true} {
 		lab := newLab(t)
-		lab.Reconfigure(t, object{"vmid_range": object{"first": 20000, "last": 20005}})
+		lab.Reconfigure(t, object{"vmid_range": object{"first": 20000, "last": 20005}, "defaults": withPool})
 		var all []*protocol.Resource
 		for i := range 3 {
 			all = append(all, create(t, lab, "proxmox_vm", vm.With(t, "name", fmt.Sprint("v-", i))))
@@ -45,6 +48,7 @@ func TestMinimalRefreshShowsAWarningWithOneResource(t *testing.T) {
 	t.Parallel()
 	const few = "Few VMIDs are left"
 	lab := newLab(t)
+	lab.Reconfigure(t, object{"defaults": withPool})
 	other := vm.With(t, "name", "other")
 	first, second := create(t, lab, "proxmox_vm", vm), create(t, lab, "proxmox_vm", other)
 	create(t, lab, "proxmox_vm", vm.With(t, "name", "last").With(t, "vmid", 20095))

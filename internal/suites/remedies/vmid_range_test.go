@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 func TestMoreNewGuestsThanTheRangeHasLeft(t *testing.T) {
@@ -29,7 +30,34 @@ func TestMoreNewGuestsThanTheRangeHasLeft(t *testing.T) {
 		story(t, s, reservesUpTo(20002), apply, plans, anotherFits, anotherFits, anotherFits)
 		story(t, s, reservesUpTo(20002), apply, taint, inDestroy, plans, anotherFits, anotherFits)
 
-		// Even without reservations, an apply does not reuse the old guest's VMID.
-		story(t, s, provide("vmid_range.last", 20002), apply, replace, plans, anotherFits, anotherIsRejected)
+		// Without a pool, the old guest's VMID counts too.
+		story(t, s, provide("vmid_range.last", 20002), apply, replace, plans, anotherFits, anotherFits, func(u *user) {
+			planAnother(u).Errors().WantContains(u.t, "at least 4 guests", "room for only 3", "Raise vmid_range.last")
+		})
 	}
+}
+
+func TestFullRangeIsReplacedOnlyWithoutAPool(t *testing.T) {
+	t.Parallel()
+	isExhausted := func(u *user) { u.plan().Planning.Errors().WantContains(u.t, "is exhausted") }
+	for _, s := range []subject{vm, container} {
+		fill := do(apply, unmanagedVM(params{"vmid": 20001}), later)
+		full := do(provide("vmid_range.last", 20001), fill)
+		story(t, s, full, replace, worksSilently, replace, apply, taint, apply, has("vmid", "20000"), isSettled)
+		story(t, s, provide("defaults.pool", "terraform", "vmid_range.last", 20001), fill, replace, isExhausted)
+		story(t, s, upgradedTo93, full, nextID(uniqueVMIDs), replace, isExhausted)
+	}
+}
+
+func TestPoolInWhichTheTokenCannotReserveIsLikeNone(t *testing.T) {
+	t.Parallel()
+	withoutPrivilege := func(u *user) {
+		u.lab = u.lab.StartLab(u.t, pvelab.Options{Speed: 10}, "least", object{
+			"vmid_range": object{"first": 20000, "last": 20001}, "defaults": object{"node": "pve1", "pool": "elsewhere"},
+		})
+		loseState(u)
+	}
+	inOwnPool := set("pool", "terraform", "storage", "shared-nfs")
+	story(t, vm, withoutPrivilege, inOwnPool, beside(vm, inOwnPool, set("name", "last", "vmid", 20001)), later,
+		planSays("may be reused"), apply, replace, apply, has("vmid", "20000"), isSettled)
 }
