@@ -61,18 +61,29 @@ func (v *vmFacts) checkNew(ctx context.Context, c *guestplan.Change, f *guestpla
 // imported.
 const plannedHasSystem tfbase.PlanField[bool] = "has_system"
 
-// trackSystem determines whether a new VM replaces one whose operating system came from a template
-// or a backup.
+// trackSystem determines whether a new VM replaces one whose operating system came from a template,
+// a backup or an image.
 func (d *vmDraft) trackSystem(ctx context.Context) {
 	if d.Creates() {
 		d.replacesSystem = plannedHasSystem.Get(ctx, d.Private, d.Diags)
-	} else if inherits(d.State) && !inherits(d.Config) {
+	} else if (inherits(d.State) || bootsFromImage(d.State)) && !inherits(d.Config) {
 		plannedHasSystem.Set(ctx, d.Private, true, d.Diags)
 	}
 }
 
+// bootsFromImage reports whether a disk was imported from an image, unless the boot order leaves it out.
+func bootsFromImage(state settings.Document) bool {
+	order := state.List("boot_order")
+	for slot := range state.Disks() {
+		if settings.IsKnown(vmmodel.ImageOf(state, slot)) && (len(order) == 0 || slices.Contains(order, slot)) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkSystem warns about a VM that has nothing to boot, usually because template was forgotten. It
-// rejects such a VM if it would replace one whose template was removed from the configuration.
+// rejects such a VM if it would replace one whose template or import_from was removed from the configuration.
 // Setting boot_order declares that a blank VM is intended.
 func (v *vmFacts) checkSystem(c *guestplan.Change, f *guestplan.Findings) {
 	named := c.Config.List("boot_order")
@@ -98,7 +109,7 @@ func (v *vmFacts) checkSystem(c *guestplan.Change, f *guestplan.Findings) {
 	const blank = "The new VM has neither a template nor an image, so its disks are blank. Set template, import_from of a disk, or an image in cdrom. "
 	if v.replacesSystem {
 		f.AddAttributeError(settings.At("template"), "Cannot replace the VM: the new one would have no operating system to boot",
-			blank+"The previous VM, whether or not it still exists, was cloned, restored or imported. To replace it with a blank VM, list a network "+
+			blank+"The previous VM, whether or not it still exists, was cloned, restored, imported or built from an image. To replace it with a blank VM, list a network "+
 				"device in boot_order, or destroy the resource first.")
 		return
 	}

@@ -36,7 +36,7 @@ var DisksGroup = &settings.Group{
 				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, a disk in an OVA, such as `local:import/app.ova/disk1.vmdk`, " +
 				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guestschema.Recreates("VM") + " With `reinstall` it replaces the VM's " +
-				"disks instead. Not needed once the disk exists; null after an import, because PVE does not record the source of a disk. " +
+				"disks instead. Removing it changes nothing in an existing disk, but a replacement of the VM needs it again. It is null after an import, because PVE does not record the source of a disk. " +
 				"A file of the content type `iso` is accepted only for a disk that exists.",
 		},
 		{
