@@ -30,7 +30,8 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	mayDelete := false
 	switch {
 	case c.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
-		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " + revert
+		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " +
+			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration."
 	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0: // A deletion that failed stays pending.
 		detail = kept + "start the guest once before you apply."
 	case c.State.Status() == guests.PowerStopped: // Another write comes first.
@@ -42,7 +43,7 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	for _, slot := range slices.Sorted(maps.Keys(outgoing)) {
 		isRefilled := c.Device(slot) == "" && !settings.IsNull(c.Kind.DeviceIn(c.Plan, slot))
 		switch who := c.Kind.Describe(c.State); {
-		case !isRefilled || c.Decided.Deletes.Has(outgoing[slot]):
+		case !isRefilled, c.Decided.Deletes.Has(outgoing[slot]), c.Decided.TakenBack[slot] != "":
 		case mayDelete:
 			consequences.Statement{Of: consequences.Deletion, Holds: predict.Maybe, Detail: fmt.Sprintf(detail, who, slot, outgoing[slot])}.Warn(&f.Diagnostics, c.Kind.Kind, who)
 		default:

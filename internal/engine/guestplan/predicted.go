@@ -30,6 +30,10 @@ func (d *Draft) planPredicted() {
 		d.Decided.Restarts = after.Reboots != predict.No || d.RunsReinstall && d.mayReboot()
 		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
 		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
+		if d.mayTakeBack() {
+			d.Plan.SetUnknown("devices")
+			d.Plan.SetUnknown("reboot_required")
+		}
 		if after.Reboots != predict.No || !maps.Equal(after.Pending, before.Pending) {
 			d.Plan.SetUnknown("reboot_required")
 		}
@@ -44,6 +48,11 @@ func (d *Draft) planPredicted() {
 		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
 		d.Decided.Disconnects = d.mayDisconnect()
 	}
+}
+
+// mayTakeBack reports whether unknown values may decide if a container keeps a mount point whose removal is pending.
+func (c *Change) mayTakeBack() bool {
+	return c.Kind.Kind == guestconfig.KindContainer && len(c.Outgoing()) > 0 && !c.Config.IsFullyKnown()
 }
 
 // mayDisconnect reports whether the update may disconnect a network device if the guest runs. One that is stopped

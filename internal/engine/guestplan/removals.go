@@ -161,6 +161,8 @@ func (c *Change) describeKeptVolumes() string {
 			volid = cmp.Or(c.Outgoing()[r.Slot], volid)
 		case guestconfig.DiskSlots.Has(r.Slot):
 			wayBack = ", unless you set attach to the volume's ID"
+		case guestconfig.IsMount(r.Slot) && c.KeepsRunning() && !c.Decided.Restarts:
+			wayBack = ", unless you put the entry back before the container stops or reboots"
 		}
 		detached = append(detached, r.Slot+" ("+volid+")")
 	}

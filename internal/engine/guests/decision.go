@@ -29,6 +29,8 @@ type Decision struct {
 	Deletes proxmox.Deletions
 	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
 	DeletedSlots []string
+	// TakenBack has, by slot, the mount points that a container keeps because the update takes back their pending removal.
+	TakenBack map[string]string `json:",omitempty"`
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume
 	// could get the name of one. The update then fails before its first change.
 	Missing []string

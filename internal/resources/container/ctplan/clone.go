@@ -1,6 +1,7 @@
 package ctplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -105,7 +106,7 @@ func deviceOf(c *guestplan.Change, slot string) string {
 	if c.Source != nil {
 		return c.Source.Get(slot)
 	}
-	return c.Device(slot)
+	return cmp.Or(c.Device(slot), c.Decided.TakenBack[slot])
 }
 
 // isNewVolume reports whether a configured volume would be new. It is false while the source is unknown,

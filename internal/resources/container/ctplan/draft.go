@@ -69,6 +69,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		return
 	}
 	d.planFailedSetup()
+	d.planTakenBack()
 	d.readVersion(ctx)
 	d.planTemplateVolumes()
 	d.PlanReverts(ctx, predict.No)
