@@ -295,10 +295,23 @@ func (f *frame) reference(root string, path []string) []expr.Origin {
 		return computed(cty.Number, nil, anyValue)
 	case root == "var" || root == "local":
 		return f.module.originsOfName(root, path)
-	case isAlwaysSet(root, path):
-		return computed(cty.DynamicPseudoType, nil, expr.MeansUnset)
+	default:
+		return attributeOf(root, path)
 	}
 	return unknown()
+}
+
+// attributeOf returns the origin of an attribute of a resource or data source.
+func attributeOf(root string, path []string) []expr.Origin {
+	origins := unknown()
+	if isAlwaysSet(root, path) {
+		origins = computed(cty.DynamicPseudoType, nil, expr.MeansUnset)
+	}
+	origins[0].Block = root
+	if root == "data" {
+		origins[0].Block = path[0]
+	}
+	return origins
 }
 
 // element traces a path within the elements of a loop's collection.

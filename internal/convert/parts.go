@@ -194,7 +194,7 @@ func (r *resource) firewallKey() (key firewallKey, perInstance bool) {
 			continue
 		}
 		text := r.file.source(expr.Unwrap(attribute.Expr).Range())
-		key.scope = name + "=" + strings.TrimSuffix(strings.TrimSuffix(text, ".id"), ".vm_id")
+		key.scope = strings.Replace(name, "container_id", "vm_id", 1) + "=" + strings.TrimSuffix(strings.TrimSuffix(text, ".id"), ".vm_id")
 		if perInstance = usesInstance(attribute.Expr); perInstance {
 			key.scope += " " + r.repetitionText()
 		}

@@ -22,6 +22,8 @@ type state struct {
 	in map[*module]map[string][]*stateResource
 	// workspace is the selected one, since a state does not name its own.
 	workspace string
+	// guestKinds caches [state.kindOf].
+	guestKinds map[expr.Expr][]string
 }
 
 type stateResource struct {

@@ -35,6 +35,8 @@ type Origin struct {
 	Editable bool
 	// Overridden is set for the default of a variable that every caller sets, or a file that the CLI always reads.
 	Overridden bool
+	// Block is the type of the resource or data source that the value is read from, or "".
+	Block string
 }
 
 // Facts is what is known about the expressions in one place. The zero value knows only constants.

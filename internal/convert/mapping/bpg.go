@@ -135,7 +135,7 @@ func below(object string, groups ...[]Row) []Row {
 
 var firewallScope = each(to("vm_id", "scope").
 	as(`$ != null ? { vm = $ } : $container_id != null ? { container = $container_id } : $node_name != null ? { node = $node_name } : { cluster = true }`).
-	or(`{ cluster = true }`).doc("`foreign = true` is added unless the scope is a guest"))
+	or(`{ cluster = true }`).doc("a `vm_id` that names a container becomes `scope.container`, and one of unknown kind leaves a to-do. `foreign = true` is added unless the scope is a guest"))
 
 var firewallRules = list("rule", "rules", same("enabled"),
 	optional(empty, "source dest:destination sport:source_port dport:destination_port proto:protocol macro iface:interface log:log_level comment"),

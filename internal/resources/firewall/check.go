@@ -45,6 +45,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	}
 	c.scope = scope
 	c.inRange(data)
+	c.kindOfGuest(ctx, data)
 	c.guest(ctx)
 	c.vnet(ctx)
 	c.privileges(ctx)
@@ -93,6 +94,28 @@ func (c *check) inRange(data *tfbase.ProviderData) {
 	}
 	c.diags.AddAttributeError(path.Root("scope"), "The guest is outside vmid_range",
 		fmt.Sprintf("Guest %d is not in %s, and the provider changes no guest outside that range.", c.scope.VMID, data.VMIDRange))
+}
+
+// kindOfGuest rejects scope.vm for a container, and the reverse, unless the run may give the VMID to another guest.
+func (c *check) kindOfGuest(ctx context.Context, data *tfbase.ProviderData) {
+	planned := data.Run().Guest(c.scope.VMID)
+	if data.Command.Destroys || planned.IsNew || planned.IsReplaced || planned.IsDestroyed {
+		return
+	}
+	explain.AddAttributeError(c.diags, path.Root("scope"), "manage the firewall of "+c.scope.String(), otherKind(ctx, c.client, c.scope))
+}
+
+// otherKind returns an error if the cluster lists a scope's guest as one of the other kind.
+func otherKind(ctx context.Context, client *proxmox.Client, scope proxmox.FirewallScope) error {
+	if !scope.IsGuest() {
+		return nil
+	}
+	listed, exists, _ := client.View.Guest(ctx, scope.VMID) // Without the list, the gate decides.
+	kind := guestconfig.Kind(listed.Type)
+	if !exists || kind == scope.GuestKind() {
+		return nil
+	}
+	return fmt.Errorf("guest %d is a %s, so its firewall needs scope.%s", scope.VMID, kind, strings.ToLower(kind.String()))
 }
 
 // guest checks the network devices of an existing guest, and records its node for later requests. If the

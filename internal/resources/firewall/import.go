@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -36,6 +37,9 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	err = j.exists(ctx)
 	if err == nil && uid != "" && uid != j.guest.UID {
 		err = fmt.Errorf("%s is not the requested guest: its ownership marker has the uid %s", j.guest, j.guest.UID)
+	}
+	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
+		err = cmp.Or(otherKind(ctx, j.client, scope), err)
 	}
 	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("import %q", id), err, "If this run already moves or adopts the guest, remove this import instead. "+

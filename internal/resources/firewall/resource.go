@@ -3,6 +3,7 @@
 package firewall
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,6 +66,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	planned.ID = types.StringValue(planned.identifier(j.scope))
 	err := j.identify(ctx)
+	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
+		err = cmp.Or(otherKind(ctx, j.client, j.scope), err)
+	}
 	if err == nil && !resp.Diagnostics.HasError() {
 		err = j.run(ctx)
 	}
