@@ -265,7 +265,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+err.Error())
 	default:
-		explain.AddError(a.Diags, a.action, err, slices.Concat(a.lostNICAdvice(), a.untaintAdvice(), a.createdGuest.predecessorAdvice())...)
+		explain.AddError(a.Diags, a.action, err, slices.Concat(a.entrypointAdvice(err), a.lostNICAdvice(), a.untaintAdvice(), a.createdGuest.predecessorAdvice())...)
 	}
 	return false
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
@@ -296,4 +297,13 @@ func (p *Power) Record(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (p.Status() == guests.PowerStopped) {
 		p.reached, p.Started = string(power), power == lifecycle.PowerRunning
 	}
+}
+
+// entrypointAdvice names the configured entrypoint of a container that did not start. Its value may contain secrets.
+func (a *Apply) entrypointAdvice(err error) []string {
+	if !apierrors.IsFailedContainerStart(err) || a.Plan.Text("entrypoint") == "" {
+		return nil
+	}
+	return []string{"The container has an entrypoint, which LXC runs in place of /sbin/init. Check that the template contains that program, " +
+		"and that it is executable. Otherwise correct entrypoint, or remove it."}
 }

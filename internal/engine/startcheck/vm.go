@@ -20,6 +20,16 @@ var machineRules = []rule{
 		}
 		return ""
 	}},
+	{at: "cpu.phys_bits", summary: "QEMU supports only 32 to 52 physical address bits", awaitsStart: true, check: func(g *guest) string {
+		bits := g.integer("cpu.phys_bits")
+		if bits == 0 || bits >= 32 && bits <= 52 {
+			return ""
+		}
+		if model := g.text("cpu.type"); model == "host" || model == "max" || strings.HasPrefix(model, "custom-") {
+			return "" // QEMU may use the node's width instead.
+		}
+		return fmt.Sprintf("phys_bits is %d. Set it to host or to a number from 32 to 52, or remove it.", bits)
+	}},
 	{
 		at: "bios", summary: "UEFI requires a 64-bit CPU type",
 		check: when(func(g *guest) bool { return g.isUEFI() && slices.Contains(cpuTypesOf32Bits, g.text("cpu.type")) },

@@ -89,6 +89,8 @@ var (
 	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
 	textNoSpace = lazyregexp.New(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
 		`|: out of space|size is greater than available space|free space in thin pool \S+ reached threshold`)
+	textUnpacking       = lazyregexp.New(`\btar xpf\b`)
+	textContainerStart  = lazyregexp.New(`startup for container '\d+' failed`)
 	textStorageDead     = lazyregexp.New(`'storage-[^']*'-locked command timed out`)
 	textNoLogicalVolume = lazyregexp.New(`no such logical volume`)
 	textReplicated      = lazyregexp.New(`There is a replication job '\S+' for guest`)
@@ -380,6 +382,14 @@ func IsNoBridge(err error) bool { return matchesAny(texts(err), textNoBridge) }
 
 // IsNoSpace reports whether a storage is full.
 func IsNoSpace(err error) bool { return matchesAny(texts(err), textNoSpace) }
+
+// IsNoSpaceToUnpack reports whether the volumes of a new container were full before its template or backup was unpacked.
+func IsNoSpaceToUnpack(err error) bool {
+	return IsNoSpace(err) && matchesAny(reasons(err), textUnpacking)
+}
+
+// IsFailedContainerStart reports whether LXC could not start a container. PVE does not tell why.
+func IsFailedContainerStart(err error) bool { return matchesAny(texts(err), textContainerStart) }
 
 // IsFileTaken reports whether a download failed because a different file has its name.
 func IsFileTaken(err error) bool { return matchesAny(reasons(err), textFileTaken) }

@@ -61,7 +61,7 @@ var cpuModelSettings = []settings.Setting{
 	},
 	{
 		Name: "phys_bits", Key: "phys-bits", Place: settings.Whole{}, Form: settings.Text{Validators: cpuText(`host|[89]|[1-5][0-9]|6[0-4]`, "host or a number from 8 to 64")},
-		Doc: "The width of physical addresses in bits, from `8` to `64`, or `host`. With `host`, a running VM cannot migrate to a node with another width.",
+		Doc: "The width of physical addresses in bits, from `32` to `52`, or `host`. Proxmox VE stores `8` to `64`, but QEMU does not start with the others. With `host`, a running VM cannot migrate to a node with another width.",
 	},
 	{Name: "guest_phys_bits", Key: "guest-phys-bits", Place: settings.Whole{}, Form: settings.Integer{Least: 32, Most: 64}, Doc: "How many bits of physical addresses the guest may use."},
 	{

@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // plansQuietly checks that a plan has no message at all.
@@ -37,10 +40,6 @@ func TestContainerMistakesCostNoGuest(t *testing.T) {
 		{forecast.Settings, set("timezone", "Europe/Munich"), set("timezone", "Europe/Berlin"), "unknown time zone", "invalid time zone", false},
 		{forecast.Settings, set("timezone", "Europe/Kiev"), set("timezone", "Europe/Kyiv"), "unknown time zone", "invalid time zone", false},
 		{forecast.Settings, secondEth0, do(secondEth0, set("network.net1.name", "lan0")), "have the same name", "startup for container", false},
-		{
-			forecast.File, do(asRoot, set("hook_script", "local:snippets/none.pl")), do(asRoot, set("hook_script", hookScript)),
-			"hook script is missing", "does not exist", false,
-		},
 		{forecast.Settings, set("hostname", strings.Repeat("a", 65)), set("hostname", strings.Repeat("a", 64)), "too long", "startup for container", false},
 		{forecast.Settings, do(fromOCIImage, slaac), do(fromOCIImage, slaac, set("network.net0.host_managed", false)), "cannot start with SLAAC", "SLAAC is not supported", false},
 		{forecast.Settings, do(fromOCIImage, set("unprivileged", false)), set("unprivileged", false), "cannot be created from an OCI image", "Invalid argument", true},
@@ -64,17 +63,17 @@ func TestContainerInheritsALostHookScript(t *testing.T) {
 	const missing = "hook script is missing"
 	lost := inPVE(http.MethodDelete, "/nodes/pve1/storage/local/content/"+hookScript, nil)
 	cloned := do(asRoot, beside(container, set("as_template", true, "hook_script", hookScript)), omit("template"), set("clone_from", 9100))
-	story(t, container, cloned, plansQuietly, apply, lost, isSettled, replace, isForecast(forecast.File, missing))
+	story(t, container, cloned, plansQuietly, apply, lost, isSettled, withAnotherVMID, planSays(missing), verbIs(protocol.Replace))
 	story(t, container, cloned, lost, planSays(missing), failsInApply("hookscript error"))
 	story(t, container, cloned, lost, set("power", "stopped"), plansQuietly, apply, isSettled)
-	story(t, container, asRoot, applied("hook_script", hookScript, "reinstall.trigger", "a"), lost, set("reinstall.trigger", "b"), isForecast(forecast.File, missing))
+	story(t, container, asRoot, applied("hook_script", hookScript, "reinstall.trigger", "a"), lost, set("reinstall.trigger", "b"), planSays(missing), verbIs(protocol.Update))
 }
 
 func TestContainerEstimatesOnlyWarn(t *testing.T) {
 	t.Parallel()
 	const mayNotFit, tooLittle = "may not fit into its root volume", "too little memory"
 	onLVM := set("root_volume.storage", "local-lvm")
-	story(t, container, onLVM, set("root_volume.size_gib", 0.375), planSays(mayNotFit, "at least 1"), failsInApply("tar xpf"),
+	story(t, container, onLVM, set("root_volume.size_gib", 0.375), planSays(mayNotFit, "at least 1"), failsInApply("Raise root_volume.size_gib"),
 		set("root_volume.size_gib", 1), plansQuietly, apply, isSettled)
 	story(t, container, onLVM, set("root_volume.size_gib", 0.5, "reinstall.trigger", "a"), planSays(mayNotFit), apply, isSettled,
 		set("reinstall.trigger", "b"), isNotTold(mayNotFit), apply, isSettled)
@@ -109,5 +108,24 @@ func TestContainerTextsThatPVERejects(t *testing.T) {
 		{"must be a list of IP addresses", set("dns.servers", list{"10.0.0.256"}), either(set("dns.servers", list{"10.0.0.255", "fe80::1%eth0"}))},
 		{"must be DNS names", set("dns.domain", "lab..example"), either(set("dns.domain", "lab.example a-b.example"))},
 		{"must be a path without", mountedAt("/srv/../data"), either(mountedAt("/srv/..data"), mountedAt("/srv/.data"))},
+	})
+}
+
+func TestFailedStartNamesTheEntrypoint(t *testing.T) {
+	t.Parallel()
+	const advice = "correct entrypoint"
+	fails := func(u *user) protocol.Diagnostics {
+		labtest.InjectTask(u.t, u.lab.Lab, pvelab.TaskFault{Type: "vzstart", Exit: "startup for container '20000' failed", Times: 1})
+		return u.finish(u.plan()).Errors()
+	}
+	story(t, container, set("entrypoint", "/usr/bin/app --token hunter2"), func(u *user) {
+		if said := fails(u); !said.Contains(advice) || said.Contains("hunter2") {
+			u.t.Error(said)
+		}
+	}, omit("entrypoint"), apply, isSettled)
+	story(t, container, func(u *user) {
+		if said := fails(u); len(said) == 0 || said.Contains(advice) {
+			u.t.Error(said)
+		}
 	})
 }

@@ -75,6 +75,8 @@ func TestProcessor(t *testing.T) {
 		{"The processor lacks avx2", tooNew, either(set("cpu.type", "host"), set("cpu.type", "x86-64-v2"), set("node", "pve2"))},
 		{"Lower cpu.cores", templateHas(params{"cores": "500"}), either(set("cpu.cores", 2))},
 	})
+	follow(t, vm, []remedy{{"a number from 32 to 52", set("cpu.phys_bits", "53"), either(set("cpu.phys_bits", "52"), set("cpu.phys_bits", "host"), omit("cpu"))}})
+	story(t, vm, set("cpu", object{"type": "host", "phys_bits": "64"}), worksSilently)
 	story(t, vm, tooNew, set("power", "stopped"), worksSilently)
 	story(t, vm, tooNew, set("kvm", false), worksSilently)
 	story(t, template, tooNew, set("cpu.cores", 500), worksSilently)

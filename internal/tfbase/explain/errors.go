@@ -356,6 +356,12 @@ func missing(err error) (explanation, bool) {
 			remedy: "The HA manager has given up on the guest; the guest's task history shows why. Clear the error with `ha-manager set " +
 				apierrors.HAResourceInError(err) + " --state disabled`, which also stops the guest, correct the cause, and apply again.",
 		}, true
+	case apierrors.IsNoSpaceToUnpack(err):
+		return explanation{
+			cause: "its files do not fit into its root volume",
+			remedy: "Raise root_volume.size_gib: a template takes several times the size of its file once it is unpacked. " +
+				"If the volume is large enough, check the free space of its storage, and the sizes of the mount points.",
+		}, true
 	case apierrors.IsNoSpace(err):
 		return explanation{
 			cause:  "the storage is full",

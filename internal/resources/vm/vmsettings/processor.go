@@ -59,7 +59,7 @@ var cpuGroup = &settings.Group{
 		{
 			Name: "phys_bits", Key: "cpu", Place: settings.Prop{Name: "phys-bits", Head: &CPUType},
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(host|[89]|[1-5][0-9]|6[0-4])$`), "must be host or a number from 8 to 64")}},
-			Doc:  "The width of physical addresses in bits, from `8` to `64`, or `host`.",
+			Doc:  "The width of physical addresses in bits, from `32` to `52`, or `host`. Proxmox VE stores `8` to `64`, but QEMU does not start with the others.",
 		},
 		{
 			Name: "guest_phys_bits", Key: "cpu", Place: settings.Prop{Name: "guest-phys-bits", Head: &CPUType}, Form: settings.Integer{Least: 32, Most: 64}, Since: "9.0",
