@@ -11,7 +11,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/textfile"
 )
 
 // MaxScript is the size of the largest script in bytes. The kernel allows 128 KiB for an argument, and base64 adds a third.
@@ -25,11 +24,6 @@ const addressWait = 60
 
 //go:embed wrapper.sh
 var wrapper string
-
-// Normalize returns a script without the byte order mark and the carriage returns that editors on Windows add.
-func Normalize(script string) string {
-	return strings.ReplaceAll(strings.TrimPrefix(script, textfile.BOM), "\r\n", "\n")
-}
 
 // Network describes the addresses that a container's configuration gives it, which its script waits for.
 type Network struct {
@@ -67,7 +61,10 @@ const (
 )
 
 // errInterrupted is the failure of a script that has not ended by itself.
-var errInterrupted = &FailedError{Cause: "the container was stopped or rebooted before its setup script ended"}
+var errInterrupted = &FailedError{
+	Cause: "the container was stopped or rebooted before its setup script ended",
+	Hint:  "A setup script must not reboot or shut down the container. The provider restarts the container after the script anyway.",
+}
 
 // ResultIn reports whether a container's interfaces have the result of its script. The error is nil for success, and
 // otherwise a [*FailedError].

@@ -35,8 +35,9 @@ var setupGroup = &settings.Group{
 			Form: settings.Text{Fold: ctsetup.Normalize, Validators: []validator.String{
 				scriptSize{}, stringvalidator.ExactlyOneOf(path.MatchRelative().AtParent().AtName("script_wo")),
 			}},
-			Doc: "The script, of at most 64 KiB. Without a `#!` line, it runs with `sh`. A byte order mark is removed, and CRLF becomes LF. " +
-				"Its output goes to `" + ctsetup.Log + "` in the container. Set either this or `script_wo`.",
+			Doc: "The script, of at most 64 KiB. Without a `#!` line, it runs with `sh`. " +
+				"A byte order mark is removed, as are blank lines and indentation before `#!`, and CRLF becomes LF. " +
+				"The plan rejects UTF-16, lines that end with CR alone, and `#cloud-config`. Set either this or `script_wo`.",
 		},
 		{
 			Name: "script_wo", Source: settings.Secret,

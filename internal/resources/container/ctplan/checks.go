@@ -36,6 +36,7 @@ var checks = guestplan.Checks{
 		checkBackups,
 		checkCreateOnly,
 		checkSetup,
+		checkScript,
 		warnOfUnusedSource,
 		warnOfLostImageSettings,
 		guestcheck.KeptSettings,

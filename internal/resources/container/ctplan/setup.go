@@ -3,6 +3,7 @@ package ctplan
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -110,6 +111,28 @@ func checkSetup(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if entrypoint := settings.TextOf(c.Config.Values["entrypoint"]); entrypoint != "" && entrypoint != ctsetup.DefaultInit {
 		f.AddAttributeError(settings.At("entrypoint"), "Cannot use setup with entrypoint",
 			"A setup script runs through the container's entrypoint, beside "+ctsetup.DefaultInit+". Remove one of the two attributes.")
+	}
+}
+
+// checkScript rejects a setup script that no shell can run, and warns of an empty one. An unchanged script that does
+// not run again is not checked.
+func checkScript(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !mayRunSetup(c) && !c.Differs(ctmodel.SetupName) {
+		return
+	}
+	for _, name := range []string{"script", "script_wo"} {
+		value := settings.Field(c.Config.Values[ctmodel.SetupName], name)
+		if !settings.IsKnown(value) {
+			continue
+		}
+		script := ctsetup.Normalize(settings.TextOf(value))
+		if problem := ctsetup.Problem(script); problem != "" {
+			f.AddError("The setup script cannot run", "setup."+name+" "+problem)
+		}
+		if strings.TrimSpace(script) == "" {
+			f.AddWarning("The setup script is empty", "setup."+name+" has no command, so it sets nothing up. "+
+				"Check the file or variable that it comes from, or set setup to null.")
+		}
 	}
 }
 

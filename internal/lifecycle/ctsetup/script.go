@@ -1,0 +1,57 @@
+package ctsetup
+
+import (
+	"strings"
+
+	"terraform-provider-proxmox/internal/lazyregexp"
+	"terraform-provider-proxmox/internal/textfile"
+)
+
+var (
+	// blankBeforeInterpreter matches up to the #! of the first line that is not blank. Its group is that line's indentation.
+	blankBeforeInterpreter = lazyregexp.New(`^(?:[\s\x{a0}\x{200b}\x{feff}]*\n)?([ \t\x{a0}]*)[\x{200b}\x{feff}]*#!`)
+	quotedText             = lazyregexp.New(`'[^'\n]*'|"[^"\n]*"`)
+	cloudConfig            = lazyregexp.New(`^[\s\x{feff}]*(?:## *template: *jinja\s+)?(?:#cloud-config(?:\s|$)|Content-Type: multipart/)`)
+)
+
+// Normalize returns a script without the byte order mark and the carriage returns that editors on Windows add, and
+// without blank space before #!, where the kernel would not find the interpreter.
+func Normalize(script string) string {
+	script = strings.ReplaceAll(strings.TrimPrefix(script, textfile.BOM), "\r\n", "\n")
+	match := blankBeforeInterpreter.FindStringSubmatch(script)
+	if match == nil {
+		return script
+	}
+	start, indentation := match[0], match[1]
+	return unindent(indentation+"#!"+script[len(start):], indentation)
+}
+
+// unindent removes the indentation of a script's first line. If all lines have it, it is removed from all, because
+// Python and the end of a here-document depend on that.
+func unindent(script, indentation string) string {
+	var unindented strings.Builder
+	for line := range strings.Lines(script) {
+		rest, isIndented := strings.CutPrefix(line, indentation)
+		if !isIndented && strings.TrimSpace(line) != "" {
+			return strings.TrimPrefix(script, indentation)
+		}
+		unindented.WriteString(rest)
+	}
+	return unindented.String()
+}
+
+// Problem returns why a normalized script cannot run, or "". The text continues a sentence about the script, and quotes
+// nothing of it.
+func Problem(script string) string {
+	switch {
+	case strings.Contains(script, "\x00"):
+		return "contains NUL bytes, as a file in UTF-16 does. Save it in UTF-8."
+	case strings.Contains(quotedText.ReplaceAllString(script, ""), "\r"): // In quotes it is meant, as in tr -d '\r'.
+		return "has a line that ends with a carriage return (CR) alone, which a shell does not treat as a line break. " +
+			"Save it with LF or CRLF line endings, and put a carriage return that a command needs in quotes."
+	case cloudConfig.MatchString(script):
+		return "is user data for cloud-init, such as #cloud-config, but a container runs a script. " +
+			"Write its packages, files and runcmd as shell commands."
+	}
+	return ""
+}
