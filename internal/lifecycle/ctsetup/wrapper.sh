@@ -5,42 +5,147 @@
 #
 # command.go joins the lines, because an entrypoint has only one. So each command ends with a
 # semicolon, a comment has a line of its own, and there is no single quote.
-(
+
+say() {
+	echo "terraform-setup: $*" >>"$log";
+};
+
+report() {
+	ip address add "127.83.$1/32" dev lo 2>>"$log";
+	exit;
+};
+
+is_settled() {
+	case $(readlink -f /sbin/init) in
+	*/systemd) case $(systemctl is-system-running) in running | degraded) true ;; *) false ;; esac ;;
+	*) ! pidof openrc rc rcS ;;
+	esac;
+};
+
+# Waits while the system starts or stops. An init that runs programs in turn seems idle between two.
+await_init() {
+	until is_settled && sleep 1 && is_settled; do
+		sleep 1;
+	done;
+};
+
+has_addresses() {
+	[ -n "$(ip -o address show scope global)" ] && [ "$(ip -4 -o address show scope global | wc -l)" -ge "$1" ];
+};
+
+# Exports the lines NAME=value of a file as a login does: without the quotes around a value, and without expansion.
+export_file() {
+	[ -f "$1" ] || return;
+	quote="[\"$(printf "\\047")]";
+	while read -r line || [ -n "$line" ]; do
+		line=${line#export };
+		case ${line%%=*} in "$line" | "" | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac;
+		value=${line#*=};
+		value=${value%%#*};
+		# shellcheck disable=SC2295 # The variable is a pattern.
+		case $value in $quote*) value=${value#?}; value=${value%$quote*} ;; esac;
+		export "${line%%=*}=$value";
+	done <"$1";
+};
+
+# Gives this shell what sshd gives a command of root. TERM stays, because clear and tput fail without it.
+log_in() {
+	trap - HUP INT QUIT;
+	cd /root || cd /;
+	# logname reads this.
+	printf 0 >/proc/self/loginuid;
+	unset OLDPWD container container_ttys;
+	while IFS=: read -r name _ _ _ _ _ login_shell; do
+		[ "$name" != root ] || break;
+	done </etc/passwd;
+	export USER=root LOGNAME=root SHELL="${login_shell:-/bin/sh}";
+	export_file /etc/environment;
+	case :$PATH: in *:/usr/bin:*) ;; *) PATH=$PATH:$path ;; esac;
+	if [ -z "$LANG" ]; then
+		export_file /etc/default/locale;
+		[ "$(locale charmap)" = UTF-8 ] || export LANG=C.UTF-8;
+	fi;
+};
+
+# Prints a program that starts the script in a session of its own, and writes its exit status to descriptor 9.
+launcher() {
+	read -r first <"$file";
+	case $first in "#!"*) shell= ;; *) shell=/bin/sh ;; esac;
+	echo "unset TAR_FILENAME TAR_REALNAME TAR_FILETYPE TAR_MODE TAR_SIZE TAR_UID TAR_GID TAR_UNAME TAR_GNAME";
+	echo "SHELL=\"$SHELL\"";
+	echo "true | (read -r pid _ </proc/self/stat; echo \$pid >$run/pid; exec $(command -v setsid) $shell $file 3>&- 9>&-)";
+	echo "echo \$? >&9";
+};
+
+# Runs a command through the one program of BusyBox that restores SIGPIPE for any command.
+through_tar() {
+	busybox tar -c -C "$run" launcher | SHELL=/bin/sh busybox tar -x --to-command="$1";
+};
+
+# The systemd unit of a container ignores SIGPIPE, and a shell cannot restore a signal that was ignored at its start.
+with_default_signals() {
+	if env --default-signal true 2>/dev/null; then
+		env --default-signal "$@";
+	elif through_tar true 2>/dev/null; then
+		# Without exec, the shell of BusyBox leaves SIGQUIT ignored.
+		through_tar "exec $*";
+	else
+		"$@";
+	fi;
+};
+
+is_suspended() {
+	read -r pid <"$run/pid" && grep -q "^State:.T" "/proc/$pid/status";
+};
+
+# Without a terminal, nobody resumes a script that SIGSTOP has suspended.
+kill_if_suspended() {
+	while sleep 5 && [ ! -e "$run/status" ]; do
+		if is_suspended && sleep 5 && is_suspended; then
+			say "the script was killed, because a signal had suspended it";
+			kill -KILL "$pid";
+		fi;
+	done;
+};
+
+# What the script has mounted in its directory is not deleted.
+remove_script() {
+	rm -f "$file";
+	grep -q " ${directory}[ /]" /proc/mounts || rm -rf "$directory";
+};
+
+# Runs the script with its output on descriptor 8, and reports its exit status.
+run_script() {
+	# Init sends this signal in a shutdown, which leaves the script without a result. The script may send it too.
+	trap "remove_script; sleep 3; is_settled || exit" TERM;
+	say "running the script";
+	kill_if_suspended &
+	status=$(log_in; launcher >"$run/launcher" && with_default_signals /bin/sh "$run/launcher" 9>&1 >&8 2>&8 8>&-);
+	# A script that kills its parent has no status. SSH reports 255 then.
+	status=${status:-255};
+	remove_script;
+
+	# A script that has begun a shutdown has no result: init ends this process first.
+	await_init;
+	say "the script exited with status $status";
+	echo "$status" >"$run/status";
+	report "69.$status";
+};
+
+main() {
 	# Init hangs up the console when it takes over.
-	trap "" HUP;
-	export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root;
+	trap "" HUP INT QUIT;
+	path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin;
+	export PATH=$path HOME=/root;
 	# No mount point hides this directory, or brings it along from another root volume.
 	runs=/.terraform-setup;
 	run=$runs/$1;
+	directory=$runs/work;
+	# The name is in no command line but the script's, so pgrep -f finds only that.
+	file=$directory/setup-$$;
 	log=/var/log/terraform-setup.log;
 
-	say() {
-		echo "terraform-setup: $*" >>$log;
-	};
-
-	is_settled() {
-		case $(readlink -f /sbin/init) in
-		*/systemd) case $(systemctl is-system-running) in running | degraded) true ;; *) false ;; esac ;;
-		*) ! pidof openrc rc rcS ;;
-		esac;
-	};
-
-	# Waits while the system starts or stops. An init that runs programs in turn seems idle between two.
-	await_init() {
-		until is_settled && sleep 1 && is_settled; do
-			sleep 1;
-		done;
-	};
-
-	has_addresses() {
-		[ -n "$(ip -o address show scope global)" ] && [ "$(ip -4 -o address show scope global | wc -l)" -ge "$1" ];
-	};
-
-	report() {
-		ip address add "127.83.$1/32" dev lo 2>>$log;
-		exit;
-	};
-
+	remove_script;
 	if [ -d "$run" ]; then
 		await_init;
 		read -r status <"$run/status" && report "69.$status";
@@ -65,27 +170,24 @@
 		sleep 1;
 	done;
 
-	# The file is deleted before the script starts, so that it is gone however the script ends.
-	file=$runs/script;
-	if ! (umask 077 && printf %s "$4" | base64 -d | gzip -d >$file && chmod 700 $file && mkdir "$run") 2>>$log; then
-		rm -f $file;
+	if ! (mkdir $directory && umask 077 && printf %s "$4" | base64 -d | gzip -d >"$file" && chmod 700 "$file" && mkdir "$run") 2>>$log; then
+		remove_script;
 		say "the script was not run, because it could not be unpacked";
 		report 70.2;
 	fi;
-	read -r first <$file;
-	case $first in "#!"*) shell= ;; *) shell=/bin/sh ;; esac;
-	exec 9<$file;
-	rm -f $file;
 	sync "$run" $runs;
-	read -r pid _ </proc/self/stat;
-	say "running the script";
-	(cd / && exec $shell "/proc/$pid/fd/9" 9<&-) >>$log 2>&1;
-	status=$?;
+	# The output passes through a pipe, because opening /dev/stderr would truncate a file. A daemon may keep that pipe
+	# open, so the result is reported before it ends.
+	run_script 8>&1 >/dev/null | (trap "" TERM && exec cat >>$log);
+};
 
-	# A script that has begun a shutdown has no result: init ends this process first.
-	await_init;
-	say "the script exited with status $status";
-	echo $status >"$run/status";
-	report "69.$status";
-) </dev/null >/dev/null 2>&1 &
+# A shell ignores SIGINT and SIGQUIT for good in a command that ends with &. So main goes into the background by
+# killing the subshell that waits for it.
+{
+	(
+		read -r waiting _ </proc/self/stat;
+		(kill -KILL "$waiting" && main "$@");
+		exit;
+	);
+} </dev/null >/dev/null 2>&1;
 exec /sbin/init;

@@ -30,10 +30,12 @@ ip link add eth0 up type veth peer name peer
 ip address add fd00::100/64 dev eth0 nodad
 ip address add 10.1.0.100/24 dev peer
 
+# The command starts with SIGPIPE ignored, as it does under the systemd unit of a container in Proxmox VE.
 # shellcheck disable=SC2016 # The inner shell expands them.
 sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" timeout -k 10 300 \
 	systemd-nspawn --quiet --directory=root --machine=image --register=no --keep-unit --console=read-only \
-	--capability=CAP_NET_ADMIN --resolv-conf=off --timezone=off --link-journal=no -- "$@" &
+	--capability=CAP_NET_ADMIN --resolv-conf=off --timezone=off --link-journal=no -- \
+	/bin/sh -c 'trap "" PIPE && exec "$@"' sh "$@" &
 container=$!
 
 while kill -0 $container 2>/dev/null; do
