@@ -17,6 +17,9 @@ import (
 // setupTime is how long a container takes to boot and to run its setup script, at any speed, so that a client sees it run.
 const setupTime = 3 * time.Second
 
+// rebootPause is how long a container that reboots from inside counts as stopped, at any speed.
+const rebootPause = 2 * time.Second
+
 // The addresses that report a result. The first is completed with the exit status.
 const (
 	setupExited      = "127.83.69.%d/32"
@@ -45,6 +48,13 @@ type setupRun struct {
 	ends   time.Time
 	// isInterrupted is set if the container was stopped before the script ended.
 	isInterrupted bool
+	// reboots is set if the script ends with a reboot, and so has no exit status.
+	reboots bool
+}
+
+// hasExited reports whether the script has ended with its status.
+func (r *setupRun) hasExited(now time.Time) bool {
+	return !r.isInterrupted && !r.reboots && !now.Before(r.ends)
 }
 
 // setupState has the setup scripts of all containers. The maps are keyed by VMID.
@@ -81,7 +91,7 @@ func (l *Lab) SetupRuns() (runs []SetupRun) {
 	l.locked(func() {
 		for _, run := range l.setupRuns {
 			found := run.SetupRun
-			found.Succeeded = run.status == 0 && !run.isInterrupted && !l.clock.Now().Before(run.ends)
+			found.Succeeded = run.status == 0 && run.hasExited(l.clock.Now())
 			runs = append(runs, found)
 		}
 	})
@@ -101,7 +111,7 @@ func parseSetup(entrypoint string) (id, script string, ok bool) {
 
 // followSetup interrupts the script of a container that stops, and starts that of a container that boots as next.
 func (l *Lab) followSetup(g *guest, next *guestProcess) {
-	if g.run != nil && g.run.setup != nil && l.clock.Now().Before(g.run.setup.ends) {
+	if g.run != nil && g.run.setup != nil && !g.run.setup.hasExited(l.clock.Now()) {
 		g.run.setup.isInterrupted = true
 	}
 	id, script, isSetup := parseSetup(g.conf["entrypoint"])
@@ -127,6 +137,37 @@ func (l *Lab) followSetup(g *guest, next *guestProcess) {
 		id:       id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.clock.scale(l.setupTimes[g.vmid])),
 	}
 	l.setupRuns = append(l.setupRuns, next.setup)
+	if lastLine(script) == "reboot" {
+		next.setup.reboots = true
+		l.tasks.workers.Go(func() { l.rebootFromInside(g, next) })
+	}
+}
+
+// rebootFromInside stops a container at the end of its script, and starts it again. Neither has a task or a lock.
+func (l *Lab) rebootFromInside(g *guest, run *guestProcess) {
+	if l.clock.Sleep(l.server.ctx, l.clock.unscale(run.setup.ends.Sub(l.clock.Now()))) != nil {
+		return
+	}
+	reboots := false
+	l.locked(func() {
+		if reboots = g.run == run; reboots {
+			l.setRun(g, nil)
+			l.applyCTPending(g)
+		}
+	})
+	if !reboots || l.clock.Sleep(l.server.ctx, l.clock.unscale(rebootPause)) != nil {
+		return
+	}
+	l.locked(func() {
+		if l.guests[g.vmid] == g && g.run == nil {
+			_ = l.launchCT(g.node, g.vmid) // It fails only for a container that is gone.
+		}
+	})
+}
+
+func lastLine(script string) string {
+	script = strings.TrimRight(script, "\n")
+	return script[strings.LastIndex(script, "\n")+1:]
 }
 
 // exitStatus returns the injected status, or else that of a script whose last line is like "exit 3".
@@ -134,8 +175,7 @@ func (l *Lab) exitStatus(vmid int, script string) int {
 	if status := l.setupStatuses[vmid]; status != 0 {
 		return status
 	}
-	lines := strings.Split(strings.TrimRight(script, "\n"), "\n")
-	number, exits := strings.CutPrefix(lines[len(lines)-1], "exit ")
+	number, exits := strings.CutPrefix(lastLine(script), "exit ")
 	status, err := strconv.ParseUint(number, 10, 8)
 	if !exits || err != nil {
 		return 0
@@ -152,7 +192,7 @@ func (l *Lab) loopbackAddresses(g *guest) []string {
 	case run == nil:
 	case run.isInterrupted:
 		addresses = append(addresses, setupInterrupted)
-	case !l.clock.Now().Before(run.ends):
+	case run.hasExited(l.clock.Now()):
 		addresses = append(addresses, fmt.Sprintf(setupExited, run.status))
 	}
 	return append(addresses, "::1/128")

@@ -13,7 +13,7 @@
 //	source  none         none: the script has succeeded
 //	failed  none         none: the container needs a new root volume
 //
-// One write to the stopped container removes the entrypoint and records the result, so nothing is ever pending.
+// One write to the stopped container removes the entrypoint and records the result, so nothing stays pending.
 package ctsetup
 
 import (
@@ -32,11 +32,14 @@ import (
 // pollInterval is the interval between reads of the result.
 const pollInterval = time.Second
 
+// rebootPause is how long a container that reboots from inside may count as stopped. No task or lock shows that reboot.
+const rebootPause = 10 * time.Second
+
 // DefaultInit is the program that the wrapper starts, which is also Proxmox VE's default entrypoint.
 const DefaultInit = "/sbin/init"
 
 // needs names what the wrapper cannot report the lack of.
-const needs = "The container needs /bin/sh, " + DefaultInit + " and ip."
+const needs = "If the script has not started, check that the container has /bin/sh, " + DefaultInit + " and ip."
 
 // Setup is the run of a script in one container.
 type Setup struct {
@@ -132,14 +135,29 @@ func (s Setup) check(ctx context.Context) (hasEnded bool, _ error) {
 	if len(interfaces) > 0 {
 		return ResultIn(interfaces)
 	}
-	status, err := s.Client.Containers.Status(ctx, s.Guest.Node, s.Guest.VMID)
+	isStopped, err := s.staysStopped(ctx)
 	switch {
 	case apierrors.IsNotFound(err): // It was migrated or destroyed, either of which stops it.
-		return true, errInterrupted
-	case err == nil && !status.IsUp():
-		return true, &FailedError{Cause: errInterrupted.Cause, Hint: needs}
+		return true, &FailedError{Cause: errInterrupted.Cause}
+	case isStopped:
+		return true, &FailedError{Cause: errInterrupted.Cause, Hint: errInterrupted.Hint + " " + needs}
 	}
 	return false, err
+}
+
+// staysStopped reports whether the container is stopped for longer than in a reboot. After a reboot, the wrapper
+// reports the interruption itself.
+func (s Setup) staysStopped(ctx context.Context) (bool, error) {
+	for range rebootPause / pollInterval {
+		status, err := s.Client.Containers.Status(ctx, s.Guest.Node, s.Guest.VMID)
+		if err != nil || status.IsUp() {
+			return false, err
+		}
+		if err := s.Client.Clock.Sleep(ctx, pollInterval); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // End stops the container, removes the script from its configuration, and records the result of [Setup.Run]. After
@@ -188,6 +206,12 @@ func (s Setup) remove(ctx context.Context, extend func(*guestconfig.Config, *pro
 	})
 	if err != nil {
 		return fmt.Errorf("remove the setup script from its configuration: %w", err)
+	}
+	// A reboot from inside may have started it again, which leaves the removal pending until it stops. A container that
+	// has only begun to boot misses the request to shut down.
+	s.Power.ShutdownTimeout = 0
+	if err := s.stop(ctx); err != nil {
+		return fmt.Errorf("stop it after its reboot, to remove the setup script from its configuration: %w", err)
 	}
 	return nil
 }

@@ -131,6 +131,7 @@ func TestEditedSetupRunsOnlyInAReinstall(t *testing.T) {
 	wantPlans(t, lab, guest, planCases{
 		"write-only":       {config: config.With(t, "setup", object{"script_wo": "true", "script_wo_version": 1}), verb: protocol.Update, says: notRunAgain},
 		"only line ends":   {config: withScript(t, config, strings.ReplaceAll(installs, "\n", "\r\n")), verb: protocol.NoOp},
+		"cloud-config":     {config: withScript(t, config, "#cloud-config\n"), verb: protocol.Refused, says: "cannot run"},
 		"only the timeout": {config: config.With(t, "setup.timeout", "1h"), verb: protocol.Update, omits: notRunAgain},
 		"removed":          {config: keeping(nil), verb: protocol.Update, omits: notRunAgain},
 		"with a trigger":   {config: edited.With(t, "reinstall.trigger", "2"), verb: protocol.Update, omits: notRunAgain},
@@ -187,6 +188,10 @@ func TestSetupThatCannotWorkIsRejected(t *testing.T) {
 		"no script":               {config: config.With(t, "setup", object{}), verb: protocol.Refused, says: "script_wo"},
 		"two scripts":             {config: config.With(t, "setup.script_wo", "true"), verb: protocol.Refused, says: "script_wo"},
 		"an unknown script":       {config: config.With(t, "setup.script", protocol.Unknown), verb: protocol.Create},
+		"cloud-config":            {config: withScript(t, config, "#cloud-config\n"), verb: protocol.Refused, says: "setup.script is user data"},
+		"write-only with CR":      {config: config.With(t, "setup", object{"script_wo": "xxx\ry\r"}), verb: protocol.Refused, says: "carriage return", omits: "xxx"},
+		"an empty script":         {config: withScript(t, config, " \r\n"), verb: protocol.Create, says: "The setup script is empty"},
+		"keys for a clone":        {config: cloned(object{"ssh_keys": []any{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEGhmjZRhwJ4XvXtEJ4HZmBHsyr6gvz6Yx4xYtK7sEzk"}}), verb: protocol.Refused, says: "a script in setup"},
 	})
 	runQuietly(t, lab.Manage(t, "proxmox_container"), withScript(t, cloned(object{"entrypoint": "/sbin/init"}), installs))
 	wantScripts(t, lab, installs)
@@ -259,6 +264,54 @@ func TestFailedSetupIsAnErrorAndGetsANewRootVolume(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRebootingSetupLeavesAStoppedContainerWithoutTheScript(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocolLab(t, object{"node": "pve1"})
+		guest := lab.Manage(t, "proxmox_container")
+		said := guest.Run(t, protocol.Step{Config: withScript(t, placed(nil), "true\nreboot\n")}).Diagnostics()
+		said.Single(t, "must not reboot", "restarts the container")
+		if strings.Contains(said.String(), "/sbin/init") {
+			t.Errorf("the error blames a missing program: %s", said)
+		}
+		time.Sleep(time.Minute)
+		refresh(t, lab, guest)
+		guest.State.Want(t, object{"status": "stopped"})
+		wantNoScript(t, lab, 20000)
+		runQuietly(t, guest, withScript(t, placed(nil), installs))
+	})
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
+
+// A script can schedule a reboot, whose second half then comes between the provider's shutdown and its write.
+func TestSetupIsRemovedFromAContainerThatStartsAgain(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := protocolLab(t, object{"node": "pve1"})
+		hasShutDown, restarts := false, 0
+		lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper {
+			return roundTripper(func(req *http.Request) (*http.Response, error) {
+				if req.Method == http.MethodPut && hasShutDown && restarts == 0 {
+					restarts++
+					do(t, lab, http.MethodPost, guestPath+"/status/start")
+				}
+				if strings.HasSuffix(req.URL.Path, "/status/shutdown") {
+					hasShutDown = true
+				}
+				return nodes.RoundTrip(req)
+			})
+		})
+		runQuietly(t, lab.Manage(t, "proxmox_container"), withScript(t, placed(nil), installs))
+		wantNoScript(t, lab, 20000)
+		if restarts != 1 {
+			t.Error("the container has not started before the write")
+		}
+	})
 }
 
 func TestFailedSetupIsReplacedWithCreateBeforeDestroy(t *testing.T) {

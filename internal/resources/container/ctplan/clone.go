@@ -66,9 +66,13 @@ func checkCloned(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if ctmodel.IsClone(c.Config) && !settings.IsNull(c.Config.Values["reinstall"]) {
 		f.AddAttributeError(settings.At("reinstall"), "Cannot use reinstall with clone_from", "A reinstall unpacks an OS template. Set template instead of clone_from, or remove reinstall.")
 	}
+	remedy := "Remove the attribute."
+	if ctmodel.IsClone(c.Config) {
+		remedy = "Remove the attribute, and let a script in setup add keys to /root/.ssh/authorized_keys, or set the password with chpasswd."
+	}
 	for _, name := range []string{"ssh_keys", "password_wo"} {
 		if c.Creates() && !settings.IsNull(c.Config.Values[name]) {
-			f.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets credentials only when it unpacks an OS template. A clone or a restored container keeps the credentials of its source. Remove the attribute.")
+			f.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets credentials only when it unpacks an OS template. A clone or a restored container keeps the credentials of its source. "+remedy)
 		}
 	}
 }
