@@ -149,3 +149,14 @@ func mayBeOn(planned runfacts.Object, key string) bool {
 func (v *View) ChangesInterface(node, name string) bool {
 	return v.IsPlanned(InterfacesPath, node+"/"+name) || v.IsPlanned(InterfacesPath, UnknownValue+"/"+name)
 }
+
+// PlannedInterfaces returns the interfaces of a node that this process has planned with known settings, by name. They must not be modified.
+func (v *View) PlannedInterfaces(node string) map[string]Object {
+	all := map[string]Object{}
+	for id, planned := range v.c.Facts.Objects(string(InterfacesPath)) {
+		if name := planned.Values["iface"]; planned.IsOwn && id == node+"/"+name {
+			all[name] = planned.Values
+		}
+	}
+	return all
+}

@@ -4,8 +4,12 @@ import (
 	"context"
 	"net/url"
 
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // Calls replace the standard requests for a kind whose API differs from the usual list and item.
@@ -24,6 +28,21 @@ type Calls struct {
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
 	// Delete deletes the object.
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
+	// Apply replaces Write and Delete for a kind that compares State and Plan itself. It fails by returning an
+	// error, or by adding one to the change.
+	Apply func(context.Context, *Change) error
+}
+
+// appliesItself reports whether the kind has [Calls.Apply].
+func (k *Kind) appliesItself() bool { return k.Calls != nil && k.Calls.Apply != nil }
+
+// applyAndSave creates or updates an object with [Calls.Apply]. A failure leaves the state as it was.
+func (r *Resource) applyAndSave(ctx context.Context, verb string, c *Change, state *tfsdk.State, identity *tfsdk.ResourceIdentity) {
+	explain.AddError(c.Diags, verb+" "+r.Kind.describe(c.Plan), r.Kind.Calls.Apply(ctx, c))
+	if !c.Diags.HasError() {
+		c.Plan.Save(ctx, &state.Raw, c.Diags)
+		tfbase.SetIdentity(ctx, identity, r.Kind.identity(c.Plan), c.Diags)
+	}
 }
 
 // AlwaysExists reports whether the object always exists, so that it is not created, and usually not imported.

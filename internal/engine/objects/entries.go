@@ -17,6 +17,9 @@ func (k *Kind) ChangeOf(data *tfbase.ProviderData, state, plan settings.Document
 	return &Change{Client: data.Client, State: state, Plan: plan, Config: plan, Diags: diags, Deletes: !plan.Exists(), kind: k, data: data}
 }
 
+// Data returns the provider's data in a plan, a deletion, or [Calls.Apply].
+func (c *Change) Data() *tfbase.ProviderData { return c.data }
+
 // Refreshed returns an object with the values that PVE has. Equivalent values keep their spelling.
 func (k *Kind) Refreshed(known settings.Document, found proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	return k.read(known, found, false, diags)

@@ -78,6 +78,10 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
+	if r.Kind.appliesItself() {
+		r.applyAndSave(ctx, "create", r.Kind.ChangeOf(r.Data, settings.Document{}, plan, &resp.Diagnostics), &resp.State, resp.Identity)
+		return
+	}
 	reported, err := a.create(ctx, decided.Configured.Select(plan, writeOnly), plan)
 	lost := apierrors.IsLostResponse(err) && r.Kind.KeepResponse == nil
 	switch {
@@ -179,6 +183,10 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
+	if r.Kind.appliesItself() {
+		r.applyAndSave(ctx, "update", r.Kind.ChangeOf(r.Data, state, plan, &resp.Diagnostics), &resp.State, resp.Identity)
+		return
+	}
 	if decided.OnlyRecords {
 		plan.SetNullAt(tfbase.Reapply)
 	}
@@ -253,6 +261,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state)) // The objects that it refers to then do not report it.
+	if r.Kind.appliesItself() {
+		a.addDeleteError(ctx, state, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)
+		return
+	}
 	err = a.remove(ctx, state)
 	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
 		unfinished := a.awaitTasks(ctx)

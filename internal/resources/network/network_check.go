@@ -15,27 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
-
-// checkInterface rejects settings that Proxmox VE would reject or drop, and changes that would cut
-// the node off or activate those of others.
-func checkInterface(ctx context.Context, c *objects.Change) {
-	if c.Deletes {
-		claimFor(c, interfaceResource, c.State)
-	}
-	if c.Plan.Exists() {
-		checkPlannedInterface(ctx, c)
-	}
-	if !c.Diags.HasError() {
-		checkForeignChanges(ctx, c)
-	}
-	if c.State.Exists() {
-		recordPorts(c)
-		warnOfLostAddress(ctx, c)
-	}
-}
 
 // checkSettings rejects the settings of an interface that are wrong on any node.
 func checkSettings(c *objects.Change) {
@@ -43,54 +24,6 @@ func checkSettings(c *objects.Change) {
 	checkBridge(c)
 	checkBond(c)
 	checkOVSPort(c)
-}
-
-func checkPlannedInterface(ctx context.Context, c *objects.Change) {
-	checkSettings(c)
-	node := c.Plan.Text("node")
-	if node == "" {
-		return
-	}
-	network, err := c.Client.View.NetworkConfig(ctx, node)
-	if err != nil {
-		explain.AddError(c.Diags, "read the network of node "+node, err)
-		return
-	}
-	checkOtherInterfaces(c, network)
-	if !settings.IsTrue(c.Plan.Values["allow_lockout"]) {
-		refuseLockoutByChange(ctx, c, network)
-	}
-	if !c.Diags.HasError() {
-		warnOfPortsInUse(c, network)
-	}
-}
-
-// plannedPorts has the ports that the plans so far leave to existing interfaces, by import ID.
-var plannedPorts runfacts.Map[string, []string]
-
-func recordPorts(c *objects.Change) {
-	var ports []string
-	if !c.Deletes {
-		ports = portsOf(c.Plan)
-	}
-	plannedPorts.Put(c.Client.Facts, c.State.Text("node")+"/"+c.State.Text("name"), ports)
-}
-
-// warnOfPortsInUse warns of a port that another interface has, and does not release first. A bridge that takes this
-// interface as its new port cannot come first.
-func warnOfPortsInUse(c *objects.Change, network proxmox.NetworkConfig) {
-	node, name := c.Plan.Text("node"), c.Plan.Text("name")
-	for _, other := range network.Interfaces {
-		has := portsIn(other)
-		kept, isPlanned := plannedPorts.Get(c.Client.Facts, node+"/"+other["iface"])
-		for _, port := range portsOf(c.Plan) {
-			isReleased := isPlanned && !slices.Contains(kept, port) && !slices.Contains(kept, name)
-			if slices.Contains(has, port) && !isReleased && other["iface"] != name && other["iface"] != c.State.Text("name") {
-				c.Diags.AddWarning("The apply fails while another interface has the port", fmt.Sprintf("Remove %s from %s of node %s in an earlier apply, "+
-					"because Proxmox VE gives a port to one interface only. If the node needs that port to stay reachable, %s", port, other["iface"], node, changeInOneReload))
-			}
-		}
-	}
 }
 
 // PVE derives most interface types from the name when it reads the file.
@@ -201,18 +134,8 @@ func checkOVSPort(c *objects.Change) {
 	}
 }
 
-// checkOtherInterfaces compares a planned interface with the node's other interfaces.
-func checkOtherInterfaces(c *objects.Change, network proxmox.NetworkConfig) {
-	for _, port := range settings.ItemsOf(settings.Fields(c.Plan.Values["ovs_bridge"])["ports"]) {
-		if isOVSBondOrPort(network.Interface(port)) {
-			c.Diags.AddAttributeError(path.Root("ovs_bridge").AtName("ports"), "Invalid bridge port: not a physical port",
-				port+" is an ovs_bond or an ovs_port, which joins a bridge through its own bridge attribute. Remove it from ports.")
-		}
-	}
-}
-
 var interfaceDeletion = objects.Deletion{
-	Refuse: refuseLockoutByDeletion, AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys),
+	AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys),
 	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), objects.GuardedByPVE(dependentInterfaces)},
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +

@@ -61,7 +61,7 @@ func TestOVSBridgePorts(t *testing.T) {
 		}
 		objecttest.WantSettled(t, lab, object, internal)
 	}
-	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "not a physical port")
+	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "mgmt is not a physical port")
 	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "lose their settings with a deleted bridge", "mgmt")
 }
 
@@ -128,7 +128,7 @@ func TestSecondDefaultGateway(t *testing.T) {
 	}
 	newInterface(t, lab, routed("vmbr7", "10.7.0"))
 	diagnostics := lab.Manage(t, objecttest.NetworkCourse.Kind).Apply(t, routed("vmbr8", "10.8.0"))
-	if diagnostics.Single(t, "Default gateway already exists on interface 'vmbr7'"); diagnostics.Contains("import") {
+	if diagnostics.Errors().Single(t, "vmbr7 and vmbr8 both have a default gateway"); diagnostics.Contains("import") {
 		t.Errorf("the error suggests an import, but there is nothing to import: %s", diagnostics)
 	}
 }
@@ -146,7 +146,7 @@ func TestCorosyncLinkIsGuarded(t *testing.T) {
 		for _, next := range []o{nil, objecttest.With(config, o{"mtu": 1400}), objecttest.With(config, o{"name": "vmbr8"}), objecttest.With(config, o{"node": "pve2"})} {
 			objecttest.PlanOf(t, lab, object, next).Errors().Single(t, refusal...)
 		}
-		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Single(t, "would take over port eth1", "corosync link 1")
+		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Errors().Single(t, "would take over port eth1", "corosync link 1")
 		destroy.Apply(t).Single(t, refusal...)
 		objecttest.Settle(t, lab, object, objecttest.With(config, o{"comment": "Cluster"}))
 		object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal...)
@@ -179,7 +179,7 @@ func TestPortInUse(t *testing.T) {
 		warns  bool
 	}{{on("eth1"), true}, {on("bond0"), true}, {on(), false}, {nil, false}} {
 		objecttest.PlanOf(t, lab, bridge, each.bridge)
-		if _, said := bond.Plan(t, bonded); said.Warnings().Contains("Remove eth1 from vmbr7") != each.warns {
+		if _, said := bond.Plan(t, bonded); said.Warnings().Contains("both have the port eth1") != each.warns {
 			t.Errorf("after the plan of %v, want a warning: %t, got %s", each.bridge, each.warns, said)
 		}
 	}
@@ -187,7 +187,7 @@ func TestPortInUse(t *testing.T) {
 		t.Errorf("a renamed bridge keeps its own port: %s", said)
 	}
 	lab.NextRun(t)
-	bond.Apply(t, bonded).Errors().Single(t, "already used")
+	bond.Apply(t, bonded).Errors().Single(t, "both have the port eth1")
 	objecttest.Settle(t, lab, bridge, on())
 	objecttest.Settle(t, lab, bond, bonded)
 	objecttest.Settle(t, lab, bridge, on("bond0"))
@@ -200,7 +200,7 @@ func TestAllowedLockoutWarnsOfTheLostAddress(t *testing.T) {
 	config := named("vmbr0", o{"bridge": bridge.State["bridge"], "ipv4": bridge.State["ipv4"], "allow_lockout": true})
 	objecttest.Settle(t, lab, bridge, config)
 	for _, edited := range []o{config.With(t, "ipv4", nil), config.With(t, "ipv4", o{"address": "10.9.0.1/24"}), nil} {
-		objecttest.PlanOf(t, lab, bridge, edited).Warnings().WantContains(t, "removes a management address of node pve1", "vmbr0 loses 10.99.0.1")
+		objecttest.PlanOf(t, lab, bridge, edited).Warnings().WantContains(t, "removes a management address of node pve1", "loses 10.99.0.1", "proxmox_node_network")
 	}
 	if said := objecttest.PlanOf(t, lab, bridge, config.With(t, "ipv4", o{"address": "10.99.0.1/23"})); len(said) > 0 {
 		t.Errorf("the address stays: %s", said)

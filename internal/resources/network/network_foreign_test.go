@@ -123,9 +123,7 @@ func TestSideEffectsOfAKilledRunAreApplied(t *testing.T) {
 			}
 			each.written.Send(t, lab)
 			object := objecttest.ImportInNextRun(t, lab, objecttest.NetworkCourse.Kind, "pve1/"+each.config["name"].(string))
-			if writes := writesDuring(lab, func() { wantRun(t, object, each.config) }); writes != 1 {
-				t.Errorf("the run made %d changes, want only the reload", writes)
-			}
+			wantReloads(t, lab, object, each.config, 1)
 		})
 	}
 }

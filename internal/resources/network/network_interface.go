@@ -21,6 +21,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
+const (
+	networkPath   = "/nodes/{node}/network"
+	interfacePath = networkPath + "/{iface}"
+)
+
+// networkInterface describes an interface for both resources.
 var networkInterface = objects.Kind{
 	Name: "network_interface", Noun: "network interface", ID: "{node}/{name}",
 	Doc: "Manages a network interface of a node: a Linux bridge, bond or VLAN, or an Open vSwitch bridge, bond or port.\n\nProxmox VE keeps network changes pending, and applies them all at once. " +
@@ -31,16 +37,19 @@ var networkInterface = objects.Kind{
 		"To change several interfaces in one reload, use `proxmox_node_network` instead.",
 	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
 	Types: typeGroups, Settings: interfaceSettings,
-	Calls: &objects.Calls{Read: readInterfaces, Write: writeInterface, Delete: deleteInterface},
 	HideInQuery: func(each proxmox.Object) bool {
 		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
 	},
-	Reconcile: reconcileApplied, Inspect: warnOfReload, Adjust: claimInterface, Planned: plannedInterface, Check: checkInterface, Deletion: interfaceDeletion,
+	Reconcile: reconcileApplied, Inspect: warnOfReload, Adjust: claimInterface, Planned: plannedInterface, Deletion: interfaceDeletion,
 }
 
-// plannedInterface returns what the plans of guests need to know of an interface: its type, and which VLANs a bridge carries.
+// plannedInterface returns what other plans need to know of an interface. It has the key iface only if all settings are known.
 func plannedInterface(c *objects.Change) proxmox.Object {
 	planned, bridge := objects.PlannedKeys()(c), c.Plan.Values["bridge"]
+	if c.Plan.IsFullyKnown() {
+		planned = encodeEntry(c.Plan, nil)
+		delete(planned, "comments")
+	}
 	if !settings.IsFullyKnown(bridge) || settings.IsNull(bridge) {
 		return planned
 	}
@@ -242,6 +251,16 @@ func addressGroup(name, suffix, example string, address, gateway validator.Strin
 // interfaceTypes maps Proxmox VE's names of the types to the provider's.
 var interfaceTypes = map[string]string{
 	"bridge": "bridge", "bond": "bond", "vlan": "vlan", "OVSBridge": "ovs-bridge", "OVSBond": "ovs-bond", "OVSIntPort": "ovs-port",
+}
+
+// pveTypeName returns Proxmox VE's name of an interface type.
+func pveTypeName(known string) string {
+	for name, each := range interfaceTypes {
+		if each == known {
+			return name
+		}
+	}
+	return known
 }
 
 // readInterfaces lists the interfaces of a node, or of all online nodes.

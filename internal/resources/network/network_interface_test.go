@@ -53,7 +53,7 @@ func TestNetworkLockout(t *testing.T) {
 		diagnostics.Single(t, "may cut the provider off from node pve1", "allow_lockout = true")
 	}
 	_, diagnostics = lab.Manage(t, objecttest.NetworkCourse.Kind).Plan(t, o{"node": "pve1", "name": "bond0", "bond": o{"slaves": []any{"eth0"}}})
-	diagnostics.Single(t, "would take over port eth0")
+	diagnostics.Errors().Single(t, "would take over port eth0")
 	if plan, diagnostics := bridge.Plan(t, objecttest.With(as, o{"mtu": 1400, "allow_lockout": true})); plan == nil {
 		t.Error(diagnostics)
 	}
@@ -110,7 +110,7 @@ func TestFailedReloadIsReverted(t *testing.T) {
 	fail := func(config o) {
 		t.Helper()
 		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "command 'ifreload -a' failed: exit code 1"})
-		object.Apply(t, config).Single(t, "ifreload", "was reverted")
+		object.Apply(t, config).Single(t, "ifreload", "were reverted")
 		lab.NextRun(t)
 	}
 	fail(objecttest.NetworkCourse.Config)
@@ -131,5 +131,15 @@ func TestFailedReloadIsReverted(t *testing.T) {
 		if strings.HasPrefix(each["iface"].(string), "vmbr7") {
 			t.Errorf("the interface still exists: %v", each)
 		}
+	}
+}
+
+func TestSpelledDefaultIsNoChange(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	entry := o{"bridge": o{"ports": []any{"eth0"}, "vlan_aware": false}, "ipv4": o{"address": "10.99.0.1/24"}, "autostart": true}
+	for kind, config := range map[string]o{objecttest.NetworkCourse.Kind: named("vmbr0", entry), nodeNetwork: networkOf(o{"vmbr0": entry})} {
+		lab.Restart(t)
+		wantReloads(t, lab, objecttest.Imported(t, lab, kind, "pve1/vmbr0"), config, 0)
 	}
 }

@@ -23,7 +23,7 @@ func TestReloadWithALostResponse(t *testing.T) {
 
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true})
 	lose(pvelab.DropAfter)
-	bridge.Run(t, protocol.Step{Config: config.With(t, "mtu", 9000)}).Applying.Single(t, "ifreload failed", "was reverted")
+	bridge.Run(t, protocol.Step{Config: config.With(t, "mtu", 9000)}).Applying.Single(t, "ifreload failed", "were reverted")
 	bridge.WantSettled(t, protocol.Step{Config: config})
 
 	// The earlier failure is not treated as the result of these.

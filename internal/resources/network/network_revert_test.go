@@ -57,7 +57,7 @@ func TestFailedActivationLeavesTheNodeAsBefore(t *testing.T) {
 				}
 				before := interfacesOf(t, lab)
 				failed := object.Run(t, protocol.Step{Config: each.to}).Applying
-				failed.Single(t, "The change of vmbr5 was reverted")
+				failed.Single(t, map[bool]string{true: "The pending changes were discarded", false: "The changes were reverted"}[cause == "request"])
 				if failed.Contains("fails without the change too") != (cause == "another bridge") || failed.Contains("these lines") {
 					t.Errorf("the report is wrong: %s", failed)
 				}
@@ -77,7 +77,7 @@ func TestFailedDestroyNamesTheLostLines(t *testing.T) {
 	object := newInterface(t, lab, config)
 	protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up true", "bridge-ageing 77"))
 	breakReloads(t, lab)
-	object.Run(t, protocol.Step{}).Applying.Single(t, "The change of vmbr5 was reverted", "fails without the change too", "bridge port eth2 does not exist",
+	object.Run(t, protocol.Step{}).Applying.Single(t, "The changes were reverted", "fails without the change too", "bridge port eth2 does not exist",
 		`on the node: "post-up true" for vmbr5; "bridge-ageing 77" for vmbr5`)
 	if bridge := interfacesOf(t, lab)["vmbr5"]; bridge["active"] == nil || bridge["options"] != nil {
 		t.Errorf("want the bridge up and without the lines, got %v", bridge)
@@ -97,14 +97,14 @@ func TestRoutingOptionsAreNotLostSilently(t *testing.T) {
 
 	before, failure := interfacesOf(t, lab), pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true}
 	labtest.InjectTask(t, lab.Lab, failure)
-	object.Run(t, protocol.Step{}).Applying.Single(t, "was reverted")
+	object.Run(t, protocol.Step{}).Applying.Single(t, "were reverted")
 	if after := interfacesOf(t, lab); !reflect.DeepEqual(after, before) {
 		t.Errorf("the node has %v, want %v", after, before)
 	}
 
 	labtest.InjectTask(t, lab.Lab, failure)
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: objecttest.NetworkPath, Status: 400, Text: "unknown VRF"})
-	object.Run(t, protocol.Step{}).Applying.Single(t, "was reverted", "could not restore", `"vrf red" for vmbr5`)
+	object.Run(t, protocol.Step{}).Applying.Single(t, "were reverted", "could not restore", `"vrf red" for vmbr5`)
 }
 
 func TestFailedBondNamesTheLineThatStays(t *testing.T) {
@@ -112,7 +112,7 @@ func TestFailedBondNamesTheLineThatStays(t *testing.T) {
 	lab := labWithCards(t)
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	run := lab.Manage(t, objecttest.NetworkCourse.Kind).Run(t, protocol.Step{Config: named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})})
-	run.Applying.Single(t, "was reverted", `interfaces: "auto eth1" for eth1`)
+	run.Applying.Single(t, "were reverted", `interfaces: "auto eth1" for eth1`)
 }
 
 func TestFailedRevertIsReported(t *testing.T) {
@@ -153,7 +153,7 @@ func TestChangeDuringTheReloadIsLeftPending(t *testing.T) {
 					t.Error(applying)
 				}
 			} else {
-				applying.Single(t, "its revert is pending", "Apply Configuration")
+				applying.Single(t, "their revert is pending", "System > Network")
 				objecttest.Reload.Send(t, lab)
 			}
 			object.WantSettled(t, protocol.Step{Config: config})
@@ -170,6 +170,6 @@ func TestLostResponseDoesNotRestoreAnInterfaceOutsideItsVRF(t *testing.T) {
 
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed", After: true})
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: objecttest.NetworkPath, Drop: pvelab.DropBefore})
-	object.Run(t, protocol.Step{}).Applying.Single(t, "Reverting the change failed too", "System > Network")
+	object.Run(t, protocol.Step{}).Applying.Single(t, "Reverting the changes failed too", "System > Network")
 	wantRun(t, object, nil)
 }

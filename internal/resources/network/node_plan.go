@@ -2,23 +2,17 @@ package network
 
 import (
 	"context"
-	"slices"
-	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // announcedUsers passes the users that a plan has found to its apply, by the import ID of each deleted interface.
@@ -71,7 +65,7 @@ func (r *NodeNetwork) ModifyPlan(ctx context.Context, req resource.ModifyPlanReq
 		if plan.Exists() && !e.planned[name].Exists() {
 			manager = removedEntry
 		}
-		e.check(name, e.prior[name], func(c *objects.Change) { claimFor(c, manager, blankEntry(types.StringValue(e.node), name)) })
+		e.check(name, func(c *objects.Change) { claimFor(c, manager, blankEntry(types.StringValue(e.node), name)) })
 	}
 	if len(e.edited()) == 0 || diags.HasError() {
 		return
@@ -117,10 +111,10 @@ func listedPlan(ctx context.Context, plan, config settings.Document) settings.Do
 func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string][]string {
 	for _, name := range e.edited() {
 		if !e.planned[name].Exists() {
-			e.data.Run().RecordDestroyed(run.ResourceID{Type: interfaceResource, ID: e.node + "/" + name})
+			e.data.Run().RecordDestroyed(e.idOf(name))
 			continue
 		}
-		e.check(name, e.prior[name], func(c *objects.Change) {
+		e.check(name, func(c *objects.Change) {
 			checkSettings(c)
 			refuseOtherIdentity(c)
 			c.RecordPlanned()
@@ -129,26 +123,15 @@ func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string
 	if e.node == "" || e.diags.HasError() || !e.data.RequireQuorum(ctx, e.diags) || !manageUse(e.node).Check(ctx, e.data.Client, e.diags) {
 		return nil
 	}
-	network, err := e.data.Client.View.NetworkConfig(ctx, e.node)
-	if err == nil && network.PendingDiff != "" { // In an apply, that may have been another resource's change.
-		network, err = netreload.Read(ctx, e.data.Client, e.node)
-	}
-	if err != nil {
-		explain.AddError(e.diags, "read the network of node "+e.node, err)
+	network, isRead := e.readInPlan(ctx)
+	if !isRead {
 		return nil
 	}
 	if isCreation && e.checkForcedReplacement(ctx, network) {
 		return e.announceDeletions(ctx)
 	}
 	e.refuseTakeovers(network)
-	e.refuseForeignChangesInPlan(ctx, network)
-	if e.diags.HasError() {
-		return nil
-	}
-	e.checkFinalNetwork(ctx, network)
-	if !e.allowsLockout && !e.diags.HasError() {
-		e.refuseLockout(ctx, network)
-	}
+	e.checkNetwork(ctx, network)
 	if e.diags.HasError() {
 		return nil
 	}
@@ -188,7 +171,7 @@ func (e *networkEdit) checkForcedReplacement(ctx context.Context, network proxmo
 	e.planned = entries{}
 	vital := e.vitalInterfaces(ctx, network)
 	for _, name := range old.names() {
-		e.data.Run().RecordDestroyed(run.ResourceID{Type: interfaceResource, ID: e.node + "/" + name})
+		e.data.Run().RecordDestroyed(e.idOf(name))
 		if link, is := vital[name]; is && !e.diags.HasError() {
 			e.diags.AddAttributeError(entryPath(name), link.risk(e.node), link.why+", and a replacement deletes the interfaces in a reload of its own. "+
 				"Change the resource without replacing it, or run `terraform untaint <address>`. If another proxmox_node_network lists "+name+", remove it here.")
@@ -197,55 +180,11 @@ func (e *networkEdit) checkForcedReplacement(ctx context.Context, network proxmo
 	return true
 }
 
-func (e *networkEdit) refuseForeignChangesInPlan(ctx context.Context, network proxmox.NetworkConfig) {
-	foreign := e.foreignChanges(network)
-	if len(foreign) == 0 || e.diags.HasError() {
-		return
-	}
-	isOfEntry := slices.ContainsFunc(e.names(), func(name string) bool { return isPending(foreign, name) })
-	c := networkInterface.ChangeOf(e.data, settings.Document{}, settings.Document{}, e.diags)
-	if isOfEntry || !c.AwaitOtherPlans(ctx, func() bool { return activatesFirst(c, network, e.node, "") }) {
-		explain.AddError(e.diags, "change the network of node "+e.node, e.foreignChangesError(network))
-	}
-}
-
-// checkFinalNetwork rejects a network that PVE would reject. The plan that the apply repeats judges one with unknown values.
-func (e *networkEdit) checkFinalNetwork(ctx context.Context, network proxmox.NetworkConfig) {
-	for _, entry := range e.planned {
-		if !entry.IsFullyKnown() {
-			return
-		}
-	}
-	current := layoutOf(network)
-	final := current.with(e.changesOf(current))
-	// Another resource of the run may create, change or destroy an interface first.
-	isOpen := func(name string) bool {
-		id := run.ResourceID{Type: interfaceResource, ID: e.node + "/" + name}
-		return !slices.Contains(e.names(), name) && (e.data.Client.View.ChangesInterface(e.node, name) || e.data.Run().IsDestroyed(id))
-	}
-	var problems []string
-	for _, broken := range final.violationsSince(current) {
-		if !e.data.Run().Await(ctx, func() bool { return slices.ContainsFunc(broken.between[:], isOpen) }) {
-			problems = append(problems, broken.text)
-		}
-	}
-	if len(problems) > 0 {
-		addInvalidNetwork(e.diags, e.node, strings.Join(problems, "\n"))
-	} else if e.allowsLockout {
-		e.warnOfLostAddresses(ctx, network, final)
-		e.warnOfLostDHCP(current)
-	}
-}
-
-func addInvalidNetwork(diags *diag.Diagnostics, node, problems string) {
-	diags.AddError("Proxmox VE would reject the resulting network of node "+node, problems)
-}
-
 // announceDeletions warns of the guests and SDN zones that lose their bridge.
 func (e *networkEdit) announceDeletions(ctx context.Context) map[string][]string {
 	users := map[string][]string{}
 	for _, name := range e.deleted() {
-		e.check(name, e.prior[name], func(c *objects.Change) { users[e.node+"/"+name] = c.AnnounceDeletion(ctx) })
+		e.check(name, func(c *objects.Change) { users[e.node+"/"+name] = c.AnnounceDeletion(ctx) })
 	}
 	return users
 }

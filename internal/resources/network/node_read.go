@@ -84,7 +84,7 @@ func lacksInterface(state settings.Document, network proxmox.NetworkConfig) bool
 // refreshedNetwork returns a state with the values of the node. An entry stays while its deletion is pending, and
 // until the reload that deletes it has succeeded.
 func refreshedNetwork(state settings.Document, network proxmox.NetworkConfig, reloadProblem string, diags *diag.Diagnostics) settings.Document {
-	all, current, pending := entriesOf(state), layoutOf(network), netChanges(network)
+	all, current, pending := entriesOf(state), layoutOf(network), pendingChanges(network)
 	isApplied := true
 	for name, entry := range all {
 		found := current[name]
@@ -95,9 +95,6 @@ func refreshedNetwork(state settings.Document, network proxmox.NetworkConfig, re
 			delete(all, name)
 		default:
 			found["node"], found[reloadProblemKey] = state.Text("node"), reloadProblem
-			if !isPending(pending, name) && !isDown(found) {
-				found["applied"] = "1" // PVE has at most moved its stanza.
-			}
 			all[name] = networkInterface.Refreshed(entry, found, diags)
 			isApplied = isApplied && settings.IsTrue(all[name].Values["applied"])
 		}

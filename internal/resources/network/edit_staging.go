@@ -15,11 +15,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
+// upTimeout is how long an interface may take to come up after the node has applied it.
+const upTimeout = 20 * time.Second
+
+// routingKeys are the options that an interface has since PVE 9.3. No attribute manages them.
+const routingKeys = "ip-forward vrf"
+
+// writableKeys are the keys of an interface that every version of Proxmox VE accepts.
+var writableKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
+	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
+
 // staging writes a node's pending file, and notices the writes of others. It holds the node's lock.
 type staging struct {
 	client *proxmox.Client
 	node   string
-	// before is the active network, and last the most recent read.
+	// before is the active network, with the pending changes that apply_waiting accepts. last is the most recent read.
 	before, last proxmox.NetworkConfig
 	// edited has the interfaces for which a write was sent, and unread the one that was not read since.
 	edited map[string]bool
@@ -101,7 +111,14 @@ func (s *staging) send(ctx context.Context, w write) error {
 		method, at = http.MethodPost, networkPath
 	}
 	s.edited[w.name], s.unread = true, w
-	_, err := s.client.Objects.Change(ctx, method, at, map[string]string{"node": s.node, "iface": w.name}, params)
+	names := map[string]string{"node": s.node, "iface": w.name}
+	_, err := s.client.Objects.Change(ctx, method, at, names, params)
+	if apierrors.HasStatus(err, http.StatusBadRequest) && (params.Has("vrf") || params.Has("ip-forward")) {
+		// A revert rather recreates the interface without these than not at all.
+		params.Del("vrf")
+		params.Del("ip-forward")
+		_, err = s.client.Objects.Change(ctx, method, at, names, params)
+	}
 	if apierrors.HasStatus(err, http.StatusBadRequest) {
 		s.unread = write{} // If the interface has changed all the same, for example because it exists by now, that was somebody else.
 	}
@@ -134,6 +151,23 @@ func (s *staging) paramsOf(w write, was proxmox.Object) url.Values {
 				params.Set(key, to[key])
 			}
 		}
+	}
+	return params
+}
+
+// restoreParams returns the parameters that restore an interface to an earlier configuration.
+func restoreParams(was, is proxmox.Object) url.Values {
+	params := url.Values{}
+	var deleted []string
+	for _, key := range writableKeys {
+		if was[key] != "" {
+			params.Set(key, was[key])
+		} else if is[key] != "" {
+			deleted = append(deleted, key)
+		}
+	}
+	if len(deleted) > 0 {
+		params.Set("delete", strings.Join(deleted, ","))
 	}
 	return params
 }
@@ -181,4 +215,15 @@ func (s *staging) activate(ctx context.Context, names []string) error {
 		}
 		return false, nil
 	})
+}
+
+// notActiveError returns why an interface is not active after the reload of a staged configuration, or nil.
+func notActiveError(now, staged proxmox.NetworkConfig, node, name string) error {
+	switch {
+	case now.PendingDiff != "" && now.PendingDiff == staged.PendingDiff:
+		return fmt.Errorf("node %s has not applied the change", node)
+	case isDown(now.Interface(name)):
+		return fmt.Errorf("%s did not come up after node %s had applied the change", name, node)
+	}
+	return nil
 }

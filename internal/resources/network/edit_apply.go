@@ -13,7 +13,7 @@ import (
 // apply writes the changes in an order that PVE accepts, reloads once, and confirms the result. A failed check is
 // in the edit's diagnostics. announced is the value of [announcedUsers].
 func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) error {
-	if len(e.edited()) == 0 {
+	if len(e.edited()) == 0 && !e.acceptsForeign {
 		return nil
 	}
 	client := e.data.Client
@@ -31,12 +31,13 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	if e.diags.HasError() {
 		return nil
 	}
-	if len(e.foreignChanges(found)) > 0 {
+	hasForeign := len(e.foreignChanges(found)) > 0
+	if hasForeign && !e.acceptsForeign {
 		return e.foreignChangesError(found)
 	}
 
 	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}}
-	if found.PendingDiff != "" {
+	if found.PendingDiff != "" && !hasForeign {
 		// An unfinished apply has left these. Only without them does PVE show the active network, to which a failure returns.
 		if err := s.discard(ctx); err != nil {
 			return err
@@ -45,13 +46,14 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	s.before = s.last
 	current := layoutOf(s.before)
 	changes := e.changesOf(current)
-	if len(changes) == 0 && !e.isUnfinished {
+	if len(changes) == 0 && !e.isUnfinished && !hasForeign {
 		return nil
 	}
 	writes, err := current.writesFor(changes)
 	if err != nil {
-		addInvalidNetwork(e.diags, e.node, err.Error())
-	} else if !e.allowsLockout {
+		return fmt.Errorf("nothing was changed, because Proxmox VE would reject the resulting network: %w", err)
+	}
+	if !e.allowsLockout {
 		e.refuseLockout(ctx, s.before)
 	}
 	if e.diags.HasError() {
@@ -75,7 +77,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 // recheck fails if the node has changed since the plan in a way that matters to the edit.
 func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 	e.refuseTakeovers(found)
-	current, pending := layoutOf(found), netChanges(found)
+	current, pending := layoutOf(found), pendingChanges(found)
 	for _, name := range e.edited() {
 		prior := e.prior[name]
 		if !prior.Exists() || current[name] == nil || isPending(pending, name) {
@@ -83,7 +85,7 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 		}
 		isDone := e.planned[name].Exists() && describes(e.planned[name], current[name])
 		if changed := differences(prior, refreshed(prior, current[name])); len(changed) > 0 && !isDone {
-			e.diags.AddAttributeError(entryPath(name), "Cannot change network interface "+e.node+"/"+name+": it has changed since the plan",
+			e.diags.AddAttributeError(e.pathOf(name), "Cannot change network interface "+e.node+"/"+name+": it has changed since the plan",
 				"These attributes differ: "+strings.Join(changed, ", ")+". Nothing was changed. Plan again, so that the plan uses the interface's current settings.")
 		}
 	}
@@ -93,7 +95,7 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 func (e *networkEdit) refuseLateUsers(ctx context.Context, announced map[string][]string) {
 	for _, name := range e.deleted() {
 		if users, isAnnounced := announced[e.node+"/"+name]; isAnnounced {
-			e.check(name, e.prior[name], func(c *objects.Change) { c.RefuseLateUsers(ctx, users) })
+			e.check(name, func(c *objects.Change) { c.RefuseLateUsers(ctx, users) })
 		}
 	}
 }

@@ -8,56 +8,71 @@ import (
 	"strconv"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // refuseLockout rejects an edit that touches an interface with the node's address or a corosync link, or one below it.
 func (e *networkEdit) refuseLockout(ctx context.Context, network proxmox.NetworkConfig) {
-	current, pending := layoutOf(network), netChanges(network)
+	current, pending := layoutOf(network), pendingChanges(network)
 	vital := e.vitalInterfaces(ctx, withActiveAddresses(network, pending))
 	for _, name := range e.edited() {
-		if e.diags.HasError() {
-			return
-		}
-		e.check(name, e.actual(name, current), func(c *objects.Change) {
-			isStaged := slices.ContainsFunc(pending, func(change pendingChange) bool {
-				return slices.Contains(change.owners, name) && slices.ContainsFunc(change.lines(), isNotComment)
-			})
-			if !c.Deletes && losesAddress(c, current[name]) {
-				refuseLossOfDHCP(c)
-				return
-			}
-			if link, is := vital[name]; is && (c.Deletes || isStaged || affectsTraffic(c)) {
-				e.refuseFor(c, link, "")
-				return
-			}
-			for _, port := range portsOf(c.Plan) {
-				if link, is := vital[port]; is && !slices.Contains(portsOf(c.State), port) {
-					e.refuseFor(c, link, name+" would take over port "+port+": ")
-					return
-				}
-			}
+		isStaged := slices.ContainsFunc(pending, func(change pendingChange) bool {
+			return slices.Contains(change.owners, name) && slices.ContainsFunc(change.lines(), isNotComment)
 		})
+		link, isVital := vital[name]
+		switch {
+		case e.diags.HasError():
+			return
+		case e.losesDHCP(name, current):
+			e.diags.AddAttributeError(e.pathOf(name), name+" would lose its DHCP address",
+				"The Proxmox VE API supports only static addresses, and any change removes DHCP from the interface. Configure a static "+
+					"address, leave the interface unchanged, or edit /etc/network/interfaces on the node. If the interface needs no address, set "+
+					"allow_lockout = true.")
+		case isVital && (isStaged || e.affectsTraffic(name, current)):
+			e.refuseFor(name, link, "")
+		}
+		for _, port := range portsOf(e.planned[name]) {
+			if link, is := vital[port]; is && !slices.Contains(portsIn(current[name]), port) && !e.diags.HasError() {
+				e.refuseFor(name, link, name+" would take over port "+port+": ")
+			}
+		}
 	}
 }
 
-func (e *networkEdit) vitalInterfaces(ctx context.Context, network proxmox.NetworkConfig) map[string]vitalLink {
-	return vitalInterfaces(ctx, networkInterface.ChangeOf(e.data, settings.Document{}, settings.Document{}, e.diags), e.node, network)
+// affectsTraffic reports whether the edit of an interface may affect its traffic. A value that it already has does not.
+func (e *networkEdit) affectsTraffic(name string, current layout) bool {
+	if !e.planned[name].Exists() {
+		return true
+	}
+	changed := differences(e.actual(name, current), e.planned[name])
+	return slices.ContainsFunc(changed, func(attribute string) bool { return attribute != "comment" })
 }
 
-func (e *networkEdit) refuseFor(c *objects.Change, link vitalLink, lead string) {
+// losesDHCP reports whether the write of an interface removes an address that comes from DHCP or autoconfiguration.
+func (e *networkEdit) losesDHCP(name string, current layout) bool {
+	entry := e.planned[name]
+	loses := func(method, family string) bool {
+		return (method == "dhcp" || method == "auto") && settings.IsNull(entry.Values[family])
+	}
+	return entry.Exists() && !describes(entry, current[name]) && (loses(current[name]["method"], "ipv4") || loses(current[name]["method6"], "ipv6"))
+}
+
+func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
 	detail := lead + link.why + ".\n\n"
 	if link.corosync {
 		detail += "A node without a corosync link loses quorum, and with HA active it resets itself, which stops all its guests. "
 	}
 	detail += "If the planned network keeps that address reachable, or the node does not need it, set allow_lockout = true, and have the node's console at hand."
-	if c.Deletes {
+	switch {
+	case e.planned[name].Exists():
+	case e.isSingle:
+		detail += " To destroy the interface, apply that setting first, and destroy it in a second run."
+	default:
 		detail += ` To leave the interface on the node instead, set on_removal = "keep" in its entry. Apply that before you remove the entry, ` +
 			"and either setting before a destroy."
 	}
-	c.Diags.AddError(link.risk(e.node), detail)
+	e.diags.AddAttributeError(e.pathOf(name), link.risk(e.node), detail)
 }
 
 // withActiveAddresses adds the addresses that pending changes remove, because the node still has them.
@@ -82,7 +97,7 @@ func withActiveAddresses(network proxmox.NetworkConfig, pending []pendingChange)
 func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.NetworkConfig, final layout) {
 	vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
 	current := layoutOf(network)
-	active := withActiveAddresses(network, netChanges(network)).Interfaces
+	active := withActiveAddresses(network, pendingChanges(network)).Interfaces
 	for _, address := range slices.SortedFunc(maps.Keys(vital), netip.Addr.Compare) {
 		isActive := slices.ContainsFunc(active, func(each proxmox.Object) bool {
 			return each["address"] == address.String() || each["address6"] == address.String()
@@ -91,6 +106,8 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 		switch holder := final.holderOf(address); {
 		case !isActive:
 			continue
+		case holder == "" && e.isSingle:
+			cause = "Each interface is reloaded by itself, so the address is gone before another can get it. To move the address, " + changeInOneReload
 		case holder == "":
 			cause = "No interface has that address afterwards."
 		case final[holder]["autostart"] != "1" && current[current.holderOf(address)]["autostart"] == "1":
@@ -110,14 +127,12 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 
 // warnOfLostDHCP warns if allow_lockout lets a write remove an address from DHCP or autoconfiguration, which no diff shows.
 func (e *networkEdit) warnOfLostDHCP(current layout) {
-	for _, name := range e.changesOf(current).names() {
-		e.check(name, e.actual(name, current), func(c *objects.Change) {
-			if losesAddress(c, current[name]) {
-				c.Diags.AddWarning("The apply removes a management address of node "+e.node,
-					"If the node needs the DHCP address of "+name+", configure it as a static address. The Proxmox VE API supports no other, so any "+
-						"change removes DHCP and autoconfiguration from the interface. The provider cannot revert a change that cuts the node off.")
-			}
-		})
+	for _, name := range e.edited() {
+		if e.losesDHCP(name, current) {
+			e.diags.AddAttributeWarning(e.pathOf(name), "The apply removes a management address of node "+e.node,
+				"If the node needs the DHCP address of "+name+", configure it as a static address. The Proxmox VE API supports no other, so any "+
+					"change removes DHCP and autoconfiguration from the interface. The provider cannot revert a change that cuts the node off.")
+		}
 	}
 }
 
@@ -168,4 +183,14 @@ func (l layout) hasCardBelow(name string) bool {
 		}
 	}
 	return false
+}
+
+// portsOf returns the ports and bond members that an interface uses exclusively.
+func portsOf(d settings.Document) []string {
+	var ports []string
+	for _, group := range []string{"bridge", "bond", "ovs_bridge", "ovs_bond"} {
+		fields := settings.Fields(d.Values[group])
+		ports = slices.Concat(ports, settings.ItemsOf(fields["ports"]), settings.ItemsOf(fields["slaves"]))
+	}
+	return ports
 }

@@ -22,8 +22,36 @@ type pendingChange struct {
 
 func (c pendingChange) lines() []string { return slices.Concat(c.added, c.removed) }
 
-// pendingChanges attributes a node's pending changes to its interfaces.
+// pendingChanges returns the pending changes without what any write of PVE does to a file: it moves stanzas, and adds
+// one for each network card.
 func pendingChanges(network proxmox.NetworkConfig) []pendingChange {
+	var merged []pendingChange
+	for _, change := range changesByHunk(network) {
+		at := slices.IndexFunc(merged, func(other pendingChange) bool {
+			return len(other.owners) == 1 && slices.Equal(other.owners, change.owners)
+		})
+		if at < 0 {
+			merged = append(merged, change)
+			continue
+		}
+		added, removed := slices.Concat(merged[at].added, change.added), slices.Concat(merged[at].removed, change.removed)
+		merged[at].added, merged[at].removed = linesBeyond(added, removed), linesBeyond(removed, added)
+	}
+	return slices.DeleteFunc(merged, func(change pendingChange) bool {
+		if len(change.lines()) == 0 {
+			return true
+		}
+		isCard := len(change.owners) == 1 && network.Interface(change.owners[0])["exists"] == "1"
+		return isCard && len(change.removed) == 0 && slices.Equal(change.added, []string{"iface " + change.owners[0] + " inet manual"})
+	})
+}
+
+func linesBeyond(lines, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(others, line) })
+}
+
+// changesByHunk attributes the changes of each hunk to the interfaces.
+func changesByHunk(network proxmox.NetworkConfig) []pendingChange {
 	var changes []pendingChange
 	for _, text := range strings.Split(network.PendingDiff, "\n@@ ")[1:] {
 		position, body, _ := strings.Cut(text, "\n")

@@ -6,15 +6,17 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// networkEdit is the creation, update or destroy of a proxmox_node_network. The plan and the apply
+// networkEdit is the creation, update or destroy of some interfaces of a node, in one reload. The plan and the apply
 // compare it with the node in the same way.
 type networkEdit struct {
 	data  *tfbase.ProviderData
@@ -25,9 +27,11 @@ type networkEdit struct {
 	// isUnfinished is set if the refresh has found pending changes, a failed reload or an interface that is down.
 	isUnfinished  bool
 	allowsLockout bool
+	// isSingle is set for a proxmox_network_interface, and acceptsForeign if it has apply_waiting.
+	isSingle, acceptsForeign bool
 }
 
-// newEdit returns the edit from a state to a plan, either of which may be empty.
+// newEdit returns the edit of a proxmox_node_network from a state to a plan, either of which may be empty.
 func newEdit(data *tfbase.ProviderData, state, plan settings.Document, diags *diag.Diagnostics) *networkEdit {
 	deciding := plan
 	if !plan.Exists() {
@@ -65,11 +69,24 @@ func (e *networkEdit) edited() []string {
 	})
 }
 
-// check runs a check of proxmox_network_interface on the change of one interface.
-func (e *networkEdit) check(name string, state settings.Document, check func(*objects.Change)) {
+// check runs a check on the change of one entry of a proxmox_node_network.
+func (e *networkEdit) check(name string, check func(*objects.Change)) {
 	var found diag.Diagnostics
-	check(networkInterface.ChangeOf(e.data, state, e.planned[name], &found))
+	check(networkInterface.ChangeOf(e.data, e.prior[name], e.planned[name], &found))
 	addAtEntry(e.diags, name, found)
+}
+
+// pathOf returns where the configuration has an interface.
+func (e *networkEdit) pathOf(name string) path.Path {
+	if e.isSingle {
+		return path.Root("name")
+	}
+	return entryPath(name)
+}
+
+// idOf returns the id under which the run records the deletion of an interface.
+func (e *networkEdit) idOf(name string) run.ResourceID {
+	return run.ResourceID{Type: interfaceResource, ID: e.node + "/" + name}
 }
 
 // actual returns an interface of the node as an entry, in the spelling of its plan. It is empty if the node lacks the interface.
@@ -112,14 +129,14 @@ func (e *networkEdit) changesOf(current layout) layout {
 
 // refuseTakeovers rejects new entries for interfaces that exist. One that is only staged is left to [networkEdit.foreignChanges].
 func (e *networkEdit) refuseTakeovers(network proxmox.NetworkConfig) {
-	current, pending := layoutOf(network), netChanges(network)
+	current, pending := layoutOf(network), pendingChanges(network)
 	for _, name := range e.planned.names() {
 		entry := e.planned[name]
 		if e.prior[name].Exists() || current[name] == nil || isOnlyStaged(pending, current[name]) || settings.IsUnknown(entry.Values["adopt"]) {
 			continue
 		}
 		if !settings.IsTrue(entry.Values["adopt"]) {
-			e.diags.AddAttributeError(entryPath(name), "Cannot create network interface "+e.node+"/"+name+": it already exists",
+			e.diags.AddAttributeError(e.pathOf(name), "Cannot create network interface "+e.node+"/"+name+": it already exists",
 				"The provider never takes over an interface by itself. If it is the one you want, for example because the run that created it was killed, "+
 					"set adopt = true in its entry. A resource that is not in the state yet can also be imported:\n"+
 					"  terraform import <address> '"+e.node+"/"+name+"'\n"+
@@ -134,7 +151,7 @@ func (e *networkEdit) refuseTakeovers(network proxmox.NetworkConfig) {
 			}
 		}
 		if len(other) > 0 {
-			e.diags.AddAttributeError(entryPath(name), "Cannot adopt network interface "+e.node+"/"+name+": it has other settings",
+			e.diags.AddAttributeError(e.pathOf(name), "Cannot adopt network interface "+e.node+"/"+name+": it has other settings",
 				"The plan could not show what changes. Adopt the interface with its current settings, and change it in the next apply. It has:\n"+strings.Join(other, "\n"))
 		}
 	}

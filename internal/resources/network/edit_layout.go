@@ -111,12 +111,12 @@ func (l layout) violations() []violation {
 				holders[" "+key] = name
 			default:
 				add(name, first, fmt.Sprintf("%s and %s both have a default gateway, and a node can have only one for each IP version. "+
-					"List both interfaces, and give the gateway to one of them.", first, name))
+					"Remove the gateway from one of them.", first, name))
 			}
 		}
 		for _, port := range portsIn(each) {
 			if first := holders[port]; first != "" {
-				add(name, first, fmt.Sprintf("%s and %s both have the port %s. List both interfaces, and give the port to one of them.", first, name, port))
+				add(name, first, fmt.Sprintf("%s and %s both have the port %s. Remove the port from one of them.", first, name, port))
 			}
 			holders[port] = name
 			add(name, port, l.portProblem(name, port))
@@ -153,6 +153,8 @@ func (l layout) portProblem(name, port string) string {
 		return fmt.Sprintf("%s is a port of %s, so it cannot have an address. Move the address to %[2]s.", port, name)
 	case kind == "bridge":
 		return mtuProblem(lower, l[name])
+	case kind == "ovs-bridge" && isOVSBondOrPort(lower):
+		return fmt.Sprintf("%s is not a physical port, and joins a bridge through its own bridge attribute. Remove it from the ports of %s.", port, name)
 	case !isCard && (kind != "bond" || lower["type"] != "bond"):
 		return fmt.Sprintf("%s cannot be a port or member of %s, because it is no network card. Remove it from %[2]s.", port, name)
 	}
@@ -258,4 +260,22 @@ func (l layout) orderError(left layout) error {
 		return errors.New(broken[0].text)
 	}
 	return fmt.Errorf("the changes of %s have no order that Proxmox VE accepts. Make them in separate applies", strings.Join(left.names(), ", "))
+}
+
+// lowerInterfaces returns an interface and all interfaces below it, such as its ports and their members.
+func lowerInterfaces(network proxmox.NetworkConfig, name string) map[string]bool {
+	found := map[string]bool{name: true}
+	for range network.Interfaces {
+		for each := range maps.Clone(found) {
+			entry := network.Interface(each)
+			below, _, _ := strings.Cut(each, ".")
+			found[below] = true
+			for _, key := range []string{"bridge_ports", "slaves", "ovs_ports", "ovs_bonds", "ovs_bridge", "vlan-raw-device"} {
+				for _, port := range strings.Fields(entry[key]) {
+					found[port] = true
+				}
+			}
+		}
+	}
+	return found
 }

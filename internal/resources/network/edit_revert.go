@@ -7,10 +7,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/engine/netreload"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
+
+// revertTimeout is the timeout for reverting a change, independent of the apply's own.
+const revertTimeout = 2 * time.Minute
 
 // remainsError is the error of an apply after which the node may have some of the changes, pending or active.
 type remainsError struct{ error }
@@ -36,7 +41,8 @@ func (s *staging) takeBack(ctx context.Context, failure error) error {
 	if wasReloaded && !hasEnded {
 		return remainsError{fmt.Errorf("%w\n\nThe reload has started, and its result is unknown, so nothing was reverted. The next plan shows whether it has succeeded", failure)}
 	}
-	if s.last.PendingDiff != "" && len(s.foreign) == 0 && s.discard(ctx) == nil && len(s.reverts()) == 0 {
+	isAllOurs := s.before.PendingDiff == "" && len(s.foreign) == 0
+	if s.last.PendingDiff != "" && isAllOurs && s.discard(ctx) == nil && len(s.reverts()) == 0 {
 		return fmt.Errorf("%w\n\nThe pending changes were discarded, and the running network is unchanged", failure)
 	}
 	if len(s.reverts()) == 0 && !wasReloaded {
@@ -76,7 +82,7 @@ func (s *staging) wasReloaded(hasEnded bool) bool {
 	if s.staged == nil || netreload.Hunks(s.last) == netreload.Hunks(*s.staged) {
 		return false
 	}
-	return hasEnded || !slices.ContainsFunc(netChanges(s.last), func(change pendingChange) bool {
+	return hasEnded || !slices.ContainsFunc(pendingChanges(s.last), func(change pendingChange) bool {
 		return slices.ContainsFunc(change.owners, func(name string) bool { return s.edited[name] })
 	})
 }
@@ -107,4 +113,70 @@ func (s *staging) writeBack(ctx context.Context) error {
 func (s *staging) remains(failure error, situation string) error {
 	return remainsError{fmt.Errorf("%w\n\n%s. Check the pending changes under System > Network of node %s before it reboots, which activates them. "+
 		"If the node is unreachable, correct /etc/network/interfaces at its console, and run `ifreload -a`", failure, situation, s.node)}
+}
+
+func failsWithoutChange(node string, reloadErr error) string {
+	return "The reload fails without the change too (" + reloadErr.Error() + "), so the cause may be another interface of node " +
+		node + ". The task's log names it. Repair that interface, and apply again"
+}
+
+// describeLines has a sentence for the lines of some interfaces that a revert has left, and one for those that it has lost.
+func describeLines(before, now proxmox.NetworkConfig, touched map[string]bool) []string {
+	var report []string
+	if left := linesOnlyIn(now, before, touched); len(left) > 0 {
+		report = append(report, "Proxmox VE has added these lines, which stay in /etc/network/interfaces: "+strings.Join(left, "; "))
+	}
+	if lost := linesOnlyIn(before, now, touched); len(lost) > 0 {
+		report = append(report, "The revert could not restore these lines. Add them to /etc/network/interfaces on the node: "+strings.Join(lost, "; "))
+	}
+	return report
+}
+
+// isRestored reports whether an interface has the settings that it had, as far as the API can write them.
+func isRestored(was, is proxmox.Object) bool {
+	return !slices.ContainsFunc(writableKeys, func(key string) bool { return sortWords(was[key]) != sortWords(is[key]) })
+}
+
+// linesOnlyIn returns the lines of some interfaces that one configuration has and another lacks.
+func linesOnlyIn(one, other proxmox.NetworkConfig, names map[string]bool) []string {
+	var found []string
+	for _, each := range slices.Sorted(maps.Keys(names)) {
+		kept := linesOf(other.Interface(each))
+		for _, line := range linesOf(one.Interface(each)) {
+			if !slices.ContainsFunc(kept, func(same string) bool { return sortWords(same) == sortWords(line) }) {
+				found = append(found, fmt.Sprintf("%q for %s", line, each))
+			}
+		}
+	}
+	return found
+}
+
+// derivedKeys are the keys of an interface that are no line of the file, or repeat another key.
+var derivedKeys = strings.Fields("active address address6 altnames exists families iface netmask netmask6 priority type")
+
+// linesOf returns an interface's settings, approximately as the file spells them.
+func linesOf(each proxmox.Object) []string {
+	var lines []string
+	for _, key := range slices.Sorted(maps.Keys(each)) {
+		for value := range strings.Lines(each[key]) {
+			switch value = strings.TrimSpace(value); {
+			case slices.Contains(derivedKeys, key):
+			case key == "options", key == "options6":
+				lines = append(lines, value)
+			case key == "comments":
+				lines = append(lines, "#"+value)
+			case key == "autostart":
+				lines = append(lines, "auto "+each["iface"])
+			case key == "cidr", key == "cidr6":
+				lines = append(lines, "address "+value)
+			case key == "method", key == "method6":
+				lines = append(lines, "iface "+each["iface"]+" inet"+strings.TrimPrefix(key, "method")+" "+value)
+			case strings.HasPrefix(key, "ovs_"):
+				lines = append(lines, key+" "+value)
+			default:
+				lines = append(lines, strings.ReplaceAll(key, "_", "-")+" "+value)
+			}
+		}
+	}
+	return lines
 }

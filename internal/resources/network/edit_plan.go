@@ -1,0 +1,83 @@
+package network
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/netreload"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// readInPlan reads the node's network, or adds an error.
+func (e *networkEdit) readInPlan(ctx context.Context) (_ proxmox.NetworkConfig, isRead bool) {
+	network, err := e.data.Client.View.NetworkConfig(ctx, e.node)
+	if err == nil && network.PendingDiff != "" { // In an apply, that may have been another resource's change.
+		network, err = netreload.Read(ctx, e.data.Client, e.node)
+	}
+	explain.AddError(e.diags, "read the network of node "+e.node, err)
+	return network, err == nil
+}
+
+// checkNetwork reports what would fail or do harm on the node. The plan that the apply repeats judges a network with unknown values.
+func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkConfig) {
+	e.checkForeignChanges(ctx, network)
+	current := layoutOf(network)
+	final := current.with(e.changesOf(current))
+	if e.isKnown() && !e.diags.HasError() {
+		e.checkRules(ctx, current, final)
+	}
+	switch {
+	case e.diags.HasError():
+	case !e.allowsLockout:
+		e.refuseLockout(ctx, network)
+	case e.isKnown():
+		e.warnOfLostAddresses(ctx, network, final)
+		e.warnOfLostDHCP(current)
+	}
+}
+
+func (e *networkEdit) isKnown() bool {
+	return !slices.ContainsFunc(e.planned.names(), func(name string) bool { return !e.planned[name].IsFullyKnown() })
+}
+
+const changeInOneReload = `manage the interfaces with proxmox_node_network, which reloads once: see "Move the node's address" in the guide "Bridges, VLANs and SDN".`
+
+// checkRules reports a network that PVE would reject. Single interfaces depend on each other, and the CLI may plan
+// the other one too late. So they only get a warning, and their deletion fails in the apply.
+func (e *networkEdit) checkRules(ctx context.Context, current, final layout) {
+	if e.isSingle && len(e.planned) == 0 {
+		return
+	}
+	var problems []string
+	for _, broken := range final.violationsSince(current) {
+		if !e.data.Run().Await(ctx, func() bool { return e.mayBeRepaired(final, broken) }) {
+			problems = append(problems, broken.text)
+		}
+	}
+	switch text := strings.Join(problems, "\n"); {
+	case text == "":
+	case e.isSingle:
+		e.diags.AddWarning("The apply fails unless another network interface changes first",
+			"On node "+e.node+", "+text+"\n\nMake that change in an earlier apply, or refer to its resource. To change both at once, "+changeInOneReload)
+	default:
+		e.diags.AddError("Proxmox VE would reject the resulting network of node "+e.node, text)
+	}
+}
+
+// mayBeRepaired reports whether another resource of the run may repair a broken rule before this edit is applied.
+func (e *networkEdit) mayBeRepaired(final layout, broken violation) bool {
+	view, own := e.data.Client.View, e.names()
+	return slices.ContainsFunc(broken.between[:], func(name string) bool {
+		other := view.PlannedInterfaces(e.node)[name]
+		switch {
+		case slices.Contains(own, name):
+			return false
+		case other == nil:
+			return view.ChangesInterface(e.node, name) || e.data.Run().IsDestroyed(e.idOf(name))
+		}
+		comesLater := slices.ContainsFunc(portsIn(other), func(port string) bool { return e.planned[port].Exists() && !e.prior[port].Exists() })
+		return !comesLater && !slices.Contains(final.with(layout{name: other}).violations(), broken)
+	})
+}
