@@ -57,6 +57,7 @@ type replay struct {
 func newReplay(t *testing.T, version string, tp *topic, schema *router) *replay {
 	t.Helper()
 	l := startRecordedNode(t, version, tp.id)
+	l.locked(func() { l.nodes["pve1"].hasVirtualCards = true })
 	if strings.HasPrefix(tp.id, "v") || strings.HasPrefix(tp.id, "w") {
 		l.locked(func() { withoutTemplates(l) })
 	}

@@ -313,9 +313,7 @@ func (f *Faults) setOnline(name string, online bool) error {
 		case !n.online:
 			n.online = true
 			delete(l.status, "node/"+name)
-			if !n.hasAddress() {
-				n.network = n.previousNetwork // As if an administrator had repaired it.
-			}
+			n.repairNetwork()
 			if n.shuttingDown {
 				l.boot(n)
 			}

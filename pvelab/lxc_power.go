@@ -111,7 +111,7 @@ func (l *Lab) checkCTHardware(g *guest) error {
 			return err
 		}
 	}
-	if l.checkVLANsAtStart(g) != nil { // LXC reports only that its script for the interface has failed.
+	if l.connectAtStart(g) != nil { // LXC reports only that its script for the interface has failed.
 		return fail("startup for container '%d' failed", g.vmid)
 	}
 	return nil

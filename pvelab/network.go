@@ -13,13 +13,18 @@ type interfaces struct {
 	byName map[string]iface
 	// generated is set once PVE has written the file.
 	generated bool
+	// firstAddresses has, by interface, the address of the first of two IPv4 stanzas. PVE reads only the last.
+	firstAddresses map[string]string
+	// looseLines follow the last stanza after an empty line. PVE keeps them at the end of the file.
+	looseLines []string
 }
 
 // iface is the properties of one interface.
 type iface map[string]any
 
+// clone returns the file as PVE reads it.
 func (i interfaces) clone() interfaces {
-	out := interfaces{order: slices.Clone(i.order), byName: map[string]iface{}, generated: i.generated}
+	out := interfaces{order: slices.Clone(i.order), byName: map[string]iface{}, generated: i.generated, looseLines: i.looseLines}
 	for name, f := range i.byName {
 		out.byName[name] = maps.Clone(f)
 	}
@@ -56,6 +61,8 @@ func (n *node) initNetwork() {
 	})
 	n.active = map[string]bool{"eth0": true, "vmbr0": true}
 	n.nics = map[string]bool{}
+	n.guestVLANs = map[string]string{}
+	n.plugs = map[guestSlot]bridgeVLAN{}
 }
 
 // ByDHCP configures a node's interface for DHCP, as if /etc/network/interfaces had been edited
@@ -126,7 +133,7 @@ func (n *node) asAPI(name string) map[string]any {
 	if f["type"] == "vlan" {
 		out["exists"] = nil
 	}
-	if n.nics[name] {
+	if n.nics[name] || n.hasCard(file, name) && !n.hasVirtualCards {
 		out["exists"] = 1
 	}
 	if n.active[name] {

@@ -216,7 +216,7 @@ func (f iface) normalize(name string) {
 	families, _ := f["families"].([]string)
 	for _, family := range []string{"", "6"} {
 		if families != nil && !slices.Contains(families, "inet"+family) {
-			for _, k := range words("address netmask gateway") {
+			for _, k := range words("address netmask gateway options") {
 				delete(f, k+family)
 			}
 		}

@@ -1,7 +1,6 @@
 package pvelab
 
 import (
-	"net/url"
 	"strings"
 	"testing"
 )
@@ -40,13 +39,7 @@ func TestEachNetworkWriteIsValidated(t *testing.T) {
 				l.nodes["pve1"].network.byName["vmbr0"]["gateway"] = "10.1.0.254"
 			})
 			for i, write := range each.writes {
-				parts := strings.Split(write, " ")
-				form, _ := url.ParseQuery(parts[2])
-				params := map[string]string{}
-				for key := range form {
-					params[key] = form.Get(key)
-				}
-				_, err := l.Do(parts[0], "/nodes/pve1/network"+parts[1], params)
+				err := writeInterfaces(l, write)
 				mustFail := i == len(each.writes)-1 && each.want != ""
 				if (err != nil) != mustFail || mustFail && !strings.Contains(err.Error(), each.want) {
 					t.Fatalf("%s: got %v, want only the last write to fail, with %q", write, err, each.want)

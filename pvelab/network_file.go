@@ -18,14 +18,17 @@ func (i interfaces) lines() []string {
 	}
 	out = append(out, "auto lo", "iface lo inet loopback", "")
 	for _, name := range i.order {
-		out = append(out, i.byName[name].stanzas(name)...)
+		out = append(out, i.byName[name].stanzas(name, i.firstAddresses[name])...)
+	}
+	for _, line := range i.looseLines {
+		out = append(out, "\t"+line)
 	}
 	return append(out, "source /etc/network/interfaces.d/*")
 }
 
 // stanzas returns an interface's lines, one stanza per address family. The first stanza has the
-// options and the comments.
-func (f iface) stanzas(name string) []string {
+// options and the comments. firstAddress is set if the stanzas were written by hand, with two addresses.
+func (f iface) stanzas(name, firstAddress string) []string {
 	var out []string
 	if f["autostart"] == 1 {
 		out = append(out, "auto "+name)
@@ -37,18 +40,23 @@ func (f iface) stanzas(name string) []string {
 	for n, family := range families {
 		suffix := strings.TrimPrefix(family, "inet")
 		out = append(out, fmt.Sprintf("iface %s %s %s", name, family, orDefault(f.text("method"+suffix), "manual")))
-		if address := f.text("address" + suffix); address != "" {
+		if n == 0 && firstAddress != "" {
+			out = append(out, "\taddress "+firstAddress)
+		} else if address := f.text("address" + suffix); address != "" {
 			out = append(out, "\taddress "+address+"/"+f.text("netmask"+suffix))
 		}
-		if gateway := f.text("gateway" + suffix); gateway != "" {
+		isSecondByHand := n > 0 && family == "inet" && firstAddress != ""
+		if gateway := f.text("gateway" + suffix); gateway != "" && !isSecondByHand {
 			out = append(out, "\tgateway "+gateway)
 		}
 		if n == 0 {
 			out = append(out, f.options(name)...)
-			unparsed, _ := f["options"].([]string)
-			for _, line := range unparsed {
-				out = append(out, "\t"+line)
-			}
+		}
+		unparsed, _ := f["options"+suffix].([]string)
+		for _, line := range unparsed {
+			out = append(out, "\t"+line)
+		}
+		if n == 0 {
 			for comment := range strings.Lines(f.text("comments")) {
 				out = append(out, "#"+strings.TrimSuffix(comment, "\n"))
 			}

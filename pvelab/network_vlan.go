@@ -57,16 +57,18 @@ func (l *Lab) checkVLANs(node string, nic map[string]string) error {
 // ifnamsiz is the size of the kernel's buffer for an interface's name.
 const ifnamsiz = 16
 
-// checkVLANsAtStart returns why a starting guest's network devices cannot be connected, or nil. A container's interface
+// connectAtStart connects the network devices of a starting guest, or returns why it cannot. A container's interface
 // whose link is down joins no bridge.
-func (l *Lab) checkVLANsAtStart(g *guest) error {
+func (l *Lab) connectAtStart(g *guest) error {
 	for _, key := range sortedKeys(g.conf) {
 		if !guestconf.IsNet(key) {
 			continue
 		}
-		if err := l.checkVLANs(g.node, pluggedProps(g, guestconf.ParseProps(g.conf[key], ""))); err != nil {
+		nic := guestconf.ParseProps(g.conf[key], "")
+		if err := l.checkVLANs(g.node, pluggedProps(g, nic)); err != nil {
 			return err
 		}
+		l.plug(g, key, nic)
 	}
 	return nil
 }

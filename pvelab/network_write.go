@@ -176,9 +176,7 @@ func networkApply(c *call) (any, error) { return c.lab.reloadNetwork(c, c.node),
 // reloadNetwork applies a node's pending network changes and its part of the SDN.
 func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	n := l.nodes[name]
-	if n.pendingNetwork != nil {
-		n.previousNetwork, n.network, n.pendingNetwork = n.network, *n.pendingNetwork, nil
-	}
+	n.takePending()
 	return l.startTask(c, name, "srvreload", "networking", func(t *task) error {
 		if err := t.sleep(500 * time.Millisecond); err != nil {
 			return err
@@ -198,29 +196,30 @@ func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	})
 }
 
-// reload brings up autostart interfaces and takes down deleted ones. A node that has lost its own
-// address goes offline.
-func (n *node) reload() {
-	maps.DeleteFunc(n.active, func(name string, _ bool) bool { return n.network.byName[name] == nil })
-	for name, f := range n.network.byName {
-		if f["autostart"] == 1 {
-			n.active[name] = true
-		}
+// takePending makes the pending file the current one.
+func (n *node) takePending() {
+	if n.pendingNetwork != nil {
+		n.previousNetwork, n.network, n.pendingNetwork = n.network, *n.pendingNetwork, nil
 	}
+}
+
+// reload brings up autostart interfaces and takes down deleted ones. A node whose address no frame
+// reaches goes offline.
+func (n *node) reload() {
+	n.bringUp()
 	n.sdnVersion = n.lab.sdn.version
 	if !n.hasAddress() {
 		n.lab.dropNode(n.name)
 	}
 }
 
-// hasAddress reports whether the node is reachable at its address.
-func (n *node) hasAddress() bool {
+func (n *node) bringUp() {
+	maps.DeleteFunc(n.active, func(name string, _ bool) bool { return n.network.byName[name] == nil })
 	for name, f := range n.network.byName {
-		if n.active[name] && f["method"] == "static" && f["address"] == n.ip {
-			return true
+		if f["autostart"] == 1 {
+			n.active[name] = true
 		}
 	}
-	return false
 }
 
 // checkHostIPv6 rejects addresses that a host cannot have.

@@ -61,6 +61,7 @@ func (l *Lab) connect(g *guest, slot string, nic map[string]string) error {
 		g.loseNIC(slot)
 		return fail("%s", err)
 	}
+	l.plug(g, slot, nic)
 	return nil
 }
 

@@ -29,6 +29,14 @@ type node struct {
 	active map[string]bool
 	// nics are the network cards that were plugged (true) or unplugged (false). Others are taken to work.
 	nics map[string]bool
+	// hasVirtualCards is set if the other cards are devices that PVE does not report as existing, as on most recorded nodes.
+	hasVirtualCards bool
+	// guestVLANs are the VLAN devices that PVE has put into a bridge for guests, with that bridge. They stay until a boot.
+	guestVLANs map[string]string
+	// plugs has where the guests' network devices were last connected.
+	plugs map[guestSlot]bridgeVLAN
+	// isRouted is set if clients reach the node through its gateway.
+	isRouted bool
 	// sourcedBridges are defined below /etc/network/interfaces.d.
 	sourcedBridges []string
 	// lacksVLANs is set if the kernel cannot create VLAN devices.

@@ -54,6 +54,7 @@ func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
 // boot starts a node that was shut down, and its onboot guests.
 func (l *Lab) boot(n *node) {
 	n.shuttingDown, n.booted = false, l.clock.Now()
+	clear(n.guestVLANs)
 	for _, vmid := range sortedKeys(l.guests) {
 		g := l.guests[vmid]
 		if g.node == n.name && g.run == nil && g.conf["onboot"] == "1" && !l.haManages(g) {

@@ -136,7 +136,7 @@ func (l *Lab) checkHardware(g *guest, t *task) error {
 			return err
 		}
 	}
-	if err := l.checkVLANsAtStart(g); err != nil {
+	if err := l.connectAtStart(g); err != nil {
 		t.logf("%s", err)
 		return fail(qemuExited)
 	}
