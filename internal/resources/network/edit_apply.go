@@ -71,6 +71,9 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	if err != nil && len(s.edited) > 0 {
 		return s.takeBack(ctx, err)
 	}
+	if err == nil {
+		e.warnOfMovedLines(*s.staged)
+	}
 	return err
 }
 
@@ -109,5 +112,5 @@ func (e *networkEdit) checkStaged(s *staging, changes layout) error {
 			return fmt.Errorf("the pending configuration of %s is not the one that was sent", name)
 		}
 	}
-	return nil
+	return checkAddressesStay(s.before, s.last, changes)
 }

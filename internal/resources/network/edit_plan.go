@@ -24,8 +24,13 @@ func (e *networkEdit) readInPlan(ctx context.Context) (_ proxmox.NetworkConfig, 
 func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkConfig) {
 	e.checkForeignChanges(ctx, network)
 	current := layoutOf(network)
-	final := current.with(e.changesOf(current))
+	changes := e.changesOf(current)
+	final := current.with(changes)
+	if len(changes) > 0 {
+		e.warnOfSecondStanzas(current)
+	}
 	if e.isKnown() && !e.diags.HasError() {
+		e.warnOfDeletedLines(current, changes)
 		e.checkRules(ctx, current, final)
 	}
 	switch {
