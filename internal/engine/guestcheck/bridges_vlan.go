@@ -30,6 +30,9 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 			continue
 		}
 		attribute, cause := whyCannotCarry(bridge, port)
+		if cause == "" && bridge.Type != "vnet" {
+			checkPath(ctx, c, f, slot, port, isUnchanged)
+		}
 		if cause == "" || isInUse(ctx, c, port.Bridge, port.Need()) {
 			continue
 		}

@@ -63,15 +63,15 @@ func (u GuestUse) isIn(config *guestconfig.Config) bool {
 // configReads is the number of guest configurations read concurrently.
 const configReads = 8
 
-// guests returns the visible guests that use the object. If a guest cannot be read, it
-// returns the others along with the error.
-func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User, error) {
-	all, err := c.Client.View.Guests(ctx)
+// Configs returns the configurations of the visible guests that use the object, by ascending VMID. If a guest cannot be
+// read, it returns the others along with the error.
+func (u GuestUse) Configs(ctx context.Context, client *proxmox.Client) ([]*guestconfig.Config, error) {
+	all, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all = slices.SortedFunc(slices.Values(all), func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
-	found := make([]objects.User, len(all))
+	found := make([]*guestconfig.Config, len(all))
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
@@ -79,10 +79,9 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 			continue
 		}
 		reads.Go(func() error {
-			config, err := c.Client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
+			config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 			if err == nil && u.isIn(config) {
-				found[i] = objects.Guest(guest.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
-				found[i].IsStranded = u.Strands != nil && u.Strands(config)
+				found[i] = config
 			}
 			if apierrors.IsNotFound(err) {
 				return nil
@@ -91,7 +90,22 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 		})
 	}
 	err = reads.Wait()
-	return slices.DeleteFunc(found, func(user objects.User) bool { return user.Name == "" }), err
+	return slices.DeleteFunc(found, func(config *guestconfig.Config) bool { return config == nil }), err
+}
+
+// UserOf returns a guest as a user.
+func UserOf(config *guestconfig.Config) objects.User {
+	return objects.Guest(config.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
+}
+
+func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+	configs, err := u.Configs(ctx, c.Client)
+	users := make([]objects.User, len(configs))
+	for i, config := range configs {
+		users[i] = UserOf(config)
+		users[i].IsStranded = u.Strands != nil && u.Strands(config)
+	}
+	return users, err
 }
 
 // Find returns the guests that use the object. The summary is the consequence for them.

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/netreload"
@@ -53,9 +54,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because Proxmox VE would reject the resulting network: %w", err)
 	}
-	if !e.allowsLockout {
-		e.refuseLockout(ctx, s.before)
-	}
+	e.recheckTraffic(ctx, s.before, current.with(changes))
 	if e.diags.HasError() {
 		return nil
 	}
@@ -91,6 +90,20 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 			e.diags.AddAttributeError(e.pathOf(name), "Cannot change network interface "+e.node+"/"+name+": it has changed since the plan",
 				"These attributes differ: "+strings.Join(changed, ", ")+". Nothing was changed. Plan again, so that the plan uses the interface's current settings.")
 		}
+	}
+}
+
+// recheckTraffic repeats the guards with the active network, which pending changes may have hidden from the plan.
+func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.NetworkConfig, final layout) {
+	current := layoutOf(active)
+	if !e.allowsLockout {
+		e.refuseLockout(ctx, active)
+	}
+	losesVLANs := func(bridge string) bool {
+		return current.model().IsVLANAware(bridge) && final.model().IsPlainBridge(bridge)
+	}
+	if slices.ContainsFunc(final.names(), losesVLANs) {
+		e.refuseUntaggedGuests(ctx, current.model(), final.model(), e.readGuests(ctx, current, final))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -30,6 +31,8 @@ func layoutOf(network proxmox.NetworkConfig) layout {
 }
 
 func (l layout) names() []string { return slices.Sorted(maps.Keys(l)) }
+
+func (l layout) model() netmodel.Network { return netmodel.Network(l) }
 
 // with returns the layout after some changes.
 func (l layout) with(changes layout) layout {
@@ -260,22 +263,4 @@ func (l layout) orderError(left layout) error {
 		return errors.New(broken[0].text)
 	}
 	return fmt.Errorf("the changes of %s have no order that Proxmox VE accepts. Make them in separate applies", strings.Join(left.names(), ", "))
-}
-
-// lowerInterfaces returns an interface and all interfaces below it, such as its ports and their members.
-func lowerInterfaces(network proxmox.NetworkConfig, name string) map[string]bool {
-	found := map[string]bool{name: true}
-	for range network.Interfaces {
-		for each := range maps.Clone(found) {
-			entry := network.Interface(each)
-			below, _, _ := strings.Cut(each, ".")
-			found[below] = true
-			for _, key := range []string{"bridge_ports", "slaves", "ovs_ports", "ovs_bonds", "ovs_bridge", "vlan-raw-device"} {
-				for _, port := range strings.Fields(entry[key]) {
-					found[port] = true
-				}
-			}
-		}
-	}
-	return found
 }

@@ -2,12 +2,12 @@ package network
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
-	"strings"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -15,7 +15,7 @@ import (
 // refuseLockout rejects an edit that touches an interface with the node's address or a corosync link, or one below it.
 func (e *networkEdit) refuseLockout(ctx context.Context, network proxmox.NetworkConfig) {
 	current, pending := layoutOf(network), pendingChanges(network)
-	vital := e.vitalInterfaces(ctx, withActiveAddresses(network, pending))
+	vital := e.vitalInterfaces(ctx, network)
 	for _, name := range e.edited() {
 		isStaged := slices.ContainsFunc(pending, func(change pendingChange) bool {
 			return slices.Contains(change.owners, name) && slices.ContainsFunc(change.lines(), isNotComment)
@@ -46,7 +46,12 @@ func (e *networkEdit) affectsTraffic(name string, current layout) bool {
 		return true
 	}
 	changed := differences(e.actual(name, current), e.planned[name])
-	return slices.ContainsFunc(changed, func(attribute string) bool { return attribute != "comment" })
+	final := current.with(e.changesOf(current))
+	keepsMTU := e.isKnown() && current.model().MTU(name) == final.model().MTU(name)
+	return slices.ContainsFunc(changed, func(attribute string) bool {
+		isHarmless := attribute == "comment" || attribute == "mtu" && keepsMTU
+		return !isHarmless
+	})
 }
 
 // losesDHCP reports whether the write of an interface removes an address that comes from DHCP or autoconfiguration.
@@ -75,54 +80,94 @@ func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
 	e.diags.AddAttributeError(e.pathOf(name), link.risk(e.node), detail)
 }
 
-// withActiveAddresses adds the addresses that pending changes remove, because the node still has them.
-func withActiveAddresses(network proxmox.NetworkConfig, pending []pendingChange) proxmox.NetworkConfig {
-	network.Interfaces = slices.Clone(network.Interfaces)
-	for _, change := range pending {
-		for _, line := range change.removed {
-			cidr, isAddress := strings.CutPrefix(line, "address ")
-			if !isAddress {
-				continue
-			}
-			address, _, _ := strings.Cut(cidr, "/")
-			for _, owner := range change.owners {
-				network.Interfaces = append(network.Interfaces, proxmox.Object{"iface": owner, "address": address})
-			}
-		}
-	}
-	return network
-}
-
 // warnOfLostAddresses warns if allow_lockout lets the final network lose an address that the node depends on.
 func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.NetworkConfig, final layout) {
 	vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
-	current := layoutOf(network)
-	active := withActiveAddresses(network, pendingChanges(network)).Interfaces
+	current, active := layoutOf(network), withActiveAddresses(network)
 	for _, address := range slices.SortedFunc(maps.Keys(vital), netip.Addr.Compare) {
-		isActive := slices.ContainsFunc(active, func(each proxmox.Object) bool {
-			return each["address"] == address.String() || each["address6"] == address.String()
-		})
 		var cause string
-		switch holder := final.holderOf(address); {
-		case !isActive:
+		switch was, holder := current.holderOf(address), final.holderOf(address); {
+		case !slices.ContainsFunc(active, func(each proxmox.Object) bool { return hasAddress(each, address) }):
 			continue
 		case holder == "" && e.isSingle:
 			cause = "Each interface is reloaded by itself, so the address is gone before another can get it. To move the address, " + changeInOneReload
 		case holder == "":
 			cause = "No interface has that address afterwards."
-		case final[holder]["autostart"] != "1" && current[current.holderOf(address)]["autostart"] == "1":
+		case final[holder]["autostart"] != "1" && current[was]["autostart"] == "1":
 			cause = holder + " has that address, but does not start automatically."
-		case !final.hasCardBelow(holder) && current.hasCardBelow(current.holderOf(address)):
+		case !final.model().PathOf(holder).HasCard && current.model().PathOf(was).HasCard:
 			cause = holder + " has that address, but is connected to no network card."
-		case final.filtersVLANOf(holder) && !current.filtersVLANOf(holder):
-			cause = holder + " has that address, but the vlans of " + parentOf(final[holder]) + " lack its VLAN " + final[holder]["vlan-id"] + "."
+		case current.hasGatewayFor(address) && !final.hasGatewayFor(address):
+			cause = holder + " has that address, but without a gateway it is reachable only from its own subnet."
 		default:
 			continue
 		}
-		e.diags.AddWarning("The apply removes a management address of node "+e.node,
-			"Node "+e.node+" loses "+vital[address].why+". "+cause+" The provider cannot revert a change that cuts it off. "+
-				"Unless the node stays reachable in another way, correct the configuration.")
+		e.warnOfLoss(vital[address], cause)
 	}
+}
+
+func (e *networkEdit) warnOfLoss(link vitalLink, cause string) {
+	e.diags.AddWarning("The apply removes a management address of node "+e.node,
+		"Node "+e.node+" loses "+link.why+". "+cause+" The provider cannot revert a change that cuts it off. "+
+			"Unless the node stays reachable in another way, correct the configuration.")
+}
+
+// checkBlockedAddresses reports the addresses whose VLAN no longer arrives. That may be due to an interface which is not below them.
+func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after netmodel.Network, guests []guestDevice) {
+	all := after.BlockedSince(before)
+	remedy := "Choose another VLAN, or correct the other interface."
+	if len(all) == 0 {
+		left := guestBridges(before, guests)
+		all = after.With(left).With(guestBridges(after, guests)).BlockedSince(before.With(left))
+		remedy = "That bridge stays until the node reboots, so give these guests a VLAN-aware bridge, and reboot the node before it uses that VLAN."
+	}
+	for _, blocked := range all {
+		vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
+		link, isVital := linkOn(after[blocked.Name], vital)
+		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
+		switch {
+		case !isVital:
+			e.diags.AddWarning("An address of a node does not reach the switch", "On node "+e.node+": "+cause)
+		case e.allowsLockout:
+			e.warnOfLoss(link, cause)
+		default:
+			e.diags.AddError(link.risk(e.node), blocked.Name+" has "+link.why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
+		}
+	}
+}
+
+// warnOfTypos warns of the new settings that PVE accepts although they can hardly work.
+func (e *networkEdit) warnOfTypos(current, changes layout) {
+	final := current.with(changes).model()
+	for _, name := range changes.names() {
+		was, to := current[name], changes[name]
+		for _, lower := range final.Below(name) {
+			if to != nil && final.IsAbsentCard(lower) && !slices.Contains(current.model().Below(name)[1:], lower) {
+				e.diags.AddWarning("A network interface needs a card that its node lacks",
+					"Node "+e.node+" has a stanza for "+lower+", but no such network card, as after a card was replaced or renamed. The reload may fail after it has "+
+						"removed the ports that work, which cuts off whatever needs them. Correct the name: `ip -brief link` on the node lists its cards.")
+			}
+		}
+		for _, suffix := range []string{"", "6"} {
+			subnet, _ := netip.ParsePrefix(to["cidr"+suffix])
+			gateway, _ := netip.ParseAddr(to["gateway"+suffix])
+			isNew := to["cidr"+suffix] != was["cidr"+suffix] || to["gateway"+suffix] != was["gateway"+suffix]
+			if e.allowsLockout && isNew && gateway.IsValid() && !gateway.IsLinkLocalUnicast() && !subnet.Contains(gateway) {
+				e.diags.AddAttributeWarning(e.pathOf(name), "The gateway of a node is outside its subnet",
+					fmt.Sprintf("%s of node %s gets the address %s and the gateway %s. Unless your hosting provider requires that, correct them: "+
+						"with a wrong gateway, the node is reachable only from its own subnet.", name, e.node, subnet, gateway))
+			}
+		}
+	}
+}
+
+// hasGatewayFor reports whether the node has a default gateway for the IP version of an address.
+func (l layout) hasGatewayFor(address netip.Addr) bool {
+	key := "gateway"
+	if address.Is6() {
+		key = "gateway6"
+	}
+	return slices.ContainsFunc(l.names(), func(name string) bool { return l[name][key] != "" })
 }
 
 // warnOfLostDHCP warns if allow_lockout lets a write remove an address from DHCP or autoconfiguration, which no diff shows.
@@ -136,53 +181,21 @@ func (e *networkEdit) warnOfLostDHCP(current layout) {
 	}
 }
 
-// filtersVLANOf reports whether an interface is a VLAN on a bridge that does not allow that VLAN on its ports.
-func (l layout) filtersVLANOf(name string) bool {
-	const untagged = 1
-	id, _ := strconv.Atoi(l[name]["vlan-id"])
-	bridge := l[parentOf(l[name])]
-	allowed := strings.Fields(bridge["bridge_vids"])
-	if id <= untagged || bridge["bridge_vlan_aware"] == "" || len(allowed) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(allowed, func(each string) bool {
-		from, to, _ := strings.Cut(each, "-")
-		first, _ := strconv.Atoi(from)
-		last, _ := strconv.Atoi(to)
-		return first <= id && id <= max(first, last)
-	})
-}
-
 // holderOf returns the interface that has an address, or "".
 func (l layout) holderOf(address netip.Addr) string {
 	for _, name := range l.names() {
-		for _, key := range []string{"cidr", "cidr6"} {
-			if prefix, err := netip.ParsePrefix(l[name][key]); err == nil && prefix.Addr() == address {
-				return name
-			}
+		if hasAddress(l[name], address) {
+			return name
 		}
 	}
 	return ""
 }
 
-// hasCardBelow reports whether an interface leads to one that this provider cannot create, such as a network card.
-func (l layout) hasCardBelow(name string) bool {
-	var network proxmox.NetworkConfig
-	for _, each := range l {
-		each = maps.Clone(each)
-		for _, other := range l.names() {
-			if l[other]["type"] == "ovs-bond" && parentOf(l[other]) == each["iface"] {
-				each["ovs_ports"] += " " + other
-			}
-		}
-		network.Interfaces = append(network.Interfaces, each)
-	}
-	for lower := range lowerInterfaces(network, name) {
-		if l[lower] != nil && interfaceTypes[pveTypeName(l[lower]["type"])] == "" {
-			return true
-		}
-	}
-	return false
+func hasAddress(each proxmox.Object, address netip.Addr) bool {
+	return slices.ContainsFunc([]string{"cidr", "cidr6"}, func(key string) bool {
+		prefix, err := netip.ParsePrefix(each[key])
+		return err == nil && prefix.Addr() == address
+	})
 }
 
 // portsOf returns the ports and bond members that an interface uses exclusively.

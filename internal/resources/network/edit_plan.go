@@ -26,21 +26,29 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 	current := layoutOf(network)
 	changes := e.changesOf(current)
 	final := current.with(changes)
-	if len(changes) > 0 {
-		e.warnOfSecondStanzas(current)
-	}
 	if e.isKnown() && !e.diags.HasError() {
-		e.warnOfDeletedLines(current, changes)
 		e.checkRules(ctx, current, final)
 	}
-	switch {
-	case e.diags.HasError():
-	case !e.allowsLockout:
+	if !e.allowsLockout && !e.diags.HasError() {
 		e.refuseLockout(ctx, network)
-	case e.isKnown():
+	}
+	if !e.isKnown() || e.diags.HasError() {
+		return
+	}
+	if e.allowsLockout {
 		e.warnOfLostAddresses(ctx, network, final)
 		e.warnOfLostDHCP(current)
 	}
+	if len(changes) == 0 {
+		return
+	}
+	e.warnOfTypos(current, changes)
+	e.warnOfSecondStanzas(current)
+	e.warnOfDeletedLines(current, changes)
+	guests := e.readGuests(ctx, current, final)
+	e.checkBlockedAddresses(ctx, current.model(), final.model(), guests)
+	e.refuseUntaggedGuests(ctx, current.model(), final.model(), guests)
+	e.warnOfGuests(ctx, current.model(), final.model(), guests)
 }
 
 func (e *networkEdit) isKnown() bool {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -65,15 +66,15 @@ func (s *staging) takeBack(ctx context.Context, failure error) error {
 	} else if err != nil {
 		return s.remains(failure, "The revert was written, but its reload failed: "+err.Error())
 	}
-	touched := map[string]bool{}
+	var touched []string
 	for _, name := range slices.Sorted(maps.Keys(s.edited)) {
 		if isDown(s.last.Interface(name)) && !isDown(s.before.Interface(name)) {
 			report = append(report, name+" is down")
 		}
-		maps.Copy(touched, lowerInterfaces(s.before, name))
-		maps.Copy(touched, lowerInterfaces(written, name))
+		touched = slices.Concat(touched, netmodel.Of(s.before).Below(name), netmodel.Of(written).Below(name))
 	}
-	report = append(report, describeLines(s.before, s.last, touched)...)
+	slices.Sort(touched)
+	report = append(report, describeLines(s.before, s.last, slices.Compact(touched))...)
 	return fmt.Errorf("%w\n\n%s", failure, strings.Join(report, ". "))
 }
 
@@ -121,7 +122,7 @@ func failsWithoutChange(node string, reloadErr error) string {
 }
 
 // describeLines has a sentence for the lines of some interfaces that a revert has left, and one for those that it has lost.
-func describeLines(before, now proxmox.NetworkConfig, touched map[string]bool) []string {
+func describeLines(before, now proxmox.NetworkConfig, touched []string) []string {
 	var report []string
 	if left := linesOnlyIn(now, before, touched); len(left) > 0 {
 		report = append(report, "Proxmox VE has added these lines, which stay in /etc/network/interfaces: "+strings.Join(left, "; "))
@@ -138,9 +139,9 @@ func isRestored(was, is proxmox.Object) bool {
 }
 
 // linesOnlyIn returns the lines of some interfaces that one configuration has and another lacks.
-func linesOnlyIn(one, other proxmox.NetworkConfig, names map[string]bool) []string {
+func linesOnlyIn(one, other proxmox.NetworkConfig, names []string) []string {
 	var found []string
-	for _, each := range slices.Sorted(maps.Keys(names)) {
+	for _, each := range names {
 		kept := linesOf(other.Interface(each))
 		for _, line := range linesOf(one.Interface(each)) {
 			if !slices.ContainsFunc(kept, func(same string) bool { return sortWords(same) == sortWords(line) }) {

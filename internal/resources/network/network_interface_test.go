@@ -142,4 +142,5 @@ func TestSpelledDefaultIsNoChange(t *testing.T) {
 		lab.Restart(t)
 		wantReloads(t, lab, objecttest.Imported(t, lab, kind, "pve1/vmbr0"), config, 0)
 	}
+	wantRun(t, objecttest.Imported(t, lab, nodeNetwork, "pve1/vmbr0"), networkOf(o{"vmbr0": entry.With(t, "mtu", 1500)}))
 }

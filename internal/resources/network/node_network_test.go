@@ -211,7 +211,7 @@ func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
 		"connected to no network card":    allowed(m.installed.With(t, `interfaces["vmbr0"].bridge`, o{})),
 		"does not start automatically":    allowed(m.tagged.With(t, `interfaces["vmbr0.10"].autostart`, false)),
 		"removes a management address of": allowed(networkOf(o{})),
-		"vlans of vmbr0 lack its VLAN 10": allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
+		"vlans of vmbr0 lack VLAN 10":     allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
 	} {
 		m.lab.Restart(t)
 		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Single(t, want)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -27,31 +28,22 @@ func (l vitalLink) risk(node string) string {
 	return "This network change may cut the provider off from node " + node
 }
 
-// vitalInterfaces returns the interfaces with an address through which the provider, its endpoint
-// or corosync reaches a node, and the interfaces below them. It adds an error if it cannot find
-// out.
+// vitalInterfaces returns the interfaces with an address through which the provider, its endpoint or corosync reaches
+// a node, and the interfaces below them. It adds an error if it cannot find out.
 func (e *networkEdit) vitalInterfaces(ctx context.Context, network proxmox.NetworkConfig) map[string]vitalLink {
 	addresses, err := vitalAddresses(ctx, e.data.Client, e.node)
 	if err != nil {
 		explain.AddError(e.diags, "find out how the provider and the cluster reach node "+e.node, err)
 		return nil
 	}
-	found := map[string]vitalLink{}
-	for _, each := range network.Interfaces {
-		var links []vitalLink
-		if each["method"] == "dhcp" {
-			links = append(links, vitalLink{why: "a DHCP address, through which the provider may reach the node"})
-		}
-		for _, key := range []string{"address", "address6"} {
-			if address, err := netip.ParseAddr(each[key]); err == nil && addresses[address].why != "" {
-				links = append(links, addresses[address])
-			}
-		}
-		if len(links) == 0 {
+	found, model := map[string]vitalLink{}, netmodel.Of(network)
+	for _, each := range withActiveAddresses(network) {
+		own, isVital := linkOn(each, addresses)
+		if !isVital {
 			continue
 		}
-		for name := range lowerInterfaces(network, each["iface"]) {
-			link := links[0]
+		for _, name := range model.Below(each["iface"]) {
+			link := own
 			link.why = each["iface"] + " has " + link.why
 			if name != each["iface"] {
 				link.why += ", and depends on " + name
@@ -60,6 +52,37 @@ func (e *networkEdit) vitalInterfaces(ctx context.Context, network proxmox.Netwo
 		}
 	}
 	return found
+}
+
+// linkOn returns why the node depends on an interface's own address, if it does.
+func linkOn(each proxmox.Object, addresses map[netip.Addr]vitalLink) (link vitalLink, isVital bool) {
+	if each["method"] == "dhcp" {
+		return vitalLink{why: "a DHCP address, through which the provider may reach the node"}, true
+	}
+	for _, key := range []string{"cidr", "cidr6"} {
+		if prefix, err := netip.ParsePrefix(each[key]); err == nil && addresses[prefix.Addr()].why != "" {
+			return addresses[prefix.Addr()], true
+		}
+	}
+	return vitalLink{}, false
+}
+
+// withActiveAddresses returns the interfaces, and again those with an address that a pending change removes, because the node still has it.
+func withActiveAddresses(network proxmox.NetworkConfig) []proxmox.Object {
+	all := slices.Clone(network.Interfaces)
+	for _, change := range pendingChanges(network) {
+		for _, line := range change.removed {
+			cidr, isAddress := strings.CutPrefix(line, "address ")
+			if !isAddress {
+				continue
+			}
+			address, _, _ := strings.Cut(cidr, "/")
+			for _, owner := range change.owners {
+				all = append(all, proxmox.Object{"iface": owner, "cidr": address + "/32"})
+			}
+		}
+	}
+	return all
 }
 
 // vitalAddresses returns the endpoint's address, the one that the node's name resolves to, and

@@ -1,0 +1,68 @@
+package guestcheck
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/netmodel"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/run"
+)
+
+// checkPath rejects a network device whose VLAN would cut off an address of the node, and warns of a new one whose VLANs
+// do not reach the switch.
+func checkPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, port guestnet.Port, isUnchanged bool) {
+	network := plannedNetwork(ctx, c, port.Bridge)
+	at := settings.At("network").AtMapKey(slot)
+	subject := fmt.Sprintf("%s of %s is on %s of node %s", slot, plannedName(c), port.Bridge, c.Node)
+	vlan, _ := strconv.Atoi(port.VLAN)
+	blocked := network.With(network.GuestBridges(port.Bridge, vlan)).BlockedSince(network)
+	isSamePort := func(device string) bool { return guestnet.PortOf(device) == port }
+	if len(blocked) > 0 && !slices.ContainsFunc(runningDevices(ctx, c), isSamePort) {
+		detail := fmt.Sprintf("%s, which is not VLAN-aware. When the guest runs, the node loses its address on %s, because %s. "+
+			"Choose another vlan, or first make %s VLAN-aware and give the node its address on %[4]s.%d.", subject, blocked[0].Name, blocked[0].Obstacle, port.Bridge, vlan)
+		if c.After().Up == predict.No {
+			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN cuts its node off when the guest starts", detail)
+		} else {
+			f.AddAttributeError(at.AtName("vlan"), "The vlan of "+slot+" would cut node "+c.Node+" off", detail)
+		}
+		return
+	}
+	if isUnchanged {
+		return
+	}
+	for _, each := range netmodel.VLANsIn(port.VLAN + ";" + port.Trunks) {
+		if obstacle := network.GuestPath(port.Bridge, each).Obstacle; obstacle != "" {
+			f.AddAttributeWarning(at, "A guest's VLAN does not reach the switch",
+				fmt.Sprintf("%s, where %s. The guest reaches nothing beyond the node in that VLAN. Change the node's network, or choose another VLAN or bridge.", subject, obstacle))
+			return
+		}
+	}
+}
+
+// plannedNetwork returns the network of the guest's node with the changes that the run has planned so far. It is empty
+// if it cannot be read, or if the settings of the bridge are unknown.
+func plannedNetwork(ctx context.Context, c *guestplan.Change, bridge string) netmodel.Network {
+	config, err := c.Client.View.NetworkConfig(ctx, c.Node)
+	planned := c.Client.View.PlannedInterfaces(c.Node)
+	if err != nil || planned[bridge] == nil && c.Client.View.ChangesInterface(c.Node, bridge) {
+		return nil
+	}
+	network := netmodel.Of(config)
+	for name, each := range planned {
+		each = maps.Clone(each)
+		each["exists"] = network[name]["exists"]
+		network[name] = each
+	}
+	maps.DeleteFunc(network, func(name string, _ proxmox.Object) bool {
+		return planned[name] == nil && c.Data.Run().IsDestroyed(run.ResourceID{Type: "network_interface", ID: c.Node + "/" + name})
+	})
+	return network
+}

@@ -1,0 +1,218 @@
+package network
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestnet"
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/netmodel"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// guestDevice is a network device of a guest, managed or not.
+type guestDevice struct {
+	guest  *guestconfig.Config
+	bridge string
+	// vlan and mtu are 0 if the device has none.
+	vlan, mtu int
+	trunks    string
+	// isPending is set if the guest gets the device at its next start.
+	isPending bool
+}
+
+// readGuests returns the devices on the bridges that stay, and share an interface with one that the edit changes.
+func (e *networkEdit) readGuests(ctx context.Context, current, final layout) []guestDevice {
+	var touched, bridges []string
+	for _, name := range e.edited() {
+		if final[name] != nil && e.affectsTraffic(name, current) {
+			touched = append(touched, final.model().Below(name)...)
+		}
+	}
+	for _, name := range final.names() {
+		isTouched := slices.ContainsFunc(final.model().Below(name), func(lower string) bool { return slices.Contains(touched, lower) })
+		if isTouched && current.model().IsBridge(name) {
+			bridges = append(bridges, name)
+		}
+	}
+	if len(bridges) == 0 {
+		return nil
+	}
+	use := inuse.AttachedTo(bridges...)
+	use.OnNode = func(node string) bool { return node == e.node }
+	configs, err := use.Configs(ctx, e.data.Client)
+	explain.AddWarningAs(e.diags, explain.UsersUnknown, "check which guests use the bridges of node "+e.node, err)
+	var devices []guestDevice
+	for _, config := range configs {
+		if config.Current["template"] != "1" {
+			devices = slices.Concat(devices, devicesOf(config, config.Current, false), devicesOf(config, config.Pending, true))
+		}
+	}
+	return slices.DeleteFunc(devices, func(device guestDevice) bool { return !slices.Contains(bridges, device.bridge) })
+}
+
+func devicesOf(guest *guestconfig.Config, values map[string]string, isPending bool) []guestDevice {
+	var devices []guestDevice
+	for _, slot := range slices.Sorted(maps.Keys(values)) {
+		number := func(name string) int {
+			text, _ := settings.Prop{Name: name}.Get(values[slot])
+			value, _ := strconv.Atoi(text)
+			return value
+		}
+		isUnplugged := guest.Kind == guestconfig.KindContainer && number("link_down") == 1
+		if port := guestnet.PortOf(values[slot]); guestconfig.NetworkSlots.Has(slot) && !isUnplugged {
+			devices = append(devices, guestDevice{guest: guest, bridge: port.Bridge, vlan: number("tag"), mtu: number("mtu"), trunks: port.Trunks, isPending: isPending})
+		}
+	}
+	return devices
+}
+
+// guestBridges returns the bridges that PVE builds for the VLANs of the devices.
+func guestBridges(network netmodel.Network, devices []guestDevice) netmodel.Network {
+	all := netmodel.Network{}
+	for _, device := range devices {
+		maps.Copy(all, network.GuestBridges(device.bridge, device.vlan))
+	}
+	return all
+}
+
+// isConnected reports whether a guest runs with a device, or may. The cluster's list is too old right after a stop.
+func (e *networkEdit) isConnected(ctx context.Context, device guestDevice) bool {
+	if device.isPending {
+		return false
+	}
+	status, err := e.data.Client.Guests(device.guest.Kind).Status(ctx, e.node, device.guest.VMID)
+	return status.IsUp() || err != nil && !apierrors.IsNotFound(err)
+}
+
+// staying returns the labels of the guests that the plans so far do not destroy.
+func (e *networkEdit) staying(guests []objects.User) []string {
+	return networkInterface.ChangeOf(e.data, settings.Document{}, settings.Document{}, e.diags).Staying(guests)
+}
+
+// refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN. Its port stays in the bridge.
+func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
+	exposed := map[string][]objects.User{}
+	for _, device := range devices {
+		if device.vlan > 1 && before.IsVLANAware(device.bridge) && after.IsPlainBridge(device.bridge) && e.isConnected(ctx, device) {
+			exposed[device.bridge] = append(exposed[device.bridge], inuse.UserOf(device.guest))
+		}
+	}
+	for _, bridge := range slices.Sorted(maps.Keys(exposed)) {
+		if !e.data.Run().Await(ctx, func() bool { return len(e.staying(exposed[bridge])) == 0 }) {
+			e.diags.AddAttributeError(e.pathOf(bridge), "Running guests would land in the untagged network of "+bridge,
+				fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or first stop these guests, "+
+					`for example with power = "stopped" in an earlier apply. They get their VLAN again when they start.`, bridge, e.node, objects.JoinNames(e.staying(exposed[bridge]))))
+		}
+	}
+}
+
+// guestEffect is what a change of a bridge does to some of its guests.
+type guestEffect struct {
+	summary string
+	// what continues "These guests", and remedy is a sentence.
+	what, remedy string
+	// onlyIfConnected is set if a stopped guest is not affected.
+	onlyIfConnected bool
+}
+
+const (
+	guestsAreCutOff   = "Guests lose their network on a changed bridge"
+	guestsNeedRestart = "Guests need a restart after the change of their bridge"
+)
+
+// warnOfGuests names the guests that the edit affects, with what they need afterwards.
+func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
+	if e.diags.HasError() {
+		return
+	}
+	type group struct {
+		bridge string
+		guestEffect
+	}
+	var order []group
+	affected := map[group][]objects.User{}
+	for _, device := range devices {
+		for _, effect := range []guestEffect{device.effectOnPath(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after)} {
+			if effect.summary == "" || effect.onlyIfConnected && !e.isConnected(ctx, device) {
+				continue
+			}
+			key := group{device.bridge, effect}
+			if affected[key] == nil {
+				order = append(order, key)
+			}
+			affected[key] = append(affected[key], inuse.UserOf(device.guest))
+		}
+	}
+	for _, each := range order {
+		if guests := e.staying(affected[each]); len(guests) > 0 {
+			e.diags.AddWarning(each.summary, fmt.Sprintf("These guests on %s of node %s %s: %s. %s\n\nIgnore those that this plan also changes accordingly.",
+				each.bridge, e.node, each.what, objects.JoinNames(guests), each.remedy))
+		}
+	}
+}
+
+// effectOnPath compares where the traffic of a device goes when its guest starts.
+func (d guestDevice) effectOnPath(before, after netmodel.Network) guestEffect {
+	lacksVLANs := func(n netmodel.Network) bool {
+		return n.IsPlainBridge(d.bridge) && (d.trunks != "" || d.vlan != 0 && len(n.Ports(d.bridge)) == 0)
+	}
+	if lacksVLANs(after) && !lacksVLANs(before) {
+		return guestEffect{summary: guestsAreCutOff, what: "cannot start any more", remedy: "Their trunks need a VLAN-aware bridge, and their vlan needs that or a port. Remove these settings, or keep the bridge as it is."}
+	}
+	for _, vlan := range append([]int{d.vlan}, netmodel.VLANsIn(d.trunks)...) {
+		switch was, is := before.GuestPath(d.bridge, vlan), after.GuestPath(d.bridge, vlan); {
+		case !was.IsOpen():
+		case !is.IsOpen():
+			cause := cmp.Or(is.Obstacle, d.bridge+" is connected to no network card")
+			return guestEffect{summary: guestsAreCutOff, what: "no longer reach the switch, because " + cause, remedy: "Give them another VLAN or bridge, or correct the node's network."}
+		case was.VLAN != is.VLAN:
+			return guestEffect{summary: guestsAreCutOff, what: "move from " + vlanName(was.VLAN) + " to " + vlanName(is.VLAN) + " of the switch", remedy: "Check that their addresses belong there."}
+		}
+	}
+	return guestEffect{}
+}
+
+func vlanName(vlan int) string {
+	if vlan == 0 {
+		return "the untagged network"
+	}
+	return "VLAN " + strconv.Itoa(vlan)
+}
+
+// effectOnVLANDevice reports that the VLAN device which PVE has created for a guest no longer fits. A stop does not remove it.
+func (d guestDevice) effectOnVLANDevice(before, after netmodel.Network) guestEffect {
+	ports := before.Ports(d.bridge)
+	if d.vlan == 0 || !before.IsPlainBridge(d.bridge) || len(ports) == 0 {
+		return guestEffect{}
+	}
+	remedy := "Reboot the node after the apply. Or stop these guests, delete the VLAN devices that Proxmox VE has created for them with `ip link delete " + ports[0] + ".<vlan>`, and start them again."
+	switch {
+	case after.IsVLANAware(d.bridge):
+		return guestEffect{summary: guestsAreCutOff, what: "have no network after their next start, and neither has a new guest in their VLAN", remedy: remedy}
+	case len(after.Ports(d.bridge)) > 0 && !slices.Equal(ports, after.Ports(d.bridge)):
+		return guestEffect{summary: guestsAreCutOff, what: "stay on " + strings.Join(ports, " and ") + " with their VLAN, and do not get the new ports", remedy: remedy}
+	}
+	return guestEffect{}
+}
+
+// effectOnMTU compares the MTU of a device with that of its bridge. An mtu of 1 is that of the bridge.
+func (d guestDevice) effectOnMTU(before, after netmodel.Network) guestEffect {
+	was, is := before.MTU(d.bridge), after.MTU(d.bridge)
+	switch {
+	case d.mtu > is && d.mtu <= was:
+		return guestEffect{summary: guestsAreCutOff, what: fmt.Sprintf("lose their large packets and cannot start any more, because their mtu exceeds %d", is), remedy: "Lower their mtu, or keep that of the bridge."}
+	case d.mtu <= 1 && is != was:
+		return guestEffect{summary: guestsNeedRestart, what: fmt.Sprintf("keep their MTU while the bridge's changes from %d to %d", was, is), remedy: "Stop and start them after the apply.", onlyIfConnected: true}
+	}
+	return guestEffect{}
+}
