@@ -109,8 +109,9 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 			return false, err
 		}
 	}
-	_, there, err := k.find(ctx, client, d, planning && k.Lookup != ItemOnChange)
-	return there, err
+	found, there, err := k.find(ctx, client, d, planning && k.Lookup != ItemOnChange)
+	isVacant := k.IsVacant != nil && k.IsVacant(d, found)
+	return there && !isVacant, err
 }
 
 // findToDelete reads an object right before its deletion. Only a node with quorum can report it as

@@ -84,6 +84,8 @@ type Kind struct {
 	// IsSame reports whether an object that Calls has read under the known name is the known one. It
 	// is for objects to which PVE gives an id that it never reuses.
 	IsSame func(known settings.Document, found proxmox.Object) bool
+	// IsVacant reports whether a resource may be created for an object that exists, because that has no settings to lose.
+	IsVacant func(plan settings.Document, found proxmox.Object) bool
 	// Gradual describes an attribute that reaches its value only some time after an update.
 	Gradual *Gradual
 	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.

@@ -24,6 +24,8 @@ type networkEdit struct {
 	node  string
 	// prior has the entries of the state, without those that are removed and kept.
 	prior, planned entries
+	// cleared has the cards that are planned only to remove their settings.
+	cleared []string
 	// isUnfinished is set if the refresh has found pending changes, a failed reload or an interface that is down.
 	isUnfinished  bool
 	allowsLockout bool
@@ -46,6 +48,10 @@ func newEdit(data *tfbase.ProviderData, state, plan settings.Document, diags *di
 			delete(e.prior, name)
 		}
 	}
+	if settings.IsUnknown(plan.Values["interfaces"]) {
+		e.prior = entries{} // Nothing is known to be deleted.
+	}
+	e.clearRemovedCards()
 	return e
 }
 
@@ -120,6 +126,7 @@ func (e *networkEdit) changesOf(current layout) layout {
 		switch entry := e.planned[name]; {
 		case !entry.Exists() && current[name] != nil:
 			changes[name] = nil
+		case isCard(entry) && current[name] == nil:
 		case entry.Exists() && !describes(entry, current[name]):
 			changes[name] = encodeEntry(entry, current[name])
 		}
@@ -132,7 +139,11 @@ func (e *networkEdit) refuseTakeovers(network proxmox.NetworkConfig) {
 	current, pending := layoutOf(network), pendingChanges(network)
 	for _, name := range e.planned.names() {
 		entry := e.planned[name]
-		if e.prior[name].Exists() || current[name] == nil || isOnlyStaged(pending, current[name]) || settings.IsUnknown(entry.Values["adopt"]) {
+		isFree := current[name] == nil || isOnlyStaged(pending, current[name])
+		if current[name]["type"] == cardType {
+			isFree = isVacantCard(entry, current[name]) || isFree && isCard(entry) && isPending(pending, name)
+		}
+		if e.prior[name].Exists() || isFree || settings.IsUnknown(entry.Values["adopt"]) {
 			continue
 		}
 		if !settings.IsTrue(entry.Values["adopt"]) {

@@ -80,6 +80,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 	e.refuseTakeovers(found)
 	current, pending := layoutOf(found), pendingChanges(found)
+	e.checkCards(current)
 	for _, name := range e.edited() {
 		prior := e.prior[name]
 		if !prior.Exists() || current[name] == nil || isPending(pending, name) {

@@ -71,8 +71,11 @@ func (e *networkEdit) checkForeignChanges(ctx context.Context, network proxmox.N
 	}
 }
 
-// isOnlyStaged reports whether the pending changes add all stanzas of an interface, one for each address family.
+// isOnlyStaged reports whether the pending changes add all stanzas of an interface, one for each address family, or all settings of a card.
 func isOnlyStaged(pending []pendingChange, each proxmox.Object) bool {
+	if each["type"] == cardType {
+		return hasOnlyStagedSettings(pending, each)
+	}
 	count := func(lines []string) int {
 		return len(slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.HasPrefix(line, "iface "+each["iface"]+" ") }))
 	}

@@ -44,7 +44,7 @@ func (l layout) with(changes layout) layout {
 
 // encodeEntry returns the interface that an entry describes. current is nil for a new one.
 func encodeEntry(entry settings.Document, current proxmox.Object) proxmox.Object {
-	each := proxmox.Object{"iface": entry.Text("name"), "autostart": "1", "comments6": current["comments6"]}
+	each := proxmox.Object{"iface": entry.Text("name"), "autostart": "1", "comments6": current["comments6"], "exists": current["exists"]}
 	encodeGroup(&entrySettings, entry.Values, each)
 	for _, group := range entrySettings.Groups {
 		fields := settings.Fields(entry.Values[group.Name])
@@ -148,7 +148,6 @@ func (l layout) portProblem(name, port string) string {
 	if parent, _, isVLAN := strings.Cut(port, "."); lower == nil && isVLAN && kind == "bridge" {
 		lower = proxmox.Object{"iface": port, "mtu": l[parent]["mtu"]} // Such a VLAN needs no stanza.
 	}
-	isCard := lower["type"] == "eth" || lower["type"] == "OVSPort" // A card is an OVSPort while such a bridge has it.
 	switch {
 	case lower == nil:
 		return missingProblem(name, port)
@@ -158,7 +157,7 @@ func (l layout) portProblem(name, port string) string {
 		return mtuProblem(lower, l[name])
 	case kind == "ovs-bridge" && isOVSBondOrPort(lower):
 		return fmt.Sprintf("%s is not a physical port, and joins a bridge through its own bridge attribute. Remove it from the ports of %s.", port, name)
-	case !isCard && (kind != "bond" || lower["type"] != "bond"):
+	case lower["type"] != cardType && (kind != "bond" || lower["type"] != "bond"):
 		return fmt.Sprintf("%s cannot be a port or member of %s, because it is no network card. Remove it from %[2]s.", port, name)
 	}
 	return mtuProblem(l[name], lower)
@@ -168,7 +167,7 @@ func (l layout) portProblem(name, port string) string {
 func (l layout) parentProblem(name, parent string) string {
 	fitting := []string{"ovs-bridge"}
 	if l[name]["type"] == "vlan" {
-		fitting = []string{"eth", "bridge", "bond", "vlan"}
+		fitting = []string{cardType, "bridge", "bond", "vlan"}
 	}
 	switch {
 	case l[parent] == nil:
@@ -191,7 +190,11 @@ func mtuProblem(limiting, limited proxmox.Object) string {
 	if size <= cmp.Or(limit, ethernetMTU) || limit == 0 && limiting["type"] == "bond" {
 		return ""
 	}
-	return fmt.Sprintf("The MTU of %s is %d, and cannot exceed that of %s, which is %d. Change one of the two.", limited["iface"], size, limiting["iface"], cmp.Or(limit, ethernetMTU))
+	text := fmt.Sprintf("The MTU of %s is %d, and cannot exceed that of %s, which is %d. Change one of the two.", limited["iface"], size, limiting["iface"], cmp.Or(limit, ethernetMTU))
+	if limiting["type"] == cardType {
+		text += " To set the mtu of a network card, manage it with ethernet = {}."
+	}
+	return text
 }
 
 // write is one request: the whole new configuration of an interface, or nil to delete it.

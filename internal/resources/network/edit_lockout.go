@@ -49,8 +49,13 @@ func (e *networkEdit) affectsTraffic(name string, current layout) bool {
 	final := current.with(e.changesOf(current))
 	keepsMTU := e.isKnown() && current.model().MTU(name) == final.model().MTU(name)
 	return slices.ContainsFunc(changed, func(attribute string) bool {
-		isHarmless := attribute == "comment" || attribute == "mtu" && keepsMTU
-		return !isHarmless
+		switch attribute {
+		case "mtu":
+			return !keepsMTU
+		case "autostart": // A card that is in use is up already.
+			return !isCard(e.planned[name]) || final[name]["autostart"] != "1"
+		}
+		return attribute != "comment"
 	})
 }
 
@@ -70,7 +75,7 @@ func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
 	}
 	detail += "If the planned network keeps that address reachable, or the node does not need it, set allow_lockout = true, and have the node's console at hand."
 	switch {
-	case e.planned[name].Exists():
+	case !e.isRemoved(name):
 	case e.isSingle:
 		detail += " To destroy the interface, apply that setting first, and destroy it in a second run."
 	default:

@@ -24,6 +24,7 @@ func (e *networkEdit) readInPlan(ctx context.Context) (_ proxmox.NetworkConfig, 
 func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkConfig) {
 	e.checkForeignChanges(ctx, network)
 	current := layoutOf(network)
+	e.checkCards(current)
 	changes := e.changesOf(current)
 	final := current.with(changes)
 	if e.isKnown() && !e.diags.HasError() {
@@ -60,7 +61,7 @@ const changeInOneReload = `manage the interfaces with proxmox_node_network, whic
 // checkRules reports a network that PVE would reject. Single interfaces depend on each other, and the CLI may plan
 // the other one too late. So they only get a warning, and their deletion fails in the apply.
 func (e *networkEdit) checkRules(ctx context.Context, current, final layout) {
-	if e.isSingle && len(e.planned) == 0 {
+	if e.isSingle && e.isRemoved(e.names()[0]) {
 		return
 	}
 	var problems []string

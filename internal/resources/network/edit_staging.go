@@ -143,6 +143,7 @@ func (s *staging) paramsOf(w write, was proxmox.Object) url.Values {
 	to["type"] = pveTypeName(to["type"])
 	// PVE erases the settings of the bonds and ports that their bridge does not list.
 	to["ovs_ports"] = strings.Join(append(strings.Fields(to["ovs_ports"]), joinedPorts(s.last, w.name)...), " ")
+	keepSwitchPort(to, was)
 	params := restoreParams(to, was)
 	if was == nil {
 		params.Set("iface", w.name)

@@ -39,6 +39,7 @@ func singleEdit(c *objects.Change, state, plan settings.Document) *networkEdit {
 	}
 	add(e.prior, state)
 	add(e.planned, plan)
+	e.clearRemovedCards()
 	return e
 }
 
@@ -70,7 +71,8 @@ func (e *networkEdit) checkSingle(ctx context.Context) {
 	}
 	// Package objects rejects a name that is taken, unless this run deletes that interface first.
 	name := e.names()[0]
-	isTaken := len(e.prior) == 0 && network.Interface(name) != nil
+	found := layoutOf(network)[name]
+	isTaken := len(e.prior) == 0 && found != nil && !isVacantCard(e.planned[name], found)
 	if isTaken && !e.data.Run().IsDestroyed(e.idOf(name)) {
 		return
 	}

@@ -29,7 +29,7 @@ const (
 // networkInterface describes an interface for both resources.
 var networkInterface = objects.Kind{
 	Name: "network_interface", Noun: "network interface", ID: "{node}/{name}",
-	Doc: "Manages a network interface of a node: a Linux bridge, bond or VLAN, or an Open vSwitch bridge, bond or port.\n\nProxmox VE keeps network changes pending, and applies them all at once. " +
+	Doc: "Manages a network interface of a node: a Linux bridge, bond or VLAN, an Open vSwitch bridge, bond or port, or the settings of a network card.\n\nProxmox VE keeps network changes pending, and applies them all at once. " +
 		"This resource writes a change, applies it and checks the interface; if that fails, it reverts the change. " +
 		"It changes nothing while the node has pending changes by others.\n\n" +
 		"A plan that might cut the provider off from the node, or the node off from its cluster (a corosync link), is refused. " +
@@ -37,9 +37,7 @@ var networkInterface = objects.Kind{
 		"To change several interfaces in one reload, use `proxmox_node_network` instead.",
 	List: networkPath, Item: interfacePath, Scopes: map[string]string{"node": "node"},
 	Types: typeGroups, Settings: interfaceSettings,
-	HideInQuery: func(each proxmox.Object) bool {
-		return !slices.Contains(slices.Collect(maps.Values(interfaceTypes)), each["type"])
-	},
+	HideInQuery: func(each proxmox.Object) bool { return !isWorthImporting(each) }, IsVacant: isVacantCard,
 	Reconcile: reconcileApplied, Inspect: warnOfReload, Adjust: claimInterface, Planned: plannedInterface, Deletion: interfaceDeletion,
 }
 
@@ -61,7 +59,7 @@ func plannedInterface(c *objects.Change) proxmox.Object {
 	return planned
 }
 
-var typeGroups = []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port"}
+var typeGroups = []string{"bridge", "bond", "vlan", "ovs_bridge", "ovs_bond", "ovs_port", cardType}
 
 var interfaceSettings = settings.Group{
 	Settings: []settings.Setting{
@@ -170,6 +168,11 @@ var interfaceSettings = settings.Group{
 			},
 		},
 		{Name: "ovs_port", Doc: "An internal port of the node on an Open vSwitch bridge (OVS IntPort).", Settings: []settings.Setting{ovsBridge, ovsTag, ovsOptions}},
+		{
+			Name: cardType, Presence: true, Settings: []settings.Setting{},
+			Doc: "A network card of the node, written as `ethernet = {}`. It is never created or deleted: a destroy removes its MTU, addresses and comment. " +
+				"A card that already has one of these must be imported or adopted.",
+		},
 	},
 	// An apply always activates the configuration.
 	Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
@@ -250,7 +253,7 @@ func addressGroup(name, suffix, example string, address, gateway validator.Strin
 
 // interfaceTypes maps Proxmox VE's names of the types to the provider's.
 var interfaceTypes = map[string]string{
-	"bridge": "bridge", "bond": "bond", "vlan": "vlan", "OVSBridge": "ovs-bridge", "OVSBond": "ovs-bond", "OVSIntPort": "ovs-port",
+	"bridge": "bridge", "bond": "bond", "vlan": "vlan", "OVSBridge": "ovs-bridge", "OVSBond": "ovs-bond", "OVSIntPort": "ovs-port", "eth": cardType,
 }
 
 // pveTypeName returns Proxmox VE's name of an interface type.
@@ -291,6 +294,9 @@ func decodeInterface(network proxmox.NetworkConfig, pending []pendingChange, eac
 	seen := maps.Clone(each)
 	if known := interfaceTypes[each["type"]]; known != "" {
 		seen["type"] = known
+	}
+	if each["type"] == ovsCardType {
+		seen["type"] = cardType
 	}
 	seen["comments"] = strings.TrimSuffix(each["comments"], "\n") // PVE appends a newline.
 	if seen["autostart"] == "" {

@@ -249,7 +249,7 @@ func TestNodeNetworkImportAndList(t *testing.T) {
 		imported, _ := lab.Import(t, nodeNetwork, id, identity)
 		imported.WantSettled(t, protocol.Step{Config: config})
 	}
-	for id, want := range map[string]string{"pve1": "as in pve1/vmbr0", "pve1/eth1": "Network cards are not managed", "pve1/vmbr5,vmbr6": "pve1/vmbr6"} {
+	for id, want := range map[string]string{"pve1": "as in pve1/vmbr0", "pve1/eth7": "no such bridge, bond, VLAN or card", "pve1/vmbr5,vmbr6": "pve1/vmbr6"} {
 		_, diagnostics := lab.Import(t, nodeNetwork, id, nil)
 		diagnostics.Single(t, want)
 	}

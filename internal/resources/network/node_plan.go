@@ -57,12 +57,9 @@ func (r *NodeNetwork) ModifyPlan(ctx context.Context, req resource.ModifyPlanReq
 		plan = settings.Document{} // The second plan checks the new node.
 	}
 	e := newEdit(r.Data, state, plan, diags)
-	if settings.IsUnknown(plan.Values["interfaces"]) {
-		e.prior = entries{} // Nothing is known to be deleted.
-	}
 	for _, name := range e.names() {
 		manager := nodeResource
-		if plan.Exists() && !e.planned[name].Exists() {
+		if plan.Exists() && e.isRemoved(name) {
 			manager = removedEntry
 		}
 		e.check(name, func(c *objects.Change) { claimFor(c, manager, blankEntry(types.StringValue(e.node), name)) })

@@ -102,25 +102,19 @@ func refreshedNetwork(state settings.Document, network proxmox.NetworkConfig, re
 	return withEntries(state, all, isApplied)
 }
 
-// manageable returns the interfaces of a node that have one of the provider's types.
-func manageable(network proxmox.NetworkConfig) []string {
-	var names []string
-	for _, each := range network.Interfaces {
-		if interfaceTypes[each["type"]] != "" {
-			names = append(names, each["iface"])
-		}
-	}
-	slices.Sort(names)
-	return names
+// namesWhere returns the sorted names of the interfaces that match.
+func namesWhere(network proxmox.NetworkConfig, matches func(proxmox.Object) bool) []string {
+	all := layoutOf(network)
+	return slices.DeleteFunc(all.names(), func(name string) bool { return !matches(all[name]) })
 }
 
 // checkImported reports whether the node has all interfaces of an import id.
 func checkImported(state settings.Document, network proxmox.NetworkConfig, diags *diag.Diagnostics) bool {
-	has := manageable(network)
+	has := namesWhere(network, func(each proxmox.Object) bool { return isWorthImporting(each) || isBlankCard(each) })
 	for _, name := range entriesOf(state).names() {
 		if !slices.Contains(has, name) {
-			diags.AddError("Cannot import network interface "+state.Text("node")+"/"+name+": the node has no such bridge, bond or VLAN",
-				"Name only these in the import id: "+objects.JoinNames(has)+". Network cards are not managed.")
+			diags.AddError("Cannot import network interface "+state.Text("node")+"/"+name+": the node has no such bridge, bond, VLAN or card",
+				"Name only these in the import id: "+objects.JoinNames(has)+".")
 		}
 	}
 	return !diags.HasError()
@@ -160,7 +154,7 @@ func NewNodeNetworkList() list.ListResource { return NewNodeNetwork().(*NodeNetw
 
 // ListResourceConfigSchema describes the query, which has no arguments.
 func (r *NodeNetwork) ListResourceConfigSchema(_ context.Context, _ list.ListResourceSchemaRequest, resp *list.ListResourceSchemaResponse) {
-	resp.Schema = schema.Schema{MarkdownDescription: "Lists each node with all its bridges, bonds and VLANs that the token can see.\n\nThe list does not show " +
+	resp.Schema = schema.Schema{MarkdownDescription: "Lists each node with all its bridges, bonds and VLANs that the token can see, and its network cards that have settings.\n\nThe list does not show " +
 		"which of them Terraform manages: import only those that are yours."}
 }
 
@@ -180,7 +174,7 @@ func (r *NodeNetwork) List(ctx context.Context, req list.ListRequest, stream *li
 			}
 			all = append(all, func(ctx context.Context) (*listing.Item, error) {
 				network, err := client.View.NetworkConfig(ctx, node.Node)
-				names := manageable(network)
+				names := namesWhere(network, isWorthImporting)
 				if len(names) == 0 {
 					return nil, err
 				}

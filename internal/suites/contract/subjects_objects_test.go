@@ -74,6 +74,7 @@ func objectTypes(t *testing.T) map[string][]o {
 			{"ovs_bridge": o{}},
 			{"ovs_bond": o{"slaves": []any{"eth1"}}, "name": "bond1"},
 			{"ovs_port": o{}, "name": "inner"},
+			{"ethernet": o{}, "name": "eth1"},
 		},
 		"acme_plugin": {{"standalone": o{}}},
 		"certificate": {{"uploaded": o{"certificate": chain, "private_key_wo": key}}},
@@ -156,6 +157,7 @@ func nodeNetworkSubjects() []*subject {
 		{"ovs_bridge", "vmbr7", o{}},
 		{"ovs_bond", "bond1", o{"bridge": "vmbr8", "slaves": []any{"eth1"}}},
 		{"ovs_port", "inner", o{"bridge": "vmbr8"}},
+		{"ethernet", "eth1", o{}},
 	} {
 		content := o{each.kind: each.content}
 		s := bridge.as(each.kind, o{"interfaces": o{each.name: content}}, "interfaces."+each.kind)
