@@ -31,6 +31,18 @@ type networkEdit struct {
 	allowsLockout bool
 	// isSingle is set for a proxmox_network_interface, and acceptsForeign if it has apply_waiting.
 	isSingle, acceptsForeign bool
+	// timeout returns the resource's own timeout.
+	timeout tfbase.TimeoutFunc
+}
+
+func timeoutOf(state, plan settings.Document) tfbase.TimeoutFunc {
+	switch {
+	case !plan.Exists():
+		return state.Timeouts().Delete
+	case !state.Exists():
+		return plan.Timeouts().Create
+	}
+	return plan.Timeouts().Update
 }
 
 // newEdit returns the edit of a proxmox_node_network from a state to a plan, either of which may be empty.
@@ -40,7 +52,7 @@ func newEdit(data *tfbase.ProviderData, state, plan settings.Document, diags *di
 		deciding = state
 	}
 	e := &networkEdit{
-		data: data, diags: diags, node: deciding.Text("node"), prior: entriesOf(state), planned: entriesOf(plan),
+		data: data, diags: diags, node: deciding.Text("node"), prior: entriesOf(state), planned: entriesOf(plan), timeout: timeoutOf(state, plan),
 		isUnfinished: settings.IsFalse(state.Values["applied"]), allowsLockout: settings.IsTrue(deciding.Values["allow_lockout"]),
 	}
 	for name, entry := range e.prior {

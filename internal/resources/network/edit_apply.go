@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,7 +38,8 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 		return e.foreignChangesError(found)
 	}
 
-	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}}
+	outageLimit, _ := e.timeout(ctx, defaultOutageLimit) // The caller has reported an invalid one.
+	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}, outageLimit: outageLimit}
 	if found.PendingDiff != "" && !hasForeign {
 		// An unfinished apply has left these. Only without them does PVE show the active network, to which a failure returns.
 		if err := s.discard(ctx); err != nil {
@@ -67,7 +69,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 		netreload.RecordActivation(client, e.node, netreload.Hunks(found))
 		err = s.activate(ctx, e.edited())
 	}
-	if err != nil && len(s.edited) > 0 {
+	if err != nil && len(s.edited) > 0 && !errors.As(err, new(remainsError)) {
 		return s.takeBack(ctx, err)
 	}
 	if err == nil {

@@ -34,6 +34,9 @@ func (s *staging) takeBack(ctx context.Context, failure error) error {
 		err = s.read(ctx)
 		return apierrors.CanKeepPolling(err), err
 	})
+	if err != nil && s.staged != nil {
+		return s.lockedOut(err)
+	}
 	if err != nil {
 		return s.remains(failure, "The node cannot be read, so nothing was reverted: "+err.Error())
 	}

@@ -15,9 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// upTimeout is how long an interface may take to come up after the node has applied it.
-const upTimeout = 20 * time.Second
-
 // routingKeys are the options that an interface has since PVE 9.3. No attribute manages them.
 const routingKeys = "ip-forward vrf"
 
@@ -38,6 +35,8 @@ type staging struct {
 	foreign []string
 	// staged is the network right before the reload, and nil until then.
 	staged *proxmox.NetworkConfig
+	// outageLimit is how long the node may be unreachable after a reload.
+	outageLimit time.Duration
 }
 
 // read reads the network, and records the changes that the last write does not explain. It compares interfaces and not
@@ -184,47 +183,5 @@ func (s *staging) discard(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("node %s still has pending network changes after they were discarded", s.node), err)
 	}
 	s.last = now
-	return nil
-}
-
-// notUpError reports a reload that has run without the intended result.
-type notUpError struct{ error }
-
-// activate reloads the network, and waits until the interfaces with autostart are up. The node may be unreachable
-// meanwhile, for as long as the context lasts.
-func (s *staging) activate(ctx context.Context, names []string) error {
-	staged := s.last
-	reload := reloadOf(s.node)
-	reload.CausesOutage = true
-	s.staged = &staged
-	if err := s.client.Objects.RunTask(ctx, reload); err != nil {
-		return err
-	}
-	var reachedAt time.Time
-	return s.client.Retry(ctx, func() (again bool, err error) {
-		if err := s.read(ctx); err != nil {
-			reachedAt = time.Time{}
-			return apierrors.CanKeepPolling(err), err
-		}
-		if reachedAt.IsZero() {
-			reachedAt = s.client.Clock.Now()
-		}
-		for _, name := range names {
-			if err = notActiveError(s.last, staged, s.node, name); err != nil {
-				return s.client.Clock.Now().Sub(reachedAt) < upTimeout, notUpError{err}
-			}
-		}
-		return false, nil
-	})
-}
-
-// notActiveError returns why an interface is not active after the reload of a staged configuration, or nil.
-func notActiveError(now, staged proxmox.NetworkConfig, node, name string) error {
-	switch {
-	case now.PendingDiff != "" && now.PendingDiff == staged.PendingDiff:
-		return fmt.Errorf("node %s has not applied the change", node)
-	case isDown(now.Interface(name)):
-		return fmt.Errorf("%s did not come up after node %s had applied the change", name, node)
-	}
 	return nil
 }

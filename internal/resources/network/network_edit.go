@@ -26,7 +26,7 @@ func singleEdit(c *objects.Change, state, plan settings.Document) *networkEdit {
 		deciding = state
 	}
 	e := &networkEdit{
-		data: c.Data(), diags: c.Diags, prior: entries{}, planned: entries{}, isSingle: true,
+		data: c.Data(), diags: c.Diags, prior: entries{}, planned: entries{}, isSingle: true, timeout: timeoutOf(state, plan),
 		isUnfinished: settings.IsFalse(state.Values["applied"]), allowsLockout: settings.IsTrue(deciding.Values["allow_lockout"]),
 	}
 	add := func(all entries, object settings.Document) {

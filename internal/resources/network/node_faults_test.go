@@ -311,14 +311,14 @@ func TestNodeNetworkAfterAKill(t *testing.T) {
 	}
 }
 
-// TestNodeNetworkOutlastsTheOutage lets the node be unreachable for three minutes, from each call after the reload's request.
+// TestNodeNetworkOutlastsTheOutage lets the node be unreachable for two minutes, from each call after the reload's request.
 func TestNodeNetworkOutlastsTheOutage(t *testing.T) {
 	t.Parallel()
 	for _, from := range []string{"the reload", "its task", "the confirmation"} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			op := newOperation(t, "into a bond")
 			saved := op.save(t)
-			refused := op.cutOff(t, from, 3*time.Minute)
+			refused := op.cutOff(t, from, 2*time.Minute)
 			if reloads := reloadsDuring(op.lab, func() { saved.Apply(t) }); len(saved.Applying) != 0 || reloads != 1 || *refused == 0 {
 				t.Errorf("from %s: %d reloads and %d refused calls: %s", from, reloads, *refused, saved.Applying)
 			}
@@ -353,15 +353,56 @@ func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *
 // TestNodeNetworkThatStaysUnreachable expects the new bond in the state, so that the next apply needs no adoption.
 func TestNodeNetworkThatStaysUnreachable(t *testing.T) {
 	t.Parallel()
+	for _, from := range []string{"the reload", "its task", "the confirmation"} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			op := newOperation(t, "into a bond")
+			op.to = op.to.With(t, `interfaces["vmbr0"].ipv6`, o{"address": "fd00::7/64"})
+			saved := op.save(t)
+			op.cutOff(t, from, 3*time.Minute)
+			said := saved.Apply(t)
+			if said.Single(t, "has not responded since the reload", "at its console", "fd00::7 on vmbr0", "tls_fingerprint"); said.Contains("Nothing is lost") {
+				t.Error(said)
+			}
+			op.hook.Store(nil)
+			op.object.State.Want(t, o{"applied": false})
+			wantRun(t, op.object, op.to)
+		})
+	}
+}
+
+func TestOwnTimeoutOutlastsALongerOutage(t *testing.T) {
+	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		op := newOperation(t, "into a bond")
-		op.to = op.to.With(t, "timeouts.update", protocol.ShortTimeout)
+		op.to = op.to.With(t, "timeouts.update", "10m")
 		saved := op.save(t)
-		op.cutOff(t, "the reload", time.Hour)
-		saved.Apply(t).Single(t, "cannot be read, so nothing was reverted", "at its console")
-		op.hook.Store(nil)
-		op.object.State.Want(t, o{"applied": false})
-		wantRun(t, op.object, op.to)
+		op.cutOff(t, "its task", 5*time.Minute)
+		if said := saved.Apply(t); len(said) != 0 {
+			t.Error(said)
+		}
+	})
+}
+
+func TestSlowReloadIsNoLockout(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		op := newOperation(t, "into a bond")
+		saved := op.save(t)
+		held := op.lab.Hold(t, pvelab.TaskFault{Type: "srvreload"})
+		time.AfterFunc(6*time.Minute, func() { op.lab.Faults().Release(held) })
+		if reloads := reloadsDuring(op.lab, func() { saved.Apply(t) }); len(saved.Applying) != 0 || reloads != 1 {
+			t.Errorf("%d reloads: %s", reloads, saved.Applying)
+		}
+	})
+}
+
+func TestSingleInterfaceThatCutsTheNodeOff(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		op := newOperation(t, "create")
+		op.object = objecttest.ImportInNextRun(t, op.lab, objecttest.NetworkCourse.Kind, "pve1/vmbr0")
+		op.to = allowed(named("vmbr0", objecttest.With(bridgeOn("eth0"), o{"ipv4": o{"address": "10.99.0.7/24"}})))
+		op.save(t).Apply(t).Errors().Single(t, "has not responded since the reload", "10.99.0.7 on vmbr0")
 	})
 }
 
