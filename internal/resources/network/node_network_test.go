@@ -211,7 +211,7 @@ func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
 		"connected to no network card":    allowed(m.installed.With(t, `interfaces["vmbr0"].bridge`, o{})),
 		"does not start automatically":    allowed(m.tagged.With(t, `interfaces["vmbr0.10"].autostart`, false)),
 		"removes a management address of": allowed(networkOf(o{})),
-		"vlans of vmbr0 lack its VLAN 10": allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
+		"vlans of vmbr0 lack VLAN 10":     allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
 	} {
 		m.lab.Restart(t)
 		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Single(t, want)
@@ -249,7 +249,7 @@ func TestNodeNetworkImportAndList(t *testing.T) {
 		imported, _ := lab.Import(t, nodeNetwork, id, identity)
 		imported.WantSettled(t, protocol.Step{Config: config})
 	}
-	for id, want := range map[string]string{"pve1": "as in pve1/vmbr0", "pve1/eth1": "Network cards are not managed", "pve1/vmbr5,vmbr6": "pve1/vmbr6"} {
+	for id, want := range map[string]string{"pve1": "as in pve1/vmbr0", "pve1/eth7": "no such bridge, bond, VLAN or card", "pve1/vmbr5,vmbr6": "pve1/vmbr6"} {
 		_, diagnostics := lab.Import(t, nodeNetwork, id, nil)
 		diagnostics.Single(t, want)
 	}

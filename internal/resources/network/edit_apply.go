@@ -2,7 +2,9 @@ package network
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/netreload"
@@ -13,7 +15,7 @@ import (
 // apply writes the changes in an order that PVE accepts, reloads once, and confirms the result. A failed check is
 // in the edit's diagnostics. announced is the value of [announcedUsers].
 func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) error {
-	if len(e.edited()) == 0 {
+	if len(e.edited()) == 0 && !e.acceptsForeign {
 		return nil
 	}
 	client := e.data.Client
@@ -31,12 +33,14 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	if e.diags.HasError() {
 		return nil
 	}
-	if len(e.foreignChanges(found)) > 0 {
+	hasForeign := len(e.foreignChanges(found)) > 0
+	if hasForeign && !e.acceptsForeign {
 		return e.foreignChangesError(found)
 	}
 
-	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}}
-	if found.PendingDiff != "" {
+	outageLimit, _ := e.timeout(ctx, defaultOutageLimit) // The caller has reported an invalid one.
+	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}, outageLimit: outageLimit}
+	if found.PendingDiff != "" && !hasForeign {
 		// An unfinished apply has left these. Only without them does PVE show the active network, to which a failure returns.
 		if err := s.discard(ctx); err != nil {
 			return err
@@ -45,15 +49,14 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 	s.before = s.last
 	current := layoutOf(s.before)
 	changes := e.changesOf(current)
-	if len(changes) == 0 && !e.isUnfinished {
+	if len(changes) == 0 && !e.isUnfinished && !hasForeign {
 		return nil
 	}
 	writes, err := current.writesFor(changes)
 	if err != nil {
-		addInvalidNetwork(e.diags, e.node, err.Error())
-	} else if !e.allowsLockout {
-		e.refuseLockout(ctx, s.before)
+		return fmt.Errorf("nothing was changed, because Proxmox VE would reject the resulting network: %w", err)
 	}
+	e.recheckTraffic(ctx, s.before, current.with(changes))
 	if e.diags.HasError() {
 		return nil
 	}
@@ -66,8 +69,11 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 		netreload.RecordActivation(client, e.node, netreload.Hunks(found))
 		err = s.activate(ctx, e.edited())
 	}
-	if err != nil && len(s.edited) > 0 {
+	if err != nil && len(s.edited) > 0 && !errors.As(err, new(remainsError)) {
 		return s.takeBack(ctx, err)
+	}
+	if err == nil {
+		e.warnOfMovedLines(*s.staged)
 	}
 	return err
 }
@@ -75,7 +81,8 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 // recheck fails if the node has changed since the plan in a way that matters to the edit.
 func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 	e.refuseTakeovers(found)
-	current, pending := layoutOf(found), netChanges(found)
+	current, pending := layoutOf(found), pendingChanges(found)
+	e.checkCards(current)
 	for _, name := range e.edited() {
 		prior := e.prior[name]
 		if !prior.Exists() || current[name] == nil || isPending(pending, name) {
@@ -83,9 +90,23 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 		}
 		isDone := e.planned[name].Exists() && describes(e.planned[name], current[name])
 		if changed := differences(prior, refreshed(prior, current[name])); len(changed) > 0 && !isDone {
-			e.diags.AddAttributeError(entryPath(name), "Cannot change network interface "+e.node+"/"+name+": it has changed since the plan",
+			e.diags.AddAttributeError(e.pathOf(name), "Cannot change network interface "+e.node+"/"+name+": it has changed since the plan",
 				"These attributes differ: "+strings.Join(changed, ", ")+". Nothing was changed. Plan again, so that the plan uses the interface's current settings.")
 		}
+	}
+}
+
+// recheckTraffic repeats the guards with the active network, which pending changes may have hidden from the plan.
+func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.NetworkConfig, final layout) {
+	current := layoutOf(active)
+	if !e.allowsLockout {
+		e.refuseLockout(ctx, active)
+	}
+	losesVLANs := func(bridge string) bool {
+		return current.model().IsVLANAware(bridge) && final.model().IsPlainBridge(bridge)
+	}
+	if slices.ContainsFunc(final.names(), losesVLANs) {
+		e.refuseUntaggedGuests(ctx, current.model(), final.model(), e.readGuests(ctx, current, final))
 	}
 }
 
@@ -93,7 +114,7 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 func (e *networkEdit) refuseLateUsers(ctx context.Context, announced map[string][]string) {
 	for _, name := range e.deleted() {
 		if users, isAnnounced := announced[e.node+"/"+name]; isAnnounced {
-			e.check(name, e.prior[name], func(c *objects.Change) { c.RefuseLateUsers(ctx, users) })
+			e.check(name, func(c *objects.Change) { c.RefuseLateUsers(ctx, users) })
 		}
 	}
 }
@@ -107,5 +128,5 @@ func (e *networkEdit) checkStaged(s *staging, changes layout) error {
 			return fmt.Errorf("the pending configuration of %s is not the one that was sent", name)
 		}
 	}
-	return nil
+	return checkAddressesStay(s.before, s.last, changes)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -31,6 +32,8 @@ func layoutOf(network proxmox.NetworkConfig) layout {
 
 func (l layout) names() []string { return slices.Sorted(maps.Keys(l)) }
 
+func (l layout) model() netmodel.Network { return netmodel.Network(l) }
+
 // with returns the layout after some changes.
 func (l layout) with(changes layout) layout {
 	after := maps.Clone(l)
@@ -41,7 +44,7 @@ func (l layout) with(changes layout) layout {
 
 // encodeEntry returns the interface that an entry describes. current is nil for a new one.
 func encodeEntry(entry settings.Document, current proxmox.Object) proxmox.Object {
-	each := proxmox.Object{"iface": entry.Text("name"), "autostart": "1", "comments6": current["comments6"]}
+	each := proxmox.Object{"iface": entry.Text("name"), "autostart": "1", "comments6": current["comments6"], "exists": current["exists"]}
 	encodeGroup(&entrySettings, entry.Values, each)
 	for _, group := range entrySettings.Groups {
 		fields := settings.Fields(entry.Values[group.Name])
@@ -111,12 +114,12 @@ func (l layout) violations() []violation {
 				holders[" "+key] = name
 			default:
 				add(name, first, fmt.Sprintf("%s and %s both have a default gateway, and a node can have only one for each IP version. "+
-					"List both interfaces, and give the gateway to one of them.", first, name))
+					"Remove the gateway from one of them.", first, name))
 			}
 		}
 		for _, port := range portsIn(each) {
 			if first := holders[port]; first != "" {
-				add(name, first, fmt.Sprintf("%s and %s both have the port %s. List both interfaces, and give the port to one of them.", first, name, port))
+				add(name, first, fmt.Sprintf("%s and %s both have the port %s. Remove the port from one of them.", first, name, port))
 			}
 			holders[port] = name
 			add(name, port, l.portProblem(name, port))
@@ -145,7 +148,6 @@ func (l layout) portProblem(name, port string) string {
 	if parent, _, isVLAN := strings.Cut(port, "."); lower == nil && isVLAN && kind == "bridge" {
 		lower = proxmox.Object{"iface": port, "mtu": l[parent]["mtu"]} // Such a VLAN needs no stanza.
 	}
-	isCard := lower["type"] == "eth" || lower["type"] == "OVSPort" // A card is an OVSPort while such a bridge has it.
 	switch {
 	case lower == nil:
 		return missingProblem(name, port)
@@ -153,7 +155,9 @@ func (l layout) portProblem(name, port string) string {
 		return fmt.Sprintf("%s is a port of %s, so it cannot have an address. Move the address to %[2]s.", port, name)
 	case kind == "bridge":
 		return mtuProblem(lower, l[name])
-	case !isCard && (kind != "bond" || lower["type"] != "bond"):
+	case kind == "ovs-bridge" && isOVSBondOrPort(lower):
+		return fmt.Sprintf("%s is not a physical port, and joins a bridge through its own bridge attribute. Remove it from the ports of %s.", port, name)
+	case lower["type"] != cardType && (kind != "bond" || lower["type"] != "bond"):
 		return fmt.Sprintf("%s cannot be a port or member of %s, because it is no network card. Remove it from %[2]s.", port, name)
 	}
 	return mtuProblem(l[name], lower)
@@ -163,7 +167,7 @@ func (l layout) portProblem(name, port string) string {
 func (l layout) parentProblem(name, parent string) string {
 	fitting := []string{"ovs-bridge"}
 	if l[name]["type"] == "vlan" {
-		fitting = []string{"eth", "bridge", "bond", "vlan"}
+		fitting = []string{cardType, "bridge", "bond", "vlan"}
 	}
 	switch {
 	case l[parent] == nil:
@@ -186,7 +190,11 @@ func mtuProblem(limiting, limited proxmox.Object) string {
 	if size <= cmp.Or(limit, ethernetMTU) || limit == 0 && limiting["type"] == "bond" {
 		return ""
 	}
-	return fmt.Sprintf("The MTU of %s is %d, and cannot exceed that of %s, which is %d. Change one of the two.", limited["iface"], size, limiting["iface"], cmp.Or(limit, ethernetMTU))
+	text := fmt.Sprintf("The MTU of %s is %d, and cannot exceed that of %s, which is %d. Change one of the two.", limited["iface"], size, limiting["iface"], cmp.Or(limit, ethernetMTU))
+	if limiting["type"] == cardType {
+		text += " To set the mtu of a network card, manage it with ethernet = {}."
+	}
+	return text
 }
 
 // write is one request: the whole new configuration of an interface, or nil to delete it.

@@ -15,11 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
+// routingKeys are the options that an interface has since PVE 9.3. No attribute manages them.
+const routingKeys = "ip-forward vrf"
+
+// writableKeys are the keys of an interface that every version of Proxmox VE accepts.
+var writableKeys = strings.Fields("autostart bond-primary bond_mode bond_xmit_hash_policy bridge_ports bridge_vids bridge_vlan_aware cidr cidr6 comments " +
+	"comments6 gateway gateway6 mtu ovs_bonds ovs_bridge ovs_options ovs_ports ovs_tag slaves type vlan-id vlan-raw-device")
+
 // staging writes a node's pending file, and notices the writes of others. It holds the node's lock.
 type staging struct {
 	client *proxmox.Client
 	node   string
-	// before is the active network, and last the most recent read.
+	// before is the active network, with the pending changes that apply_waiting accepts. last is the most recent read.
 	before, last proxmox.NetworkConfig
 	// edited has the interfaces for which a write was sent, and unread the one that was not read since.
 	edited map[string]bool
@@ -28,6 +35,8 @@ type staging struct {
 	foreign []string
 	// staged is the network right before the reload, and nil until then.
 	staged *proxmox.NetworkConfig
+	// outageLimit is how long the node may be unreachable after a reload.
+	outageLimit time.Duration
 }
 
 // read reads the network, and records the changes that the last write does not explain. It compares interfaces and not
@@ -101,7 +110,14 @@ func (s *staging) send(ctx context.Context, w write) error {
 		method, at = http.MethodPost, networkPath
 	}
 	s.edited[w.name], s.unread = true, w
-	_, err := s.client.Objects.Change(ctx, method, at, map[string]string{"node": s.node, "iface": w.name}, params)
+	names := map[string]string{"node": s.node, "iface": w.name}
+	_, err := s.client.Objects.Change(ctx, method, at, names, params)
+	if apierrors.HasStatus(err, http.StatusBadRequest) && (params.Has("vrf") || params.Has("ip-forward")) {
+		// A revert rather recreates the interface without these than not at all.
+		params.Del("vrf")
+		params.Del("ip-forward")
+		_, err = s.client.Objects.Change(ctx, method, at, names, params)
+	}
 	if apierrors.HasStatus(err, http.StatusBadRequest) {
 		s.unread = write{} // If the interface has changed all the same, for example because it exists by now, that was somebody else.
 	}
@@ -126,6 +142,7 @@ func (s *staging) paramsOf(w write, was proxmox.Object) url.Values {
 	to["type"] = pveTypeName(to["type"])
 	// PVE erases the settings of the bonds and ports that their bridge does not list.
 	to["ovs_ports"] = strings.Join(append(strings.Fields(to["ovs_ports"]), joinedPorts(s.last, w.name)...), " ")
+	keepSwitchPort(to, was)
 	params := restoreParams(to, was)
 	if was == nil {
 		params.Set("iface", w.name)
@@ -134,6 +151,23 @@ func (s *staging) paramsOf(w write, was proxmox.Object) url.Values {
 				params.Set(key, to[key])
 			}
 		}
+	}
+	return params
+}
+
+// restoreParams returns the parameters that restore an interface to an earlier configuration.
+func restoreParams(was, is proxmox.Object) url.Values {
+	params := url.Values{}
+	var deleted []string
+	for _, key := range writableKeys {
+		if was[key] != "" {
+			params.Set(key, was[key])
+		} else if is[key] != "" {
+			deleted = append(deleted, key)
+		}
+	}
+	if len(deleted) > 0 {
+		params.Set("delete", strings.Join(deleted, ","))
 	}
 	return params
 }
@@ -150,35 +184,4 @@ func (s *staging) discard(ctx context.Context) error {
 	}
 	s.last = now
 	return nil
-}
-
-// notUpError reports a reload that has run without the intended result.
-type notUpError struct{ error }
-
-// activate reloads the network, and waits until the interfaces with autostart are up. The node may be unreachable
-// meanwhile, for as long as the context lasts.
-func (s *staging) activate(ctx context.Context, names []string) error {
-	staged := s.last
-	reload := reloadOf(s.node)
-	reload.CausesOutage = true
-	s.staged = &staged
-	if err := s.client.Objects.RunTask(ctx, reload); err != nil {
-		return err
-	}
-	var reachedAt time.Time
-	return s.client.Retry(ctx, func() (again bool, err error) {
-		if err := s.read(ctx); err != nil {
-			reachedAt = time.Time{}
-			return apierrors.CanKeepPolling(err), err
-		}
-		if reachedAt.IsZero() {
-			reachedAt = s.client.Clock.Now()
-		}
-		for _, name := range names {
-			if err = notActiveError(s.last, staged, s.node, name); err != nil {
-				return s.client.Clock.Now().Sub(reachedAt) < upTimeout, notUpError{err}
-			}
-		}
-		return false, nil
-	})
 }
