@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -31,7 +32,7 @@ func checkPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, 
 		if c.After().Up == predict.No {
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN cuts its node off when the guest starts", detail)
 		} else {
-			f.AddAttributeError(at.AtName("vlan"), "The vlan of "+slot+" would cut node "+c.Node+" off", detail)
+			f.Forecast(forecast.Bridge.Finds(at.AtName("vlan"), "The vlan of "+slot+" would cut node "+c.Node+" off", detail))
 		}
 		return
 	}
