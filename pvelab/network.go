@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // interfaces represents /etc/network/interfaces: the interfaces in file order, in the form that PVE
@@ -80,11 +81,14 @@ func (f *Faults) AddSourcedBridge(nodeName, name string) error {
 	})
 }
 
-// addBridge adds a network card, and an active bridge on it without an address.
-func (n *node) addBridge(name, port string) {
-	n.network.set(port, iface{"type": "eth"})
-	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": port, "bridge_stp": "off", "bridge_fd": "0"})
-	n.active[port], n.active[name] = true, true
+// addBridge adds an active bridge without an address, and the network cards that are its ports.
+func (n *node) addBridge(name string, cards ...string) {
+	for _, card := range cards {
+		n.network.set(card, iface{"type": "eth"})
+		n.active[card] = true
+	}
+	n.network.set(name, iface{"type": "bridge", "autostart": 1, "bridge_ports": strings.Join(cards, " "), "bridge_stp": "off", "bridge_fd": "0"})
+	n.active[name] = true
 }
 
 // configured returns the file as PVE reads it, including pending changes.

@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // The first copy's deletion frees the pool before the second one is checked.
@@ -29,7 +31,7 @@ func TestCopyBesideADamagedOneIsDamaged(t *testing.T) {
 
 func TestOnlyACopyToAThinPoolCostsACall(t *testing.T) {
 	t.Parallel()
-	lab := clienttest.StartLab(t, "9.2")
+	lab := labtest.Start(t, pvelab.Options{Speed: clienttest.LabSpeed})
 	c := clienttest.OnLab(t, lab)
 	for _, test := range []struct {
 		spec CloneSpec

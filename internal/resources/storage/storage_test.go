@@ -37,7 +37,13 @@ func TestStorageTypes(t *testing.T) {
 		if plan, _ := object.Plan(t, protocol.Object{"name": "s-" + kind, "nfs": protocol.Object{"server": "a.example.com", "export": "/a"}}); plan == nil || len(plan.Replace) == 0 {
 			t.Errorf("changing %s to nfs does not force replacement", kind)
 		}
-		objecttest.Settle(t, lab, object, nil)
+		said := object.Apply(t, nil)
+		if kind == "cephfs" {
+			said.Single(t, "umount -f -l /mnt/pve/s-cephfs")
+		} else if len(said) != 0 {
+			t.Errorf("the destroy of %s: %s", kind, said)
+		}
+		lab.NextRun(t)
 	}
 	for _, config := range []protocol.Object{{"name": "two", "dir": protocol.Object{"path": "/a"}, "btrfs": protocol.Object{"path": "/b"}}, {"name": "none"}} {
 		_, diagnostics := lab.Manage(t, "proxmox_storage").Plan(t, config)
