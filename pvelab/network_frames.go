@@ -103,7 +103,7 @@ func (n *node) tagsInUse() []string {
 	for name, f := range n.network.byName {
 		tags = append(tags, f.text("vlan-id"), f.text("ovs_tag"))
 		for _, port := range append(f.list("bridge_ports"), name) {
-			_, tag, _ := cutLast(port, ".")
+			_, tag, _ := splitVLANName(port)
 			tags = append(tags, tag)
 		}
 	}
@@ -175,7 +175,7 @@ func (l *Lab) SwitchVLAN(vmid int, slot string) (vlan int, isConnected bool) {
 		at := n.plugs[guestSlot{vmid, slot}]
 		tags := append(n.tagsInUse(), at.tag)
 		for device := range n.guestVLANs {
-			_, tag, _ := cutLast(device, ".")
+			_, tag, _ := splitVLANName(device)
 			tags = append(tags, tag)
 		}
 		if bridge := n.network.byName[at.bridge]; bridge["type"] == "bridge" && bridge["bridge_vlan_aware"] == nil {
