@@ -25,6 +25,9 @@ var machineRules = []rule{
 		if bits == 0 || bits >= 32 && bits <= 52 {
 			return ""
 		}
+		if bits > 52 && g.key("kvm") == "0" {
+			return "" // Newer versions of QEMU emulate more.
+		}
 		if model := g.text("cpu.type"); model == "host" || model == "max" || strings.HasPrefix(model, "custom-") {
 			return "" // QEMU may use the node's width instead.
 		}
