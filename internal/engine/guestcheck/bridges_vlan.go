@@ -38,12 +38,15 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		}
 		at := settings.At("network").AtMapKey(slot).AtName(attribute)
 		detail := fmt.Sprintf("%s of %s is on %s of node %s, which %s", slot, plannedName(c), port.Bridge, c.Node, cause)
-		if after.Up == predict.No {
+		switch {
+		case after.Up == predict.No:
 			f.AddAttributeWarning(at, "A guest cannot be started: its bridge cannot carry its VLANs", detail)
-			continue
+		case c.Creates() || c.Recreates(): // The run may change the bridge while the guest is built, and the CLI may plan that later.
+			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: its bridge cannot carry its VLANs", detail))
+		default:
+			f.Forecast(forecast.Bridge.Finds(at, fmt.Sprintf("%s cannot carry the %s of %s", port.Bridge, attribute, slot),
+				"Proxmox VE would not connect the network device, or start the guest with it. "+detail))
 		}
-		f.Forecast(forecast.Bridge.Finds(at, fmt.Sprintf("%s cannot carry the %s of %s", port.Bridge, attribute, slot),
-			"Proxmox VE would not connect the network device, or start the guest with it. "+detail))
 	}
 }
 

@@ -25,6 +25,8 @@ func TestWhatTheRunMayAddOnlyWarns(t *testing.T) {
 		{vm, withLostHookScript, withSnippet(hookScript), "hook script is missing", "hookscript error"},
 		{vm, templateHas(params{"cicustom": "vendor=" + own}), withSnippet(own), "inherited snippet is missing", own},
 		{vm, templateHas(params{"net0": "virtio,bridge=vmbr7"}), withSourcedBridge("pve1"), "inherited bridge is missing", "vmbr7"},
+		{vm, onPort("vmbr0", "trunks"), vlanAware, "cannot carry its VLANs", "start"},
+		{container, onPort("vmbr0", "trunks"), vlanAware, "cannot carry its VLANs", "start"},
 		{vm, set("pci.hostpci0.mapping", "gpu"), gpuOn("pve1"), "lacks a resource mapping", "mapping not found"},
 		{vm, set("usb.usb0.mapping", "stick"), stickMapping, "which does not exist", "mapping not found"},
 		{

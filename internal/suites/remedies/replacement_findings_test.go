@@ -36,10 +36,10 @@ func creationFindings() []creationFinding {
 			mistake: containerSourceHas(params{"net0": "name=eth0,bridge=vmbr9"}),
 		},
 		{subject: vm, says: "an inherited snippet is missing", mistake: templateHas(params{"cicustom": "vendor=local:snippets/none.yaml"})},
-		{subject: vm, says: "cannot carry the trunks", mistake: templateHas(params{"net0": "virtio,bridge=vmbr0,trunks=10;20"}), stops: forecast.Bridge},
+		{subject: vm, says: "cannot carry its VLANs", mistake: templateHas(params{"net0": "virtio,bridge=vmbr0,trunks=10;20"})},
 		{
-			subject: container, says: "cannot carry the vlan", before: clone,
-			mistake: do(withPortlessBridge, containerSourceHas(params{"net0": "name=eth0,bridge=vmbr3,tag=20"})), stops: forecast.Bridge,
+			subject: container, says: "cannot carry its VLANs", before: clone,
+			mistake: do(withPortlessBridge, containerSourceHas(params{"net0": "name=eth0,bridge=vmbr3,tag=20"})),
 		},
 		{subject: vm, says: "an inherited ISO image is missing", mistake: do(templateHas(params{"ide0": installer + ",media=cdrom"}), freed(installer)), stops: forecast.File},
 		{subject: vm, says: "its node lacks a resource mapping", mistake: do(gpuOn("pve2"), templateHas(params{"hostpci0": "mapping=gpu"}))},

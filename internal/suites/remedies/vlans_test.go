@@ -63,7 +63,7 @@ func TestVLANsThatABridgeCannotCarry(t *testing.T) {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()
 			for _, s := range []subject{vm, container} {
-				story(t, s, networks, mistake, isForecast(forecast.Bridge, says), without, isQuietlyApplied,
+				story(t, s, networks, mistake, planSays("cannot carry its VLANs"), verbIs(protocol.Create), without, isQuietlyApplied,
 					mistake, isForecast(forecast.Bridge, says), test.remedy, isQuietlyApplied, replace, isQuietlyApplied)
 				story(t, s, networks, mistake, stopped, planSays("cannot carry its VLANs"), apply, set("description", "new"), isNotTold("cannot carry"),
 					set("power", "running"), isForecast(forecast.Bridge, says), ignoresChecks(forecast.Bridge), failsInApply("start"))
@@ -85,14 +85,14 @@ func TestVLANsThatWork(t *testing.T) {
 
 func TestVLANsOnWhatTheRunChanges(t *testing.T) {
 	t.Parallel()
-	for isVLANAware, want := range map[bool]protocol.Verb{true: protocol.Create, false: protocol.Refused} {
+	for _, isVLANAware := range []bool{true, false} {
 		for name, first := range map[string]subject{
 			"inner": {"proxmox_sdn_vnet", "", object{"name": "inner", "zone": "lan", "vlan_aware": isVLANAware}},
 			"vmbr5": {"proxmox_network_interface", "", object{"node": "pve1", "name": "vmbr5", "allow_lockout": true, "bridge": object{"vlan_aware": isVLANAware}}},
 		} {
 			story(t, vm, post("/cluster/sdn/zones", params{"zone": "lan", "type": "simple"}), onPort(name, "trunks"), func(u *user) {
 				planned := u.planAfter(&user{t: u.t, subject: first, lab: u.lab, managed: u.lab.Manage(u.t, first.resource)})
-				if planned.Verb != want || !isVLANAware && !planned.Planning.Contains("cannot carry") {
+				if planned.Verb != protocol.Create || planned.Planning.Contains("cannot carry") == isVLANAware {
 					u.t.Errorf("%s with vlan_aware = %v: %s %s", name, isVLANAware, planned.Verb, planned.Planning)
 				}
 			})
