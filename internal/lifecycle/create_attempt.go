@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -61,7 +62,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 	for {
 		k.responseLost, k.started = false, false
 		var err error
-		if k.candidate, err = k.c.IDs.Take(ctx, k.vmid, &k.inventory, k.conflict != nil); err != nil {
+		if k.candidate, err = k.takeVMID(ctx); err != nil {
 			return Created{}, err
 		}
 		tidying.Go(func() { k.c.IDs.PruneReservations(ctx) })
@@ -79,6 +80,41 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 			return Created{Warnings: k.warnings}, &proxmox.TakenError{VMID: k.candidate, Detail: k.conflict.Error()}
 		}
 	}
+}
+
+// takeVMID allocates a VMID. It passes over a reused one under which the guest's storages still have volumes, because
+// PVE would count those as the new guest's.
+func (k *creator) takeVMID(ctx context.Context) (int, error) {
+	var strays []string
+	for {
+		vmid, err := k.c.IDs.Take(ctx, k.vmid, &k.inventory, k.conflict != nil)
+		if exhausted, ok := errors.AsType[*proxmox.ExhaustedError](err); ok {
+			exhausted.Strays = strays
+		}
+		if err != nil || k.vmid != 0 || !k.c.IDs.MayHaveRemains(vmid) {
+			return vmid, err
+		}
+		found := Orphans(ctx, k.c, proxmox.Guest{Kind: k.kind, VMID: vmid, Node: k.node}, k.likelyStorages(ctx))
+		if len(found) == 0 {
+			return vmid, nil
+		}
+		strays = append(strays, found...)
+		k.c.IDs.MarkRejected(vmid, nil)
+	}
+}
+
+// likelyStorages returns the storages that the request names. If it leaves them to its source, they are all that the node has for guests.
+func (k *creator) likelyStorages(ctx context.Context) (names []string) {
+	if len(k.storages) > 0 && !slices.Contains(k.storages, "") {
+		return k.storages
+	}
+	storages, _ := k.c.View.Storages(ctx, k.node) // What cannot be listed shows no volume.
+	for _, each := range storages {
+		if bool(each.Active) && (each.Allows("images") || each.Allows("rootdir")) {
+			names = append(names, each.Storage)
+		}
+	}
+	return names
 }
 
 // tryVMID repeats the create request until the outcome for the VMID is known.

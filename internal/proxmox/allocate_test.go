@@ -85,14 +85,18 @@ func TestVMIDOfADestroyedGuestIsTheLastResort(t *testing.T) {
 	want(10001)
 }
 
-// TestVMIDIsNotReusedWhileItsDestroyGoesOn covers the steps that follow once the cluster no longer lists the guest.
-func TestVMIDIsNotReusedWhileItsDestroyGoesOn(t *testing.T) {
+// TestVMIDIsNotReusedUntilItsDestroyHasSucceeded covers the steps that follow once the cluster no longer lists the guest.
+func TestVMIDIsNotReusedUntilItsDestroyHasSucceeded(t *testing.T) {
 	t.Parallel()
 
-	ids := fakeClient(t, pvetest.Play(t)).IDs
-	ids.BeginDestroy(10000)
-	if got, err := ids.Take(t.Context(), 0, &Inventory{inUse: vmids.InUse{Guests: []int{10009}}}, false); got != 10001 {
-		t.Errorf("got %d (%v), want 10001", got, err)
+	for _, listed := range [][]int{nil, {10009}} {
+		ids := fakeClient(t, pvetest.Play(t)).IDs
+		ids.BeginDestroy(10000)
+		ids.BeginDestroy(10001)
+		ids.EndDestroy(10001, false)
+		if got, err := ids.Take(t.Context(), 0, &Inventory{inUse: vmids.InUse{Guests: listed}}, false); got != 10002 {
+			t.Errorf("beside %v: got %d (%v), want 10002", listed, got, err)
+		}
 	}
 }
 

@@ -45,7 +45,7 @@ type Deletion struct {
 	kept *tfsdk.State
 	// last is the configuration of the guest that was destroyed, or nil.
 	last *guestconfig.Config
-	// isGone is set once no guest has the VMID.
+	// isGone is set once no guest has the VMID, and no volume is known to have it.
 	isGone bool
 }
 
@@ -86,7 +86,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	d.Client.IDs.BeginDestroy(vmid)
 	return ctx, d, func() {
 		cancel()
-		d.Client.IDs.EndDestroy(vmid, d.isGone)
+		d.Client.IDs.EndDestroy(vmid, d.isGone && !diags.HasError())
 	}
 }
 
@@ -134,6 +134,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	}
 	journal := d.asPlanned()
 	destroyed, err := lifecycle.Destroy(proxmox.WithJournal(ctx, journal), d.Client, guest.Guest, d.options(ctx, guest))
+	d.isGone = err == nil && destroyed.Unmanaged == nil
 	if left, ok := errors.AsType[*lifecycle.LeftoverError](err); ok && apierrors.IsVMIDForbidden(left) {
 		// No later apply could delete them either, so an error would block the replacement for good.
 		explain.WarnOfForbiddenHolder(d.Diags, who, left.Volumes)
@@ -157,7 +158,9 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	case err != nil:
 		explain.AddError(d.Diags, "destroy "+who, err, d.linkedCloneAdvice(ctx, err)...)
 	case destroyed.WasGone:
-		explain.WarnOfOrphans(d.Diags, who, lifecycle.Orphans(ctx, d.Client, guest.Guest, d.kind.StoragesIn(d.State, d.defaults)))
+		orphans := lifecycle.Orphans(ctx, d.Client, guest.Guest, d.kind.StoragesIn(d.State, d.defaults))
+		d.isGone = len(orphans) == 0
+		explain.WarnOfOrphans(d.Diags, who, orphans)
 	case destroyed.Unmanaged != nil:
 		d.Diags.AddWarning("A guest was already deleted",
 			who+" was already deleted. "+
@@ -166,7 +169,6 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	warn(d.Diags, "A guest was destroyed with warnings", who+" was destroyed with warnings", destroyed.Warnings)
 	if err == nil {
 		d.last = journal.LastRead(guest.VMID)
-		d.isGone = destroyed.Unmanaged == nil
 		guests.RecordDestroyed(d.Client, d.State)
 		if needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, d.private, d.Diags); isReplaced {
 			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts)

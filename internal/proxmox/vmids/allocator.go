@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -87,9 +88,11 @@ type Allocator struct {
 	busy, ours map[int]bool
 	// unavailable contains the VMIDs of unmanaged guests, whether or not the token can see them.
 	unavailable map[int]bool
-	// leaving contains the VMIDs of guests that this process is destroying, and freed those of the destroyed ones,
-	// which an older list still has.
+	// leaving contains the VMIDs of guests whose destroy by this process has not succeeded yet, and freed those of
+	// the destroyed ones, which an older list still has.
 	leaving, freed map[int]bool
+	// reused contains the VMIDs that were allocated below the mark.
+	reused map[int]bool
 	// kept contains the configured VMIDs whose guests do not exist yet.
 	kept map[int]bool
 	// isParallel is set once two guests have been created at the same time.
@@ -103,7 +106,7 @@ func New(cluster Cluster, o Options) *Allocator {
 		cluster: cluster, options: o, reservations: newReservations(cluster, o),
 		busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, kept: map[int]bool{},
 		forbidden: forbidden{vmids: map[int]bool{}}, countedFor: map[int]bool{},
-		leaving: map[int]bool{}, freed: map[int]bool{},
+		leaving: map[int]bool{}, freed: map[int]bool{}, reused: map[int]bool{},
 	}
 }
 
@@ -116,9 +119,15 @@ type ExhaustedError struct {
 	Pool string
 	// IsFull is set if lower VMIDs would be reused, and none is free.
 	IsFull bool
+	// Strays are the volumes because of which VMIDs without a guest were passed over.
+	Strays []string
 }
 
 func (e *ExhaustedError) Error() string {
+	if len(e.Strays) > 0 {
+		return fmt.Sprintf("the VMID range %s is exhausted: a VMID is not reused while volumes of a former guest have it; "+
+			"if nothing needs their data, delete these with pvesm free: %s", e.Range, strings.Join(e.Strays, ", "))
+	}
 	if e.IsFull {
 		return fmt.Sprintf("the VMID range %s is exhausted: none of its %d VMIDs is free; raise the upper end of the range", e.Range, e.Range.Size())
 	}
@@ -250,6 +259,7 @@ func (a *Allocator) next(found InUse) (int, error) {
 	mark = max(mark, a.mark)
 	if vmid := a.candidate(found, mark); vmid != 0 {
 		a.hold(vmid)
+		a.reused[vmid] = vmid <= mark
 		return vmid, nil
 	}
 	if err := a.forbiddenError(); err != nil {
@@ -262,7 +272,7 @@ func (a *Allocator) next(found InUse) (int, error) {
 // noted is the last resort, since that plan may have been abandoned. The caller holds the lock.
 func (a *Allocator) candidate(found InUse, mark int) int {
 	for _, configured := range []func(int) bool{a.isKeptOrNoted, a.isKept} {
-		vmid := a.firstAfter(mark, configured)
+		vmid := a.firstAfter(mark, func(vmid int) bool { return a.leaving[vmid] || configured(vmid) })
 		if vmid == 0 && found.allowsReuse {
 			vmid = a.firstAfter(0, func(vmid int) bool { return a.isTaken(found, vmid) || configured(vmid) })
 		}

@@ -105,6 +105,9 @@ func (a *Allocator) findAllowed(ctx context.Context) (int, error) {
 			return vmid, nil
 		default:
 			found = found.with(vmid) // The token cannot see that guest.
+			a.mu.Lock()
+			delete(a.freed, vmid) // Another client may have taken it since its destroy.
+			a.mu.Unlock()
 		}
 		mark = max(mark, vmid)
 	}

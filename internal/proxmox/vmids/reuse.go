@@ -65,10 +65,19 @@ func (a *Allocator) BeginDestroy(vmid int) {
 	a.leaving[vmid] = true
 }
 
-// EndDestroy frees the VMID if its guest is gone.
+// EndDestroy frees the VMID if its guest is gone with all that it had. Otherwise this process does not allocate it.
 func (a *Allocator) EndDestroy(vmid int, isGone bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.leaving, vmid)
-	a.freed[vmid] = isGone
+	if isGone {
+		delete(a.leaving, vmid)
+		a.freed[vmid] = true
+	}
+}
+
+// MayHaveRemains reports whether an allocated VMID is a reused one that no destroy of this process has cleared.
+func (a *Allocator) MayHaveRemains(vmid int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.reused[vmid] && !a.freed[vmid]
 }

@@ -61,3 +61,16 @@ func TestPoolInWhichTheTokenCannotReserveIsLikeNone(t *testing.T) {
 	story(t, vm, withoutPrivilege, inOwnPool, beside(vm, inOwnPool, set("name", "last", "vmid", 20001)), later,
 		planSays("may be reused"), apply, replace, apply, has("vmid", "20000"), isSettled)
 }
+
+func TestVMIDWithStrayVolumesIsNotReused(t *testing.T) {
+	t.Parallel()
+	const stray = "vm-20000-disk-7"
+	for _, test := range []struct {
+		subject
+		storage action
+	}{{vm, set("storage", "local-lvm")}, {vm, set("template", 9001, "linked_clone", true)}, {container, set("root_volume.storage", "local-lvm")}} {
+		prepared := do(test.storage, allocated("pve1", stray), unmanagedVM(params{"vmid": 20002}), provide("vmid_range.last", 20002), later)
+		story(t, test.subject, prepared, apply, has("vmid", "20001"), replace, apply, has("vmid", "20001"), isSettled)
+		story(t, test.subject, prepared, unmanagedVM(params{"vmid": 20001}), later, failsInApply(stray), freed("local-lvm:"+stray), apply, has("vmid", "20000"), isSettled)
+	}
+}
