@@ -15,17 +15,19 @@ import (
 	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
-// scenario leads to a state that remembers something which no refresh can find out. A release plays its
-// first half, and this tree the second.
+// scenario leads to a state that remembers something which no refresh can find out, or to a change that has to stay
+// possible. A release plays its first half, and this tree the second.
 type scenario struct {
 	// file is the configuration in testdata/scenarios.
 	file string
 	// holds is a part of the recorded state, as [recordsOf] prints it.
 	holds string
-	// onlyIn is set if only one release writes such a state.
+	// onlyIn is set if only one release writes such a state, or if one recording is enough.
 	onlyIn string
 	// version is the Proxmox VE version, or empty for the lab's default.
 	version string
+	// provider is as in [example].
+	provider map[string]string
 	// keepsCA leaves the recorded CA in the state, so that the new lab is another cluster of the same name.
 	keepsCA       bool
 	begin, finish func(t *testing.T, s *stage)
@@ -45,7 +47,7 @@ func TestRecordScenarios(t *testing.T) {
 			if only := scenarios[name].onlyIn; only != "" && only != *recordName {
 				continue
 			}
-			e := &example{Name: name, Version: scenarios[name].version}
+			e := &example{Name: name, Version: scenarios[name].version, Provider: scenarios[name].provider}
 			recordings = append(recordings, e)
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -38,6 +38,14 @@ var scenarios = map[string]scenario{
 	"seed on offline node":   {file: "seed-iso.tf", holds: `awaited="pve2"`, begin: leaveSeed, finish: bringNodeBack},
 	"rule added by hand":     {file: "firewall.tf", holds: "added=", begin: addRule, finish: removeAddedRule},
 	"SDN change of operator": {file: "sdn.tf", holds: "shown_changes=", begin: stageZone, finish: activateShownZone},
+
+	"inherited sourced bridge": {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: inheritSourcedBridge},
+	"mapping of the same run":  {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: createMappingLater},
+	"VLANs of the same run":    {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: makeVLANAwareLater},
+	"uploaded hook script":     {file: "hook-script.tf", holds: "template=", onlyIn: beforeReplacementChecks, provider: asRoot, begin: create, finish: uploadHookScriptLater},
+	"unlisted hook script":     {file: "hook-script.tf", holds: "template=", onlyIn: beforeReplacementChecks, provider: asRoot, begin: create, finish: useUnlistedHookScript},
+	"full range":               {file: "full-range.tf", holds: "vmid=20002", onlyIn: beforeReplacementChecks, begin: create, finish: replaceFullRange},
+	"ordinary cluster":         {file: "ordinary-cluster.tf", holds: "Cascadelake-Server", onlyIn: beforeReplacementChecks, begin: create, finish: replaceOnDefaultLab},
 }
 
 const (
