@@ -85,6 +85,25 @@ func TestVMIDOfADestroyedGuestIsTheLastResort(t *testing.T) {
 	want(10001)
 }
 
+// TestFullRangeOfAThousandIsReusedWithoutARequest has a client that fails the test for any request.
+func TestFullRangeOfAThousandIsReusedWithoutARequest(t *testing.T) {
+	t.Parallel()
+
+	ids := fakeClient(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10999} }).IDs
+	var found Inventory
+	for vmid := 10000; vmid <= 10999; vmid++ {
+		found.inUse.Guests = append(found.inUse.Guests, vmid)
+	}
+	for _, vmid := range found.inUse.Guests {
+		ids.BeginDestroy(vmid)
+		ids.EndDestroy(vmid, true)
+		if got, err := ids.Take(t.Context(), 0, &found, false); got != vmid || ids.MayHaveRemains(got) {
+			t.Fatalf("got %d (%v), want %d without a check of its volumes", got, err, vmid)
+		}
+		ids.Created(vmid)
+	}
+}
+
 // TestVMIDIsNotReusedUntilItsDestroyHasSucceeded covers the steps that follow once the cluster no longer lists the guest.
 func TestVMIDIsNotReusedUntilItsDestroyHasSucceeded(t *testing.T) {
 	t.Parallel()
