@@ -40,15 +40,22 @@ func unindent(script, indentation string) string {
 	return unindented.String()
 }
 
+// CRRemedy tells how to get rid of [BareCRs].
+const CRRemedy = "Save it with LF or CRLF line endings, and put a carriage return that a command needs in quotes."
+
+// BareCRs counts the carriage returns of a normalized script. Those in quotes are meant, as in tr -d, and do not count.
+func BareCRs(script string) int {
+	return strings.Count(quotedText.ReplaceAllString(script, ""), "\r")
+}
+
 // Problem returns why a normalized script cannot run, or "". The text continues a sentence about the script, and quotes
 // nothing of it.
 func Problem(script string) string {
 	switch {
-	case strings.Contains(script, "\x00"):
-		return "contains NUL bytes, as a file in UTF-16 does. Save it in UTF-8."
-	case strings.Contains(quotedText.ReplaceAllString(script, ""), "\r"): // In quotes it is meant, as in tr -d '\r'.
-		return "has a line that ends with a carriage return (CR) alone, which a shell does not treat as a line break. " +
-			"Save it with LF or CRLF line endings, and put a carriage return that a command needs in quotes."
+	case strings.Contains(script[:min(len(script), 2)], "\x00"):
+		return "has a NUL byte in its first character, as a file in UTF-16 does. Save it in UTF-8."
+	case BareCRs(script) >= max(strings.Count(script, "\n"), 1): // Fewer may be data, as in a here-document.
+		return "ends its lines with a carriage return (CR) alone, which a shell does not treat as a line break. " + CRRemedy
 	case cloudConfig.MatchString(script):
 		return "is user data for cloud-init, such as #cloud-config, but a container runs a script. " +
 			"Write its packages, files and runcmd as shell commands."

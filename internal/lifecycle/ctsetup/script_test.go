@@ -19,6 +19,8 @@ func TestScriptsAsPeopleSaveThem(t *testing.T) {
 		"no interpreter":          {"\n  echo '#!'\n", "\n  echo '#!'\n"},
 		"a later #!":              {"cat <<END\n  #!/bin/sh\nEND\n", "cat <<END\n  #!/bin/sh\nEND\n"},
 		"a quoted CR":             {"tr -d '\r' <a | sed \"s/\r//\"", "tr -d '\r' <a | sed \"s/\r//\""},
+		"a CR in a here-document": {"cat >a <<END\nsend yes\r \nEND\n", "cat >a <<END\nsend yes\r \nEND\n"},
+		"a NUL in its data":       {"tail -n 1 $0 >a; exit\na\x00b", "tail -n 1 $0 >a; exit\na\x00b"},
 		"a script for cloud-init": {"cat >a <<END\n#cloud-config\nEND\n", "cat >a <<END\n#cloud-config\nEND\n"},
 	} {
 		if got := Normalize(test.script); got != test.want || Problem(got) != "" {
@@ -33,6 +35,7 @@ func TestScriptsThatCannotRun(t *testing.T) {
 		"#!/bin/sh\r# it's\rtrue # it's\r":         "carriage return",
 		"echo 'a'\recho 'b'\n":                     "carriage return",
 		"#!/bin/sh\r\r\ntrue\r\r\n":                "carriage return",
+		"#!/bin/sh\ncd /\rls\r":                    "carriage return",
 		"l\x00s\x00\r\x00\n\x00":                   "UTF-16",
 		"\x00l\x00s":                               "UTF-16",
 		"\ufeff\r\n  #cloud-config\r\nruncmd: []":  "#cloud-config",

@@ -190,6 +190,7 @@ func TestSetupThatCannotWorkIsRejected(t *testing.T) {
 		"an unknown script":       {config: config.With(t, "setup.script", protocol.Unknown), verb: protocol.Create},
 		"cloud-config":            {config: withScript(t, config, "#cloud-config\n"), verb: protocol.Refused, says: "setup.script is user data"},
 		"write-only with CR":      {config: config.With(t, "setup", object{"script_wo": "xxx\ry\r"}), verb: protocol.Refused, says: "carriage return", omits: "xxx"},
+		"a stray CR":              {config: withScript(t, config, "cd /\nls\rid\n"), verb: protocol.Create, says: "stray carriage return"},
 		"an empty script":         {config: withScript(t, config, " \r\n"), verb: protocol.Create, says: "The setup script is empty"},
 		"keys for a clone":        {config: cloned(object{"ssh_keys": []any{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEGhmjZRhwJ4XvXtEJ4HZmBHsyr6gvz6Yx4xYtK7sEzk"}}), verb: protocol.Refused, says: "a script in setup"},
 	})

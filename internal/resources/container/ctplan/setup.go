@@ -114,8 +114,8 @@ func checkSetup(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkScript rejects a setup script that no shell can run, and warns of an empty one. An unchanged script that does
-// not run again is not checked.
+// checkScript rejects a setup script that no shell can run, and warns of a doubtful one. An unchanged script that
+// does not run again is not checked.
 func checkScript(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !mayRunSetup(c) && !c.Differs(ctmodel.SetupName) {
 		return
@@ -126,10 +126,14 @@ func checkScript(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			continue
 		}
 		script := ctsetup.Normalize(settings.TextOf(value))
-		if problem := ctsetup.Problem(script); problem != "" {
+		problem := ctsetup.Problem(script)
+		switch {
+		case problem != "":
 			f.AddError("The setup script cannot run", "setup."+name+" "+problem)
-		}
-		if strings.TrimSpace(script) == "" {
+		case ctsetup.BareCRs(script) > 0:
+			f.AddWarning("The setup script has a stray carriage return",
+				"setup."+name+" has a carriage return (CR) alone, which a shell does not treat as a line break. "+ctsetup.CRRemedy)
+		case strings.TrimSpace(script) == "":
 			f.AddWarning("The setup script is empty", "setup."+name+" has no command, so it sets nothing up. "+
 				"Check the file or variable that it comes from, or set setup to null.")
 		}
