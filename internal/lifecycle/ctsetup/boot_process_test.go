@@ -21,16 +21,16 @@ func surroundings(t *testing.T, s *system) {
   ls /proc/self/fd >/files
   read -r pid _ _ _ group session terminal _ </proc/$$/stat
   echo "$((group - pid)) $((session - pid)) $terminal $(pwd) $(umask)" >/process
-  echo "$USER $LOGNAME $HOME $SHELL $LANG $A $B ${PATH%%/bin:*} ${container-unset} ${TAR_SIZE-unset}" >/variables
+  echo "$USER $LOGNAME $HOME $SHELL $LANG $A $B ${PATH%%/bin:*} $container" >/variables
   test -f "$0"
-  test -p /dev/stdin
+  cat
   cd "$(dirname "$0")"
   pwd >/directory
   touch download
 `, succeeded)
 	s.want(t, "files", "0\n1\n2\n3\n") // ls has opened the last one.
 	s.want(t, "process", "0 0 0 /root 0022\n")
-	s.want(t, "variables", "root root /root /usr/bin/sh C.UTF-8 $b c = /opt unset unset\n")
+	s.want(t, "variables", "root root /root /usr/bin/sh C.UTF-8 $b c = /opt systemd-nspawn\n")
 	if _, err := os.Stat(s.path(strings.TrimSpace(s.read(t, "directory")))); !os.IsNotExist(err) {
 		t.Errorf("the script's directory is still there (%v)", err)
 	}
@@ -58,7 +58,7 @@ func signalsToItself(t *testing.T, s *system) {
 		{"trap 'kill 0' EXIT\nsleep 1000 &\n", 143},
 		{"kill -KILL 0\n", 137},
 		{"kill -INT $$\n", 130},
-		{"kill -STOP $$\n", 137},
+		{"kill -STOP $$\nexit 4\n", 4},
 		{"kill -KILL $PPID\nsleep 1000\n", 255},
 		{"rm -r \"$(dirname \"$0\")\"\nexec sh -c 'exit 3' >&- 2>&-\n", 3},
 	} {
@@ -69,4 +69,11 @@ func signalsToItself(t *testing.T, s *system) {
 
 func daemon(t *testing.T, s *system) {
 	s.boot(t, "sleep 1000 &\nsetsid sh -c 'while sleep 1; do echo alive; done' &\n", succeeded)
+}
+
+// The removal of the script's directory must not reach into a share that the script has left mounted there.
+func mountInDirectory(t *testing.T, s *system) {
+	s.write(t, "share/data", "kept")
+	s.boot(t, "set -e\ncd \"$(dirname \"$0\")\"\nmkdir mnt\nmount -o bind /share mnt\n", succeeded)
+	s.want(t, "share/data", "kept")
 }

@@ -34,7 +34,7 @@ func TestBoot(t *testing.T) {
 	for name, scenario := range map[string]func(*testing.T, *system){
 		"success": success, "failure": failure, "reboot": reboot, "last-reboot": lastReboot, "largest": largest,
 		"text": text, "clone": clone, "no-gzip": withoutGzip, "no-ip": withoutIP,
-		"surroundings": surroundings, "signals": signals, "own-signals": signalsToItself, "daemon": daemon,
+		"surroundings": surroundings, "signals": signals, "own-signals": signalsToItself, "daemon": daemon, "mount": mountInDirectory,
 	} {
 		for init, root := range roots {
 			if init == "busybox" && strings.HasPrefix(name, "no-") {

@@ -48,13 +48,12 @@ export_file() {
 	done <"$1";
 };
 
-# Gives this shell what sshd gives a command of root. TERM stays, because clear and tput fail without it.
+# Gives this shell what sshd gives a command of root. The variables of LXC stay: clear and tput fail without TERM.
 log_in() {
 	trap - HUP INT QUIT;
 	cd /root || cd /;
 	# logname reads this.
 	printf 0 >/proc/self/loginuid;
-	unset OLDPWD container container_ttys;
 	while IFS=: read -r name _ _ _ _ _ login_shell; do
 		[ "$name" != root ] || break;
 	done </etc/passwd;
@@ -71,9 +70,8 @@ log_in() {
 launcher() {
 	read -r first <"$file";
 	case $first in "#!"*) shell= ;; *) shell=/bin/sh ;; esac;
-	echo "unset TAR_FILENAME TAR_REALNAME TAR_FILETYPE TAR_MODE TAR_SIZE TAR_UID TAR_GID TAR_UNAME TAR_GNAME";
 	echo "SHELL=\"$SHELL\"";
-	echo "true | (read -r pid _ </proc/self/stat; echo \$pid >$run/pid; exec $(command -v setsid) $shell $file 3>&- 9>&-)";
+	echo "(read -r pid _ </proc/self/stat; echo \$pid >$run/pid; exec $(command -v setsid) $shell $file </dev/null 3>&- 9>&-)";
 	echo "echo \$? >&9";
 };
 
@@ -94,17 +92,10 @@ with_default_signals() {
 	fi;
 };
 
-is_suspended() {
-	read -r pid <"$run/pid" && grep -q "^State:.T" "/proc/$pid/status";
-};
-
-# Without a terminal, nobody resumes a script that SIGSTOP has suspended.
-kill_if_suspended() {
-	while sleep 5 && [ ! -e "$run/status" ]; do
-		if is_suspended && sleep 5 && is_suspended; then
-			say "the script was killed, because a signal had suspended it";
-			kill -KILL "$pid";
-		fi;
+# Without a terminal, nobody else resumes a script that has sent itself SIGSTOP.
+keep_running() {
+	while sleep 5 && read -r pid <"$run/pid"; do
+		kill -CONT "$pid" || return;
 	done;
 };
 
@@ -119,7 +110,7 @@ run_script() {
 	# Init sends this signal in a shutdown, which leaves the script without a result. The script may send it too.
 	trap "remove_script; sleep 3; is_settled || exit" TERM;
 	say "running the script";
-	kill_if_suspended &
+	keep_running &
 	status=$(log_in; launcher >"$run/launcher" && with_default_signals /bin/sh "$run/launcher" 9>&1 >&8 2>&8 8>&-);
 	# A script that kills its parent has no status. SSH reports 255 then.
 	status=${status:-255};
