@@ -87,8 +87,8 @@ resource "proxmox_vm" "image" {
 
 # Example: Windows 11 with UEFI and a TPM
 
-# The VM boots the installer while its disk is blank. Setup finds the disk and the
-# network with the VirtIO drivers in the second drive.
+# The VM boots the installer while its disk is blank, if you press a key at its console
+# when it asks. Setup finds the disk and the network with the VirtIO drivers in the second drive.
 resource "proxmox_vm" "desktop" {
   name    = "desktop-1"
   storage = "local-lvm"

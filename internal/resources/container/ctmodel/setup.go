@@ -37,7 +37,8 @@ var setupGroup = &settings.Group{
 			}},
 			Doc: "The script, of at most 64 KiB. Without a `#!` line, it runs with `sh`. " +
 				"A byte order mark is removed, as are blank lines and indentation before `#!`, and CRLF becomes LF. " +
-				"The plan rejects UTF-16, lines that end with CR alone, and `#cloud-config`. Set either this or `script_wo`.",
+				"The plan rejects UTF-16, CR line endings and `#cloud-config`, and warns of an empty script. " +
+				"Its output goes to `" + ctsetup.Log + "` in the container. Set either this or `script_wo`.",
 		},
 		{
 			Name: "script_wo", Source: settings.Secret,
