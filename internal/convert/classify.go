@@ -29,6 +29,8 @@ type resource struct {
 	typ *mapping.Type
 	// name is the new name.
 	name string
+	// hasUnknownKind is set for a firewall whose vm_id may name a VM or a container.
+	hasUnknownKind bool
 	// stays says why it stays with its provider. If settled is set, an earlier run or the user decided so.
 	stays   string
 	settled bool

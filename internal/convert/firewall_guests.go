@@ -13,22 +13,29 @@ import (
 
 // In bpg's firewall resources, vm_id also works for a container, because Proxmox VE keeps both kinds in one directory.
 
-// withKindOfGuest returns a firewall's scope with "container" in place of a "vm" that names one.
-func (s scope) withKindOfGuest(res *resource, value expr.Expr) expr.Expr {
+// withKindOfGuest returns a firewall's scope with "container" in place of a "vm" that names one. It also reports
+// whether the kind is known.
+func withKindOfGuest(res *resource, value expr.Expr) (_ expr.Expr, isKnown bool) {
 	kinds := kindsOf(value)
 	if !slices.Contains(kinds, "vm") || slices.Contains(kinds, "container") { // A module that has both arguments tells them apart.
-		return value
+		return value, true
 	}
 	for _, part := range append([]*resource{res}, res.parts...) {
 		switch part.kindOfGuest() {
 		case "vm":
-			return value
+			return value, true
 		case "container":
-			return ofContainer(value)
+			return ofContainer(value), true
 		}
 	}
-	s.report.manual(res.block.DefRange(), res.newAddress()+": vm_id may name a VM or a container. For a container, change vm to container in scope", "")
-	return value
+	return value, false
+}
+
+// reportUnknownKind leaves a to-do in the converted firewall, which does not keep it with bpg/proxmox.
+func (s scope) reportUnknownKind(res *resource) {
+	if res.hasUnknownKind {
+		s.report.manual(res.block.DefRange(), res.newAddress()+": vm_id may name a VM or a container. For a container, change vm to container in scope", "")
+	}
 }
 
 // ofContainer replaces the key "vm" in each choice of a scope.

@@ -16,7 +16,9 @@ func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
 	if res.isOfGuests() && slices.ContainsFunc(kindsOf(scope.value), isGuestKind) {
 		scope.value = guestScope(scope.value)
 	}
-	scope.value = s.withKindOfGuest(res, scope.value)
+	var isKnown bool
+	scope.value, isKnown = withKindOfGuest(res, scope.value)
+	res.hasUnknownKind = !isKnown
 	kinds := kindsOf(scope.value)
 	isGroup := slices.Contains(kinds, "security_group")
 	if isGroup || slices.Contains(kinds, "cluster") || slices.Contains(kinds, "node") {

@@ -93,7 +93,7 @@ func TestNothingStaysWithBPG(t *testing.T) {
 		"optional options": {text: block("@cluster_firewall", "c", "count = var.on ? 1 : 0; enabled = true") + aliases, state: stored, want: []string{
 			"count = var.on || length(var.nets) > 0 ? 1 : 0", "options = var.on ? { enabled = true } : null", "!import {",
 		}},
-		"alias in a rule": {text: aliases + block("@firewall_rules", "g", `vm_id = 100; rule { source = @firewall_alias.n["a"].name }`), state: stored, want: []string{
+		"alias in a rule": {text: aliases + block("@firewall_rules", "g", `container_id = 100; rule { source = @firewall_alias.n["a"].name }`), state: stored, want: []string{
 			`local.n_firewall_alias["a"].name`, "key => { id = key, name = key }", "depends_on = [proxmox_firewall.n]",
 		}},
 		"replication of some": {

@@ -206,6 +206,7 @@ func (s scope) convertResource(res *resource) string {
 		why, _, _ := strings.Cut(problems[0], ". ") // Further sentences describe the converted block.
 		s.run.keep(res, why)
 	}
+	s.reportUnknownKind(res)
 	s.handOver(res)
 	s.reportUnprotected(res, common.ignored)
 	text := s.finishText(header, sections, comments)
