@@ -413,7 +413,7 @@ func (c *Client) EndpointAddress(ctx context.Context) (netip.Addr, error) {
 // endpointRoute returns the local and remote addresses of the route to the endpoint.
 func (c *Client) endpointRoute(ctx context.Context) (local, remote netip.Addr, err error) {
 	// Dialing UDP sends nothing; it only looks up the route in the kernel.
-	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", c.wire.Host())
+	conn, err := (&net.Dialer{}).DialContext(ctx, "udp", c.wire.RouteHost())
 	if err != nil {
 		return local, remote, fmt.Errorf("cannot find the route to %s: %w", c.wire.Host(), err)
 	}

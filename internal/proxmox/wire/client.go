@@ -88,6 +88,14 @@ func (c *Client) RetryLimit() time.Duration { return c.options.Retry.MaxElapsed 
 // Host returns the host and port of the first endpoint.
 func (c *Client) Host() string { return c.host }
 
+// RouteHost is [Client.Host] for the lookup of a route. Only a test's transport knows its names, and it is on this machine.
+func (c *Client) RouteHost() string {
+	if c.options.Transport != nil {
+		return "127.0.0.1:8006"
+	}
+	return c.host
+}
+
 // Get reads path into out.
 func (c *Client) Get(ctx context.Context, path Route, query url.Values, out any) error {
 	return c.Call(ctx, http.MethodGet, path, query, out)

@@ -37,13 +37,9 @@ type operation struct {
 	// hook, if set, handles the requests. A shared read may still use it after a killed apply has ended.
 	hook atomic.Pointer[hook]
 	next http.RoundTripper
-	// host is the node's, to which all requests go.
-	host string
 }
 
 func (op *operation) RoundTrip(req *http.Request) (*http.Response, error) {
-	req = req.Clone(req.Context())
-	req.URL.Host = op.host
 	send := func() (*http.Response, error) { return op.next.RoundTrip(req) }
 	if handle := op.hook.Load(); handle != nil {
 		return (*handle)(req, send)
@@ -65,9 +61,6 @@ func newOperation(t *testing.T, name string) *operation {
 		op.next = nodes
 		return op
 	})
-	// The check of a lockout resolves the endpoint's name, which is not possible on the fake clock.
-	op.host = strings.TrimPrefix(lab.NodeURL("pve1"), "https://")
-	lab.Reconfigure(t, o{"endpoint": "https://127.0.0.1:8006"})
 	op.management = managementOn(t, lab)
 	op.from, op.to = operations[name](op.management)
 	if op.from == nil || op.to == nil {
