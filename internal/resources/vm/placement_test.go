@@ -116,7 +116,7 @@ func TestRangeWithExceptions(t *testing.T) {
 		t.Errorf("the VMs got the VMIDs %v, want [8998 9002 9003]", ids)
 	}
 	lab.NextRun(t)
-	d.wantPlanError(t, config(block{"vmid": nil}), "3 of its 3 VMIDs are in use")
+	d.wantPlanError(t, config(block{"vmid": nil}), "none of its 3 VMIDs is free")
 
 	inside := threeNodes(t, block{"vmid_range": block{"first": 100, "last": 9199}})
 	(&device{inside.Manage(t, "proxmox_vm"), inside}).wantPlanError(t, config(block{"vmid": 103}), "Add 9000 to vmid_range.except")
