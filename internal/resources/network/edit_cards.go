@@ -85,7 +85,9 @@ func (e *networkEdit) checkCards(current layout) {
 		switch entry := e.planned[name]; {
 		case e.isRemoved(name) || !isCard(entry):
 		case current[name] == nil:
-			cards := slices.DeleteFunc(current.names(), func(other string) bool { return current[other]["type"] != cardType })
+			cards := slices.DeleteFunc(current.names(), func(other string) bool {
+				return current[other]["type"] != cardType || current.model().IsAbsentCard(other)
+			})
 			e.diags.AddAttributeError(e.pathOf(name), "Node "+e.node+" has no network card "+name,
 				"The provider cannot create a card. Choose one of the node's: "+objects.JoinNames(cards)+".")
 		case settings.IsFalse(entry.Values["autostart"]) && final.startsWithOwner(name):

@@ -110,8 +110,8 @@ func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after ne
 	for _, bridge := range slices.Sorted(maps.Keys(exposed)) {
 		if !e.data.Run().Await(ctx, func() bool { return len(e.staying(exposed[bridge])) == 0 }) {
 			e.diags.AddAttributeError(e.pathOf(bridge), "Running guests would land in the untagged network of "+bridge,
-				fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or first stop these guests, "+
-					`for example with power = "stopped" in an earlier apply. They get their VLAN again when they start.`, bridge, e.node, objects.JoinNames(e.staying(exposed[bridge]))))
+				fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or change these guests in an "+
+					`earlier apply: remove their VLAN, or stop them with power = "stopped". They get their VLAN again when they start.`, bridge, e.node, objects.JoinNames(e.staying(exposed[bridge]))))
 		}
 	}
 }
@@ -168,6 +168,9 @@ func (d guestDevice) effectOnPath(before, after netmodel.Network) guestEffect {
 	}
 	if lacksVLANs(after) && !lacksVLANs(before) {
 		return guestEffect{summary: guestsAreCutOff, what: "cannot start any more", remedy: "Their trunks need a VLAN-aware bridge, and their vlan needs that or a port. Remove these settings, or keep the bridge as it is."}
+	}
+	if before[d.bridge]["autostart"] == "1" && after[d.bridge]["autostart"] != "1" {
+		return guestEffect{summary: guestsAreCutOff, what: "cannot start after the node's next reboot, which does not create the bridge", remedy: "Give them another bridge, or keep autostart."}
 	}
 	for _, vlan := range append([]int{d.vlan}, netmodel.VLANsIn(d.trunks)...) {
 		switch was, is := before.GuestPath(d.bridge, vlan), after.GuestPath(d.bridge, vlan); {

@@ -83,7 +83,7 @@ func portsIn(each proxmox.Object) []string {
 	return ports
 }
 
-// violation is a broken rule of PVE.
+// violation is a broken rule of PVE or Linux.
 type violation struct {
 	// between are the two interfaces that do not fit.
 	between [2]string
@@ -126,6 +126,13 @@ func (l layout) violations() []violation {
 		}
 		if parent := parentOf(each); parent != "" {
 			add(name, parent, l.parentProblem(name, parent))
+		}
+		if each["type"] == "vlan" && each["autostart"] == "1" {
+			vlan := "VLAN " + each["vlan-id"] + " on " + parentOf(each)
+			if first := holders[vlan]; first != "" {
+				add(name, first, fmt.Sprintf("%s and %s are both %s, and Linux creates only one such device. Remove one of them.", first, name, vlan))
+			}
+			holders[vlan] = name
 		}
 	}
 	return found

@@ -166,13 +166,49 @@ func (e *networkEdit) warnOfTypos(current, changes layout) {
 	}
 }
 
+// checkNewAddresses reports a new address that takes the node's route to its gateway.
+func (e *networkEdit) checkNewAddresses(current, changes layout) {
+	final := current.with(changes)
+	for _, name := range changes.names() {
+		for _, suffix := range []string{"", "6"} {
+			cidr := changes[name]["cidr"+suffix]
+			subnet, _ := netip.ParsePrefix(cidr)
+			uplink, gateway := final.gateway("gateway" + suffix)
+			if cidr == current[name]["cidr"+suffix] || !subnet.Contains(gateway) || gateway.IsLinkLocalUnicast() {
+				continue
+			}
+			const summary = "A new address may cut a node off from its gateway"
+			detail := fmt.Sprintf("%s of node %s gets the address %s, but the node reaches its gateway %s through %s. ", name, e.node, cidr, gateway, uplink)
+			switch {
+			case subnet.Addr() == gateway && !e.allowsLockout:
+				e.diags.AddAttributeError(e.pathOf(name), summary, detail+"Choose another address, or set allow_lockout = true.")
+			case subnet.Addr() == gateway:
+				e.diags.AddAttributeWarning(e.pathOf(name), summary, detail+"Choose another address.")
+			case uplink != name:
+				e.diags.AddAttributeWarning(e.pathOf(name), summary, detail+"Linux may send the traffic for that subnet through either interface. Give each interface its own subnet.")
+			}
+		}
+	}
+}
+
+// gateway returns the interface that has a default gateway under one of [gatewayKeys], and that gateway.
+func (l layout) gateway(key string) (string, netip.Addr) {
+	for _, name := range l.names() {
+		if address, err := netip.ParseAddr(l[name][key]); err == nil {
+			return name, address
+		}
+	}
+	return "", netip.Addr{}
+}
+
 // hasGatewayFor reports whether the node has a default gateway for the IP version of an address.
 func (l layout) hasGatewayFor(address netip.Addr) bool {
 	key := "gateway"
 	if address.Is6() {
 		key = "gateway6"
 	}
-	return slices.ContainsFunc(l.names(), func(name string) bool { return l[name][key] != "" })
+	uplink, _ := l.gateway(key)
+	return uplink != ""
 }
 
 // warnOfLostDHCP warns if allow_lockout lets a write remove an address from DHCP or autoconfiguration, which no diff shows.

@@ -44,6 +44,7 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 		return
 	}
 	e.warnOfTypos(current, changes)
+	e.checkNewAddresses(current, changes)
 	e.warnOfSecondStanzas(current)
 	e.warnOfDeletedLines(current, changes)
 	guests := e.readGuests(ctx, current, final)

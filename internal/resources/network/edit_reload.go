@@ -18,7 +18,7 @@ const (
 	// defaultOutageLimit applies unless the resource has its own timeout. A bond or the spanning tree needs less than a minute.
 	defaultOutageLimit = 150 * time.Second
 	// probeTimeout limits the read that tells a slow reload from a lockout.
-	probeTimeout = 15 * time.Second
+	probeTimeout = 10 * time.Second
 )
 
 // upTimeout is how long an interface may take to come up after the node has applied it.

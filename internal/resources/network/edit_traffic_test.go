@@ -124,6 +124,7 @@ func TestBridgeEditNamesItsGuests(t *testing.T) {
 	planOf(t, lab, object, with("bridge.ports", nil)).Single(t, "no network card: 101 (db), 102 (db).")
 	planOf(t, lab, object, with("mtu", 1400)).WantContains(t, "exceeds 1400: 102 (db).", "from 1500 to 1400: 101 (db).")
 	planOf(t, lab, object, config.With(t, `interfaces["vmbr6"]`, bridgeOn("eth1.20"))).Single(t, "takes all of VLAN 20 from eth1 for vmbr6: 101 (db).")
+	planOf(t, lab, object, with("autostart", false)).Single(t, "next reboot", ": 101 (db), 102 (db).")
 	wantRun(t, object, with("bridge.ports", []any{"eth2"}))
 	wantRun(t, object, with("bridge.vlans", []any{"10", "20"}))
 	wantVLAN(t, lab, 20)
@@ -157,4 +158,36 @@ func TestTyposUnderAllowLockout(t *testing.T) {
 	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.98.0.254")).Single(t, "outside its subnet")
 	planOf(t, m.lab, m.object, with("ipv4.gateway", nil)).Single(t, "without a gateway")
 	wantRun(t, m.object, with("ipv6", o{"address": "fd00::1/64", "gateway": "fe80::1"}))
+}
+
+func TestSecondDeviceForOneVLAN(t *testing.T) {
+	t.Parallel()
+	m := managementOn(t, objecttest.NewLab(t))
+	vlan := o{"vlan": o{"interface": "eth1", "id": 20}}
+	wantRun(t, m.object, m.installed.With(t, `interfaces["eth1.20"]`, vlan))
+	renamed := m.installed.With(t, `interfaces["storage"]`, vlan)
+	wantRefusal(t, m.object, renamed.With(t, `interfaces["eth1.20"]`, vlan), "eth1.20 and storage are both VLAN 20 on eth1")
+	wantRun(t, m.object, renamed)
+}
+
+func TestAddressThatTakesTheGateway(t *testing.T) {
+	t.Parallel()
+	m := managementOn(t, objecttest.NewLab(t))
+	with := func(address string) o {
+		return m.installed.With(t, `interfaces["vmbr5"]`, o{"bridge": o{}, "ipv4": o{"address": address}})
+	}
+	wantRefusal(t, m.object, with("10.99.0.254/24"), "off from its gateway", "10.99.0.254 through vmbr0", "allow_lockout")
+	planOf(t, m.lab, m.object, allowed(with("10.99.0.254/24"))).Warnings().Single(t, "off from its gateway")
+	planOf(t, m.lab, m.object, with("10.99.0.77/16")).Warnings().Single(t, "its own subnet")
+	wantRun(t, m.object, with("10.99.0.77/32"))
+	wantRun(t, m.object, with("10.98.0.1/24"))
+}
+
+func TestRenamedBridgeThatKeepsItsPort(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	bridge := newInterface(t, lab, named("vmbr5", bridgeOn("eth1")))
+	runGuest(t, lab, 101, "bridge=vmbr5")
+	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth1"))).WantContains(t, "101 (db)", "create_before_destroy cannot")
+	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth2"))).WantContains(t, "101 (db)", "create_before_destroy = true")
 }

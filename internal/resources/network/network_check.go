@@ -180,7 +180,12 @@ func ofBridge(find func(context.Context, *objects.Change, nodeBridge) ([]objects
 func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
 	use := inuse.AttachedTo(b.name)
 	use.OnNode = func(node string) bool { return node == b.node }
-	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted bridge"+inuse.UnlessChanged, b.String(), inuse.MoveGuestsFirst(c))
+	remedy := inuse.MoveGuestsFirst(c)
+	if slices.ContainsFunc(portsOf(c.Plan), func(port string) bool { return slices.Contains(portsOf(c.State), port) }) {
+		remedy = "Refer to this resource in the guests' configuration, so that the same apply connects them to the new bridge. They have no network in between: " +
+			"create_before_destroy cannot avoid that, because a port belongs to only one bridge."
+	}
+	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted bridge"+inuse.UnlessChanged, b.String(), remedy)
 }
 
 func zonesOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
