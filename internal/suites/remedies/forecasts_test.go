@@ -196,7 +196,8 @@ func TestWhatTheApplyRejectsCannotBeIgnored(t *testing.T) {
 		}
 	}, rejects("Cannot allocate a VMID"))
 	for _, s := range []subject{vm, container} {
-		story(t, s, apply, unmanagedVM("20099"), taint, rejects("Cannot allocate a VMID"))
+		reservesVMIDs := func(u *user) { u.lab.Reconfigure(u.t, object{"defaults": object{"node": "pve1", "pool": "terraform"}}) }
+		story(t, s, reservesVMIDs, apply, unmanagedVM("20099"), taint, rejects("Cannot allocate a VMID"))
 		story(t, s, apply, unmanagedVM("500"), set("rolling_update", object{"group": "web", "after_command": list{"true"}, "hook_vmid": 500}), rejects("after_command in VM 500"))
 	}
 	story(t, vm, apply, inPVE(http.MethodPut, "/nodes/pve1/qemu/9001/config", params{"ide0": installer + ",media=cdrom"}), later,

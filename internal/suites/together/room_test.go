@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/acctest/tier"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // The storages that a test adds have 256 GiB, local-lvm and local-zfs 400 GiB, and shared-nfs 2000 GiB.
@@ -54,7 +55,7 @@ func occupy(t *testing.T, lab *protocol.Lab, node, storage string, vmid int, gib
 	lab.NextRun(t)
 }
 
-// wantNoSpace shows that a refusal is true: the same copy through the API runs out of space.
+// wantNoSpace shows that a refusal is true: the same copy through the API runs out of space, or loses data.
 func wantNoSpace(t *testing.T, lab *protocol.Lab, path string, params byhand.Params) {
 	t.Helper()
 	var upid string
@@ -62,7 +63,8 @@ func wantNoSpace(t *testing.T, lab *protocol.Lab, path string, params byhand.Par
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, path, params, &upid))
 	err := lab.Hand.Wait(t.Context(), upid)
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+strings.Split(upid, ":")[1]+"/tasks/"+upid+"/log", byhand.Params{"limit": 1000}, &log))
-	if err == nil || !regexp.MustCompile("No space left|out of space|insufficient free space").MatchString(fmt.Sprint(log)) {
+	hasFailed := err != nil && regexp.MustCompile("No space left|out of space|insufficient free space").MatchString(fmt.Sprint(log))
+	if !hasFailed && !slices.ContainsFunc(lab.Volumes(), func(v pvelab.Volume) bool { return v.Damaged }) {
 		t.Fatalf("%s ended with %v, want it to run out of space: %v", path, err, log)
 	}
 }

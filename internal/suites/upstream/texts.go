@@ -72,6 +72,7 @@ var watched = map[string][]text{
 	},
 	"pve-container": {
 		{"textLockTimeout", `"Failed to obtain guest migration lock - replication running?\n"`},
+		{"textContainerStart", `"startup for container '$vmid' failed\n"`},
 		{"textRunning", `"CT $vmid already running\n"`},
 		{"textRunning", `"unable to destroy CT $vmid - container is running\n"`},
 		{"textRunning", `"Cannot move in-use volume while the source CT is running - detach or shutdown first\n"`},

@@ -14,7 +14,7 @@ import (
 var excused = map[string][]string{
 	"it only chooses advice, or what a message shows": {
 		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textKeptLocked", "textNoBridge", "textNoLogicalVolume",
-		"textNoSnapshots", "textNoSpace", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead",
+		"textNoSnapshots", "textNoSpace", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead", "textUnpacking",
 	},
 	"its text comes from QEMU, LVM or the C library": {"textCloneVolume", "textCreatedName", "textNoVolume"},
 	"it matches common words of any error":           {"textProblem"},
