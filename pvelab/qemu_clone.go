@@ -377,7 +377,7 @@ func (l *Lab) copyTarget(node string, vmid int, d guestconf.Drive, storageID, fo
 	}
 	v, err := s.alloc(node, vmid, format, name, size)
 	if err == nil {
-		err = v.receive(node, src, src.isActiveOn(node))
+		err = v.receive(node, src, src.isActiveOn(node) && d["cache"] != "unsafe")
 	}
 	if err != nil {
 		return nil, err

@@ -75,7 +75,8 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 			}
 		}
 		copied = proxmox.Copy{Node: target, Began: c.Clock.Now()}
-		if guest.GuestKind() == guestconfig.KindContainer || !status.Running() { // A running VM's mirror fails if a write does.
+		mayHideErrors := func(slot string) bool { return !mirrorNoticesErrors(own.Config(), slot) }
+		if !status.Running() || slices.ContainsFunc(slices.Collect(maps.Keys(own.Config().Volumes())), mayHideErrors) {
 			for _, source := range StoragesOfVolumes(own.Config()) {
 				copied.Storages = append(copied.Storages, proxmox.MigrationTarget(storage, source))
 			}

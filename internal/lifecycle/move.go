@@ -52,7 +52,7 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if hasPendingOptions(own.Config(), slot) {
 			return errPendingOptions
 		}
-		keeps, err := mustKeepSource(ctx, c, own.Config(), disk.Volume, target)
+		keeps, err := mustKeepSource(ctx, c, own.Config(), slot, target)
 		if err != nil {
 			return err
 		}
@@ -71,6 +71,7 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	switch {
 	case kept == nil:
 	case err != nil && ctx.Err() != nil: // The task may still be running. The next run names the source, and keeps it.
+		err = errors.Join(err, kept.uncheckedError(guest))
 	case t.takeBack(codec.VolumeIn(kept.device)):
 		err = errors.Join(err, kept.settle(ctx, c, guest))
 	}

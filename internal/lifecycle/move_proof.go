@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -12,7 +14,7 @@ import (
 
 // PVE's move deletes its source in the same task, before anybody can see that the copy is damaged. So a stopped guest's
 // move to LVM-thin leaves the source as an unused volume, which is deleted once the copy is proven. A run that ends in
-// between keeps both. A running VM's disk is mirrored, which fails if a write does.
+// between keeps both. A running VM's disk is mirrored, which usually fails if a write does: see [mirrorNoticesErrors].
 
 // keptSource is the source of a move that has yet to be proven.
 type keptSource struct {
@@ -21,12 +23,18 @@ type keptSource struct {
 	copied       proxmox.Copy
 }
 
+// mirrorNoticesErrors reports whether the copy of a disk fails with a dropped write, if its VM runs. With cache=unsafe,
+// QEMU never waits for the page cache.
+func mirrorNoticesErrors(config *guestconfig.Config, slot string) bool {
+	return config.Kind == guestconfig.KindVM && !slices.Contains(strings.Split(config.Get(slot), ","), "cache=unsafe")
+}
+
 // mustKeepSource reports whether the move of a volume to a storage needs a proof.
-func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid, target string) (bool, error) {
+func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slot, target string) (bool, error) {
 	if !c.View.MayDropWrites(ctx, target) {
 		return false, nil
 	}
-	if config.Kind == guestconfig.KindVM {
+	if mirrorNoticesErrors(config, slot) {
 		if status, err := c.VMs.Status(ctx, config.Node, config.VMID); err != nil || status.Running() {
 			return false, err
 		}
@@ -36,7 +44,7 @@ func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	}
 	// PVE refuses to move a volume with snapshots only if it is asked to delete the source.
 	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
-	return len(snapshots[volid]) == 0, err
+	return len(snapshots[codec.VolumeIn(config.Get(slot))]) == 0, err
 }
 
 // settle deletes the source if the copy is proven, and otherwise puts the source back and deletes the copy. It does nothing
@@ -68,11 +76,21 @@ func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmo
 	switch {
 	case !isBack:
 		return fmt.Errorf("%w. Its source is kept as an unused volume, but could not be put back (%w). Before the next apply, stop the guest, "+
-			"run `%s set %d --%s '%s'` on the node, and delete %s", damage, err, guest.GuestKind().Tool(), guest.VMID, k.slot, k.device, copied)
+			"run `%s` on the node, and delete %s", damage, err, k.putBackCommand(guest), copied)
 	case err != nil:
 		return fmt.Errorf("%w. The guest keeps %s, but %w", damage, source, err)
 	}
 	return fmt.Errorf("%w. The copy was deleted, and the guest keeps %s", damage, source)
+}
+
+// uncheckedError tells how to settle a move that has outlasted its apply.
+func (k *keptSource) uncheckedError(guest proxmox.Guest) error {
+	return fmt.Errorf("the copy is not checked, so its source stays as an unused volume. When the task has ended, run `lvs` on the node. "+
+		"If the thin pool is full, the copy may be damaged: put the source back with `%s`", k.putBackCommand(guest))
+}
+
+func (k *keptSource) putBackCommand(guest proxmox.Guest) string {
+	return fmt.Sprintf("%s set %d --%s '%s'", guest.GuestKind().Tool(), guest.VMID, k.slot, k.device)
 }
 
 func (k *keptSource) deleteSource(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned) error {
@@ -94,7 +112,7 @@ func (k *keptSource) putBack(ctx context.Context, c *proxmox.Client, guest proxm
 		return err
 	}
 	if status.Running() {
-		return errors.New("the guest was started in the meantime")
+		return errors.New("the guest is running on the copy")
 	}
 	_, err = Configure(ctx, c, guest, own, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
 		switch codec.VolumeIn(config.Get(k.slot)) {

@@ -92,16 +92,21 @@ func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownV
 		return isProven, err
 	}
 	if swap, _ := vmreinstall.SwapOf(c.Config); !slices.Contains(swap.Old, volid) { // The reinstall has a proof of its own.
-		c.warnOfUnproven(volid, append(unused, slot)[0])
+		c.warnOfUnproven(ctx, volid, append(unused, slot)[0])
 	}
 	return false, nil
 }
 
 // warnOfUnproven names a volume that has the name of a leftover. slot is "" if the guest does not refer to it.
-func (c LeftoverCheck) warnOfUnproven(volid, slot string) {
+func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 	remedy := "delete it on " + c.Config.Node + ":\n  pvesm free " + volid
 	if slot != "" {
 		remedy = "remove " + slot + " in Proxmox VE. Until then, a destroy of the guest follows on_destroy.unknown_disks."
+	}
+	isThin := func(storage string) bool { return c.Client.View.MayDropWrites(ctx, storage) }
+	if slot != "" && slices.ContainsFunc(lifecycle.StoragesOfVolumes(c.Config), isThin) {
+		remedy += "\n\nIf it is the source of an interrupted move to LVM-thin, first run `lvs` on the node. If that pool has run full, the moved disk " +
+			"may be damaged, so attach this volume in its place."
 	}
 	c.Diags.AddWarning("A volume that may be a leftover is kept",
 		fmt.Sprintf("The provider cannot prove that %s of %s is the volume that an earlier apply left behind, and not a later one or the only copy of a disk. "+

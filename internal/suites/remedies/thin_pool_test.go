@@ -142,6 +142,28 @@ func TestDamagedMoveKeepsTheSourceInItsSlot(t *testing.T) {
 	story(t, container, movedRoot, fails, guestHas("rootfs", "local-zfs:"), set("root_volume.storage", "local-zfs"), apply, isSettled)
 }
 
+// putSourceBack follows an error's advice on a stopped VM, and deletes the copy.
+var putSourceBack = do(
+	inPVE(http.MethodPut, "/nodes/pve1/qemu/20000/config", params{"scsi0": "local-zfs:vm-20000-disk-0"}),
+	inPVE(http.MethodPut, "/nodes/pve1/qemu/20000/config", params{"delete": "unused0"}),
+)
+
+func TestMoveOfARunningVMWithUnsafeCache(t *testing.T) {
+	t.Parallel()
+	moved := do(applied("disks.scsi0", object{"storage": "local-zfs", "cache": "unsafe"}), hasData("-20000-"), set("disks.scsi0.storage", thinPool))
+	story(t, vm, moved, apply, isSettled, guestHas("scsi0", thinPool))
+	story(t, vm, moved, poolHasFree("pve1", tooFewMiB), isTold("qm set 20000 --scsi0 'local-zfs:vm-20000-disk-0"),
+		inPVE(http.MethodPost, "/nodes/pve1/qemu/20000/status/stop", nil), putSourceBack, freeSpace, later, apply, isSettled, hasNoDamagedVolume)
+}
+
+func TestInterruptedMoveNamesItsUncheckedCopy(t *testing.T) {
+	t.Parallel()
+	story(t, vm, movedVM, poolHasFree("pve1", tooFewMiB), set("timeouts.update", "500ms"), isTold("qm set 20000 --scsi0 'local-zfs:vm-20000-disk-0"), later,
+		omit("timeouts"), func(u *user) {
+			u.managed.Refresh(u.t).WantContains(u.t, "the moved disk may be damaged")
+		}, putSourceBack, freeSpace, later, apply, isSettled, hasNoDamagedVolume)
+}
+
 func TestMoveToThinPoolWithSnapshotFails(t *testing.T) {
 	t.Parallel()
 	story(t, vm, movedVM, func(u *user) {
