@@ -77,7 +77,23 @@ func (f iface) admits(tag string) bool {
 
 // masterOf returns the bond or bridge that has an interface as its port, or "".
 func (n *node) masterOf(name string) string {
+	if slices.Contains(n.releasedPorts, name) {
+		return ""
+	}
 	return orDefault(n.network.portOf(name, ""), n.guestVLANs[name])
+}
+
+// portsLostSince returns the ports that a reload gives to their new bridge before their old one releases them.
+func (i interfaces) portsLostSince(before interfaces) (lost []string) {
+	for at, name := range i.order {
+		for _, port := range i.byName[name].list("bridge_ports") {
+			former := before.portOf(port, "")
+			if i.byName[former]["type"] == "bridge" && slices.Contains(i.order[at+1:], former) {
+				lost = append(lost, port)
+			}
+		}
+	}
+	return lost
 }
 
 // vlanDevice returns the device for a tag on an interface, or "". A bridge's port needs no stanza.

@@ -176,7 +176,9 @@ func networkApply(c *call) (any, error) { return c.lab.reloadNetwork(c, c.node),
 // reloadNetwork applies a node's pending network changes and its part of the SDN.
 func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 	n := l.nodes[name]
+	before := n.network
 	n.takePending()
+	n.releasedPorts = n.network.portsLostSince(before)
 	return l.startTask(c, name, "srvreload", "networking", func(t *task) error {
 		if err := t.sleep(500 * time.Millisecond); err != nil {
 			return err

@@ -33,6 +33,8 @@ type node struct {
 	hasVirtualCards bool
 	// guestVLANs are the VLAN devices that PVE has put into a bridge for guests, with that bridge. They stay until a boot.
 	guestVLANs map[string]string
+	// releasedPorts are in no bridge until the next reload or boot.
+	releasedPorts []string
 	// plugs has where the guests' network devices were last connected.
 	plugs map[guestSlot]bridgeVLAN
 	// isRouted is set if clients reach the node through its gateway.

@@ -55,6 +55,7 @@ func (l *Lab) powerOff(ctx context.Context, n *node, reboot bool) {
 func (l *Lab) boot(n *node) {
 	n.shuttingDown, n.booted = false, l.clock.Now()
 	clear(n.guestVLANs)
+	n.releasedPorts = nil
 	for _, vmid := range sortedKeys(l.guests) {
 		g := l.guests[vmid]
 		if g.node == n.name && g.run == nil && g.conf["onboot"] == "1" && !l.haManages(g) {

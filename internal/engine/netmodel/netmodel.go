@@ -123,10 +123,25 @@ func (n Network) Below(name string) []string {
 	return found
 }
 
+// PortsMovedSince returns the ports that have left a bridge or bond which stays, for one that is not stacked with it.
+func (n Network) PortsMovedSince(earlier Network) []string {
+	var moved []string
+	for _, name := range n.names() {
+		for _, port := range n.Ports(name) {
+			former := earlier.masterOf(port)
+			isStacked := slices.Contains(n.Below(former), name) || slices.Contains(n.Below(name), former)
+			if n[former] != nil && !isStacked {
+				moved = append(moved, port)
+			}
+		}
+	}
+	return moved
+}
+
 // deepestStack ends a walk through interfaces that are stacked on themselves.
 const deepestStack = 8
 
-// MTU returns the MTU of an interface. A bridge or VLAN device without one has the smallest of those below it.
+// MTU returns the MTU of an interface. A VLAN device without one has that of its parent, and a bridge at most the default.
 func (n Network) MTU(name string) int { return n.mtu(name, 0) }
 
 func (n Network) mtu(name string, depth int) int {
@@ -139,6 +154,9 @@ func (n Network) mtu(name string, depth int) int {
 		return cmp.Or(own, proxmox.DefaultMTU)
 	}
 	var sizes []int
+	if n.IsBridge(name) {
+		sizes = append(sizes, proxmox.DefaultMTU)
+	}
 	for _, each := range lower {
 		sizes = append(sizes, n.mtu(each, depth+1))
 	}

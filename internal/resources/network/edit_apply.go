@@ -69,13 +69,29 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 		netreload.RecordActivation(client, e.node, netreload.Hunks(found))
 		err = s.activate(ctx, e.edited())
 	}
+	if err == nil {
+		e.warnOfMovedLines(*s.staged)
+		err = e.reattachMovedPorts(ctx, s)
+	}
 	if err != nil && len(s.edited) > 0 && !errors.As(err, new(remainsError)) {
 		return s.takeBack(ctx, err)
 	}
-	if err == nil {
-		e.warnOfMovedLines(*s.staged)
-	}
 	return err
+}
+
+// reattachMovedPorts reloads once more after a port has moved. If ifupdown2 has come to the new bridge first, the old
+// one has released the port afterwards, which leaves it in neither.
+func (e *networkEdit) reattachMovedPorts(ctx context.Context, s *staging) error {
+	moved := layoutOf(s.last).model().PortsMovedSince(layoutOf(s.before).model())
+	switch {
+	case len(moved) == 0:
+		return nil
+	case s.last.PendingDiff != "":
+		e.diags.AddWarning("A moved port may be in no bridge until the next reload",
+			"Node "+e.node+" needs a second reload for "+objects.JoinNames(moved)+", which would activate the pending changes of someone else. Review and apply them under System > Network of the node.")
+		return nil
+	}
+	return s.activate(ctx, e.edited())
 }
 
 // recheck fails if the node has changed since the plan in a way that matters to the edit.

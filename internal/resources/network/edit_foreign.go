@@ -53,7 +53,7 @@ func (e *networkEdit) checkForeignChanges(ctx context.Context, network proxmox.N
 	if e.acceptsForeign {
 		netreload.Accept(client, e.node)
 		e.diags.AddWarning("The apply activates pending network changes of others",
-			"Because of apply_waiting, the reload of node "+e.node+" also activates the changes below. To avoid that, revert them in the web "+
+			"Because of apply_waiting, the reload of node "+e.node+" also activates the changes below, and the plan has not checked whether they cut the node off. To avoid that, revert them in the web "+
 				"interface under System > Network of the node.\n"+netreload.Hunks(network))
 		return
 	}

@@ -89,6 +89,8 @@ func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
 func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.NetworkConfig, final layout) {
 	vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
 	current, active := layoutOf(network), withActiveAddresses(network)
+	moved := final.model().PortsMovedSince(current.model())
+	isMoved := func(port string) bool { return slices.Contains(moved, port) }
 	for _, address := range slices.SortedFunc(maps.Keys(vital), netip.Addr.Compare) {
 		var cause string
 		switch was, holder := current.holderOf(address), final.holderOf(address); {
@@ -104,6 +106,9 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 			cause = holder + " has that address, but is connected to no network card."
 		case current.hasGatewayFor(address) && !final.hasGatewayFor(address):
 			cause = holder + " has that address, but without a gateway it is reachable only from its own subnet."
+		case slices.ContainsFunc(final.model().Below(holder), isMoved):
+			cause = holder + " has that address, but its port comes from a bridge or bond that stays, and one reload can leave such a port in neither. " +
+				"Free the port in an earlier apply, or delete the old interface in this one. Otherwise be ready to run `ifreload -a` at the console."
 		default:
 			continue
 		}
@@ -174,7 +179,8 @@ func (e *networkEdit) checkNewAddresses(current, changes layout) {
 			cidr := changes[name]["cidr"+suffix]
 			subnet, _ := netip.ParsePrefix(cidr)
 			uplink, gateway := final.gateway("gateway" + suffix)
-			if cidr == current[name]["cidr"+suffix] || !subnet.Contains(gateway) || gateway.IsLinkLocalUnicast() {
+			isNew := cidr != current[name]["cidr"+suffix] || changes[name]["gateway"+suffix] != current[name]["gateway"+suffix]
+			if !isNew || !subnet.Contains(gateway) || gateway.IsLinkLocalUnicast() {
 				continue
 			}
 			const summary = "A new address may cut a node off from its gateway"

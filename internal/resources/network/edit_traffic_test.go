@@ -156,6 +156,7 @@ func TestTyposUnderAllowLockout(t *testing.T) {
 	planOf(t, m.lab, m.object, with("bridge.ports", []any{"eth1"})).WantContains(t, "stanza for eth1, but no such network card", "removes a management address")
 	planOf(t, m.lab, m.object, allowed(m.bonded)).Single(t, "stanza for eth1")
 	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.98.0.254")).Single(t, "outside its subnet")
+	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.99.0.1")).Single(t, "off from its gateway")
 	planOf(t, m.lab, m.object, with("ipv4.gateway", nil)).Single(t, "without a gateway")
 	wantRun(t, m.object, with("ipv6", o{"address": "fd00::1/64", "gateway": "fe80::1"}))
 }
@@ -188,6 +189,29 @@ func TestRenamedBridgeThatKeepsItsPort(t *testing.T) {
 	lab := labWithCards(t)
 	bridge := newInterface(t, lab, named("vmbr5", bridgeOn("eth1")))
 	runGuest(t, lab, 101, "bridge=vmbr5")
-	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth1"))).WantContains(t, "101 (db)", "create_before_destroy cannot")
+	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth1"))).WantContains(t, "101 (db)", "without create_before_destroy", "stop the guests in an earlier apply")
 	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth2"))).WantContains(t, "101 (db)", "create_before_destroy = true")
+}
+
+func TestPortsThatSwapTheirBridges(t *testing.T) {
+	t.Parallel()
+	m := managementOn(t, objecttest.NewLab(t))
+	object := objecttest.Created(t, m.lab, nodeNetwork, networkOf(o{"vmbr5": bridgeOn("eth1"), "vmbr6": bridgeOn("eth2")}))
+	runGuest(t, m.lab, 101, "bridge=vmbr5")
+	for _, ports := range [][2]string{{"eth2", "eth1"}, {"eth1", "eth2"}} {
+		wantReloads(t, m.lab, object, networkOf(o{"vmbr5": bridgeOn(ports[0]), "vmbr6": bridgeOn(ports[1])}), 2)
+		wantVLAN(t, m.lab, 0)
+	}
+
+	moved := networkOf(o{"vmbr0": o{"bridge": o{}}, "vmbr7": m.installed.At(t, "interfaces", "vmbr0")})
+	planOf(t, m.lab, m.object, allowed(moved)).Single(t, "removes a management address", "Free the port in an earlier apply")
+}
+
+func TestJumboCardLeavesItsBridgeAsItIs(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	config := networkOf(o{"vmbr5": bridgeOn("eth1")})
+	object := objecttest.Created(t, lab, nodeNetwork, config)
+	runGuest(t, lab, 101, "bridge=vmbr5")
+	wantRun(t, object, config.With(t, `interfaces["eth1"]`, card(o{"mtu": 9000})))
 }

@@ -136,11 +136,13 @@ func checkOVSPort(c *objects.Change) {
 
 var interfaceDeletion = objects.Deletion{
 	AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys),
-	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), objects.GuardedByPVE(dependentInterfaces)},
+	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), usedByInterfaces},
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
 		"those in a separate apply.",
 }
+
+var usedByInterfaces = objects.GuardedByPVE(dependentInterfaces).WithAdvice("If a bridge takes over a member of its bond, " + changeInOneReload)
 
 // dependentInterfaces returns the interfaces that depend on the one that is deleted.
 func dependentInterfaces(ctx context.Context, c *objects.Change) ([]objects.User, error) {
@@ -182,8 +184,10 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 	use.OnNode = func(node string) bool { return node == b.node }
 	remedy := inuse.MoveGuestsFirst(c)
 	if slices.ContainsFunc(portsOf(c.Plan), func(port string) bool { return slices.Contains(portsOf(c.State), port) }) {
-		remedy = "Refer to this resource in the guests' configuration, so that the same apply connects them to the new bridge. They have no network in between: " +
-			"create_before_destroy cannot avoid that, because a port belongs to only one bridge."
+		remedy = "Refer to this resource in the guests' configuration, without create_before_destroy, because a port belongs to only one bridge."
+	}
+	if len(portsOf(c.State)) > 0 {
+		remedy += " The node keeps a bridge and its ports while a guest is connected, so if another bridge gets one of these ports, stop the guests in an earlier apply."
 	}
 	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted bridge"+inuse.UnlessChanged, b.String(), remedy)
 }

@@ -155,7 +155,6 @@ func TestNodeNetworkOrdersItsWrites(t *testing.T) {
 		}
 	}
 	for name, pair := range map[string][2]o{
-		"swapped ports": {{"vmbr5": bridgeOn("eth1"), "vmbr6": bridgeOn("eth2")}, {"vmbr5": bridgeOn("eth2"), "vmbr6": bridgeOn("eth1")}},
 		"swapped gateways": {
 			{"vmbr5": o{"bridge": o{}, "ipv4": v4}, "vmbr6": o{"bridge": o{}, "ipv6": v6}}, {"vmbr5": o{"bridge": o{}, "ipv6": v6}, "vmbr6": o{"bridge": o{}, "ipv4": v4}},
 		},
