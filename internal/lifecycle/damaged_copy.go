@@ -46,7 +46,7 @@ func (k *creator) discardDamaged(ctx context.Context, config *guestconfig.Config
 	if err != nil {
 		return Created{Guest: k.guest(), Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The %s could not be destroyed: %w", cause, k.kind, err))
 	}
-	return Created{Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The new %s was destroyed", cause, k.kind))
+	return Created{Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The copy was deleted with %s %d", cause, k.kind, k.candidate))
 }
 
 // importsIn returns those of a request's settings that import a disk.

@@ -153,6 +153,9 @@ func riskOfDestroy(c *guestplan.Change) string {
 	if c.OldVMID() == 0 && !c.Recreates() {
 		return ""
 	}
+	if c.Recreates() {
+		return " The apply may destroy the old container before it finds out, and then leaves none."
+	}
 	return fmt.Sprintf(" The apply destroys the old %s first, and leaves none if that does not free enough.", c.Kind)
 }
 
