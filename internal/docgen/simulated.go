@@ -4,10 +4,10 @@ const thisResource = "this resource"
 
 // simulatedOnly names, by page, what has never run on real Proxmox VE. guides/real-proxmox-ve.md has the whole table.
 var simulatedOnly = map[string]string{
-	"resources/proxmox_vm": "the plan's check of a replacement's new VM, moving a disk to another slot, ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
+	"resources/proxmox_vm": "the plan's check of a replacement's new VM, ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
 		"the cloud-init files that this version writes into a seed image, `ms_cert` on a running VM, `lun` with a real iSCSI session, `agent.sync_time_on_resume`, and `ha.auto_rebalance`",
-	"resources/proxmox_container": "`setup`, the plan's check of a replacement's new container, taking back a pending change, the restart for a new lease, " +
-		"a reinstall's smaller holder, `replication` on OpenZFS, parts of `rolling_update`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
+	"resources/proxmox_container": "the plan's check of a replacement's new container, " +
+		"`replication` on OpenZFS, parts of `rolling_update`, OCI images, ARM, and volumes on OpenZFS or Ceph RBD",
 	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "the cloud-init files that this version writes into a seed image, and answer files for installers",
@@ -29,8 +29,8 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_certificate":          "the handling of a failed ACME order, a renewal, and a public certificate authority",
 	"resources/proxmox_notification_target":  thisResource,
 	"resources/proxmox_notification_matcher": thisResource,
-	"resources/proxmox_network_interface":    "the current handling of failed reloads, working bonds and VLAN devices, and Open vSwitch",
-	"resources/proxmox_node_network":         thisResource,
+	"resources/proxmox_network_interface":    "LACP with a switch, corosync links, and Open vSwitch",
+	"resources/proxmox_node_network":         "LACP with a switch, corosync links, and Open vSwitch",
 	"resources/proxmox_sdn_apply":            "the current handling of pending changes and failed reloads, and several nodes",
 	"resources/proxmox_sdn_fabric":           thisResource,
 	"resources/proxmox_sdn_fabric_node":      thisResource,
