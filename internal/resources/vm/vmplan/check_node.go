@@ -29,7 +29,7 @@ func checkNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			checkMediated(ctx, c, f, at.ParentPath())
 		case s.Key == "cicustom":
 			checkSnippet(ctx, c, f, at, settings.TextOf(planned))
-		case s.Key == "hookscript":
+		case s.Key == "hookscript" && lacksConfiguredSnippet(ctx, c, f, at, settings.TextOf(planned)):
 			guestcheck.WarnOfMissingHookScript(ctx, c, f, settings.TextOf(planned))
 		}
 	})
@@ -67,26 +67,30 @@ func checkInheritedHookScript(ctx context.Context, c *guestplan.Change, f *guest
 	}
 }
 
-// checkSnippet requires a configured snippet to exist.
+// checkSnippet rejects a snippet of cloud-init that the node lacks.
 func checkSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string) {
+	if lacksConfiguredSnippet(ctx, c, f, at, volid) {
+		f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
+			"The VM would not start. Put the snippet on the node first. If a resource in the same apply creates the snippet, take its name "+
+				"from a computed attribute of that resource."))
+	}
+}
+
+// lacksConfiguredSnippet reports whether the node lacks a snippet. It rejects one whose storage cannot be listed.
+func lacksConfiguredSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string) bool {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {
 		explain.AddAttributeError(&f.Diagnostics, at, "use the snippet "+volid, err)
-		return
+		return false
 	}
 	if c.Client.View.Awaits(ctx, c.Node, storage, "snippets") {
-		return
+		return false
 	}
 	snippets, err := c.Client.View.Files(ctx, c.Node, storage, "snippets")
 	if err != nil && !apierrors.IsPermission(err) {
 		f.Forecast(forecast.File.CannotRead(at, fmt.Sprintf("list the snippets of storage %q on node %s", storage, c.Node), err))
 	}
-	if err != nil || !guestcheck.LacksSnippet(ctx, c, f, snippets, volid) {
-		return
-	}
-	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no snippet %s on node %s", volid, c.Node),
-		"The VM would not start. Put the snippet on the node first. If a resource in the same apply creates the snippet, take its name "+
-			"from a computed attribute of that resource."))
+	return err == nil && guestcheck.LacksSnippet(ctx, c, f, snippets, volid)
 }
 
 // checkInterfaces rejects an interface of cloud-init or of a seed for a network device that the VM neither has nor gets, or
