@@ -33,7 +33,7 @@ func TestBoot(t *testing.T) {
 	roots := map[string]string{"systemd": filepath.Join(os.Getenv(rootsVariable), "13/ifupdown"), "busybox": busyBoxRoot(t)}
 	for name, scenario := range map[string]func(*testing.T, *system){
 		"success": success, "failure": failure, "reboot": reboot, "last-reboot": lastReboot, "largest": largest,
-		"text": text, "clone": clone, "no-gzip": withoutGzip, "no-ip": withoutIP,
+		"interpreter": missingInterpreter, "text": text, "clone": clone, "no-gzip": withoutGzip, "no-ip": withoutIP,
 		"surroundings": surroundings, "signals": signals, "own-signals": signalsToItself, "daemon": daemon, "mount": mountInDirectory,
 	} {
 		for init, root := range roots {
@@ -68,6 +68,13 @@ func failure(t *testing.T, s *system) {
 	s.boot(t, script, "its setup script exited with status 255")
 	s.boot(t, script, "its setup script exited with status 255")
 	s.want(t, "ran", "once\n")
+}
+
+func missingInterpreter(t *testing.T, s *system) {
+	s.boot(t, "#! /bin/fish -l\ntrue\n", "its setup script exited with status 127")
+	if log := s.read(t, Log); !strings.Contains(log, "has no interpreter /bin/fish,") {
+		t.Errorf("the log does not name the interpreter:\n%s", log)
+	}
 }
 
 func reboot(t *testing.T, s *system) {

@@ -11,7 +11,7 @@ var (
 	// blankBeforeInterpreter matches up to the #! of the first line that is not blank. Its group is that line's indentation.
 	blankBeforeInterpreter = lazyregexp.New(`^(?:[\s\x{a0}\x{200b}\x{feff}]*\n)?([ \t\x{a0}]*)[\x{200b}\x{feff}]*#!`)
 	quotedText             = lazyregexp.New(`'[^'\n]*'|"[^"\n]*"`)
-	cloudConfig            = lazyregexp.New(`^[\s\x{feff}]*(?:## *template: *jinja\s+)?(?:#cloud-config(?:\s|$)|Content-Type: multipart/)`)
+	cloudConfig            = lazyregexp.New(`^[\s\x{feff}]*(?:## *template: *jinja\s+)?(?:#cloud-config[ \t]*(?:\n|$)|Content-Type: multipart/)`)
 )
 
 // Normalize returns a script without the byte order mark and the carriage returns that editors on Windows add, and

@@ -21,6 +21,7 @@ func TestScriptsAsPeopleSaveThem(t *testing.T) {
 		"a quoted CR":             {"tr -d '\r' <a | sed \"s/\r//\"", "tr -d '\r' <a | sed \"s/\r//\""},
 		"a CR in a here-document": {"cat >a <<END\nsend yes\r \nEND\n", "cat >a <<END\nsend yes\r \nEND\n"},
 		"a NUL in its data":       {"tail -n 1 $0 >a; exit\na\x00b", "tail -n 1 $0 >a; exit\na\x00b"},
+		"a comment":               {"#cloud-config is not here\ntrue\n", "#cloud-config is not here\ntrue\n"},
 		"a script for cloud-init": {"cat >a <<END\n#cloud-config\nEND\n", "cat >a <<END\n#cloud-config\nEND\n"},
 	} {
 		if got := Normalize(test.script); got != test.want || Problem(got) != "" {

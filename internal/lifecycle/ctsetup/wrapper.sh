@@ -69,7 +69,9 @@ log_in() {
 # Prints a program that starts the script in a session of its own, and writes its exit status to descriptor 9.
 launcher() {
 	read -r first <"$file";
-	case $first in "#!"*) shell= ;; *) shell=/bin/sh ;; esac;
+	# shellcheck disable=SC2086 # The first word is the interpreter.
+	case $first in "#!"*) shell=; set -- ${first#??} ;; *) shell=/bin/sh; set -- $shell ;; esac;
+	[ -x "$1" ] || say "the container has no interpreter $1, which the first line of the script names";
 	echo "SHELL=\"$SHELL\"";
 	echo "(read -r pid _ </proc/self/stat; echo \$pid >$run/pid; exec $(command -v setsid) $shell $file </dev/null 3>&- 9>&-)";
 	echo "echo \$? >&9";
