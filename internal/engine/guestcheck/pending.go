@@ -31,7 +31,8 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	switch {
 	case c.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
 		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " +
-			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration."
+			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration. " +
+			"Once this plan is applied, you first have to remove the entry again, and apply that."
 	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0: // A deletion that failed stays pending.
 		detail = kept + "start the guest once before you apply."
 	case c.State.Status() == guests.PowerStopped: // Another write comes first.

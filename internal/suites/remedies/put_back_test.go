@@ -29,6 +29,7 @@ func TestPuttingAMountPointBackKeepsItsVolume(t *testing.T) {
 		"by its volume":  do(set("mount_points.mp0.volume", dataVolume), omit("mount_points.mp0.storage"), omit("mount_points.mp0.size_gib"), planIsSilent, apply),
 		"without a size": do(omit("mount_points.mp0.storage"), omit("mount_points.mp0.size_gib"), planIsSilent, apply),
 		"larger":         do(applied("mount_points.mp0.size_gib", 3), has("devices.mp0", "size=3G")),
+		"trailing slash": applied("mount_points.mp0.path", "/srv/"),
 		"other options":  applied("mount_points.mp0.read_only", true),
 		"and stopped":    do(applied("power", "stopped"), isSettled, applied("power", "running")),
 		"unknown size": func(u *user) {
@@ -50,5 +51,6 @@ func TestAnotherMountPointInTheSlotGetsANewVolume(t *testing.T) {
 		other := set("mount_points.mp0."+name, value)
 		story(t, container, dataIsLeaving, other, planSays(says), apply, has("devices.mp0_until_reboot", dataVolume), isSettled)
 		story(t, container, dataIsLeaving, other, planSays(says), withData, apply, keepsData)
+		story(t, container, dataIsLeaving, other, apply, omit("mount_points"), apply, withData, apply, keepsData)
 	}
 }

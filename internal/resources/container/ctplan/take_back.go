@@ -1,6 +1,8 @@
 package ctplan
 
 import (
+	"path"
+
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -27,10 +29,10 @@ func (d *containerDraft) planTakenBack() {
 // describesMount reports whether an entry has the path of a mount point, and asks for no other volume, storage or smaller size.
 func describesMount(entry map[string]attr.Value, mounted string) bool {
 	mount := codec.ParseMount(mounted)
-	path, _ := settings.Prop{Name: "mp"}.Get(mounted)
+	mountedAt, _ := settings.Prop{Name: "mp"}.Get(mounted)
 	size := settings.BytesOf(entry["size_gib"])
 	shrinks := settings.IsKnown(entry["size_gib"]) && mount.Size != nil && size < *mount.Size && !mount.Size.Satisfies(size)
 	isOtherVolume := !settings.IsNull(entry["volume"]) && settings.TextOf(entry["volume"]) != mount.Volume
-	isSamePath := ctmodel.RawLine.Encode(settings.TextOf(entry["path"])) == path
+	isSamePath := path.Clean(ctmodel.RawLine.Encode(settings.TextOf(entry["path"]))) == path.Clean(mountedAt)
 	return isSamePath && !shrinks && !isOtherVolume && !ctmodel.IsElsewhere(mount, entry["storage"])
 }
