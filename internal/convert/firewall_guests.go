@@ -34,7 +34,7 @@ func withKindOfGuest(res *resource, value expr.Expr) (_ expr.Expr, isKnown bool)
 // reportUnknownKind leaves a to-do in the converted firewall, which does not keep it with bpg/proxmox.
 func (s scope) reportUnknownKind(res *resource) {
 	if res.hasUnknownKind {
-		s.report.manual(res.block.DefRange(), res.newAddress()+": vm_id may name a VM or a container. For a container, change vm to container in scope", "")
+		s.report.manual(res.block.DefRange(), res.newAddress()+": vm_id may name a VM or a container. For a container, change vm to container in scope. A module that serves both needs a condition there", "")
 	}
 }
 
