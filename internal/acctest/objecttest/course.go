@@ -31,6 +31,8 @@ type Course struct {
 	Before []Call
 	// Prepare, if set, does any setup that needs more than calls.
 	Prepare func(*testing.T, *protocol.Lab)
+	// renewal lists the calls that precede each of many life cycles on one lab.
+	renewal []Call
 	// Config is the initial configuration. Each of changes is applied to it as an in-place update.
 	Config  protocol.Object
 	changes []protocol.Object
@@ -126,14 +128,17 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 	}
 }
 
-// shorterRetention is a warning that no course with a retention avoids, because it undoes each change.
-const shorterRetention = "A shorter retention prunes"
+// withoutUnavoidable drops two warnings. A course with a retention shortens it, because it undoes each change, and
+// no Ceph file system is deleted without a stop of its servers.
+func withoutUnavoidable(said protocol.Diagnostics) protocol.Diagnostics {
+	return said.Without("A shorter retention prunes").Without("Deleting a Ceph file system stops metadata servers")
+}
 
 // Settle applies a configuration, and checks that there are no diagnostics and that the next plan
 // is empty.
 func Settle(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config protocol.Object) {
 	t.Helper()
-	if diagnostics := object.Apply(t, config).Without(shorterRetention); len(diagnostics) != 0 {
+	if diagnostics := withoutUnavoidable(object.Apply(t, config)); len(diagnostics) != 0 {
 		t.Fatalf("%v: %s", config, diagnostics)
 	}
 	if config == nil {

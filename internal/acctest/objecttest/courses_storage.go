@@ -55,6 +55,11 @@ var cephMDSCourse = Course{Kind: "proxmox_ceph_mds", ID: "pve1/first", Config: p
 var cephFSCourse = Course{
 	Kind: "proxmox_ceph_fs", ID: "files", Versions: []string{"9.2", "9.3"}, NotImported: []string{"pg_num"},
 	Before: []Call{{http.MethodPost, "/nodes/pve1/ceph/mds/one", nil}, {http.MethodPost, "/nodes/pve2/ceph/mds/two", nil}},
+	// Each destroy restarts the servers, which systemd allows only twice.
+	renewal: []Call{
+		{http.MethodDelete, "/nodes/pve1/ceph/mds/one", nil}, {http.MethodPost, "/nodes/pve1/ceph/mds/one", nil},
+		{http.MethodDelete, "/nodes/pve2/ceph/mds/two", nil}, {http.MethodPost, "/nodes/pve2/ceph/mds/two", nil},
+	},
 	Config: protocol.Object{
 		"name": "files", "pg_num": 8,
 		"data_pool":     protocol.Object{"size": 3, "min_size": 2, "crush_rule": "replicated_rule"},

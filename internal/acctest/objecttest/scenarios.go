@@ -122,7 +122,7 @@ func checkUnmanaged(t *testing.T, chosen []Course) {
 		}
 		c.causeDrift(t, lab)
 		lab.NextRun(t)
-		object.Apply(t, nil).Single(t, "was changed since it was last read", c.driftAttribute)
+		withoutUnavoidable(object.Apply(t, nil)).Single(t, "was changed since it was last read", c.driftAttribute)
 		object.Refresh(t)
 		Settle(t, lab, object, nil)
 	})
@@ -154,6 +154,9 @@ func checkLostResponses(t *testing.T, chosen []Course) {
 			}
 			fired := 0 // Not every step uses every method.
 			for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
+				for _, call := range c.renewal {
+					call.Send(t, lab)
+				}
 				object := lab.Manage(t, c.Kind)
 				for _, config := range steps {
 					fault, err := lab.Faults().Add(loss.Of(method, ".*"))
@@ -244,7 +247,7 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 			}
 			lab.NextRun(t)
 			switch {
-			case without < 0 && len(diagnostics.Without(shorterRetention)) != 0:
+			case without < 0 && len(withoutUnavoidable(diagnostics)) != 0:
 				t.Errorf("with exactly its privileges: %s", diagnostics)
 			case without >= 0 && !strings.Contains(diagnostics.String(), capability.Needs[without].In(c.version)):
 				t.Errorf("without %s: %s", capability.Needs[without].Privilege, diagnostics)

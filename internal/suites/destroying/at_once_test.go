@@ -215,13 +215,6 @@ func TestTwelveAreDestroyedAtOnce(t *testing.T) {
 		for _, token := range c.tokens {
 			t.Run(name+"/"+token, func(t *testing.T) {
 				t.Parallel()
-				if name == "network_interface" { // Its plan looks up the route to the endpoint, which needs a real address.
-					lab := objecttest.NewLab(t)
-					c.destroyAtOnce(t, lab, func() {
-						lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: ".*", Times: -1, Delay: 400 * time.Millisecond})
-					})
-					return
-				}
 				protocol.OnFakeClock(t, func(t *testing.T) {
 					lab, busy := busyLab(t, cmp.Or(c.version, labtest.Version()), token)
 					c.destroyAtOnce(t, lab, func() { busy.before = slowReads() })
@@ -242,6 +235,9 @@ func (c crowd) destroyAtOnce(t *testing.T, lab *protocol.Lab, slowDown func()) {
 			t.Fatalf("creation %d has the errors %s", i, problems)
 		}
 		all, copies = append(all, r), append(copies, new(*r))
+		if c.resource == "proxmox_ceph_fs" { // Otherwise the third destroy would exceed systemd's limit of starts.
+			protocol.Must(t, lab.Faults().FailCephFS(fmt.Sprint(r.State["name"])))
+		}
 	}
 
 	lab.Restart(t)

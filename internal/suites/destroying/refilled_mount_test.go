@@ -12,10 +12,11 @@ func TestRefilledMountPointKeepsTheOldVolume(t *testing.T) {
 			r := applied(t, lab, d.resource, with(d.having(object{d.first: d.volume(d.first, 1, destroyed)}), running))
 			volid := d.volumeIn(t, lab, d.first)
 			run(t, r, step{Config: with(d.config, running)})
-			refilled := with(d.having(object{d.first: d.volume(d.first, 3, object{"storage": "local-zfs"})}), object{"power": power})
+			// Another path, because the former one would take back the removal.
+			refilled := with(d.having(object{d.first: d.volume("logs", 3, object{"storage": "local-zfs"})}), object{"power": power})
 			run(t, r, step{Config: refilled}).Planning.WantContains(t, "("+volid+") as an unused volume")
 
-			moved := step{Config: with(d.having(object{d.first: d.volume(d.first, 3, object{"storage": "local-lvm"})}), then)}
+			moved := step{Config: with(d.having(object{d.first: d.volume("logs", 3, object{"storage": "local-lvm"})}), then)}
 			run(t, r, moved)
 			r.WantSettled(t, moved)
 			if !exists(t, lab, volid) {

@@ -103,10 +103,12 @@ func TestRolloutKeepsTheVMIDOfAReplacedGuest(t *testing.T) {
 
 func TestAbandonedPlanDoesNotExhaustTheRange(t *testing.T) {
 	t.Parallel()
-	lab := newLab(t, nil)
-	applied(t, lab, vm.resource, vm.at(20098).config)
-	planAll(t, lab, vm.at(20099))
-	applied(t, lab, container.resource, container.config).State.Want(t, object{"vmid": 20099.0})
+	for want, defaults := range map[float64]object{20099: {"pool": "terraform"}, 20000: nil} { // Without a pool, the lower VMIDs are free.
+		lab := newLab(t, defaults)
+		applied(t, lab, vm.resource, vm.at(20098).config)
+		planAll(t, lab, vm.at(20099))
+		applied(t, lab, container.resource, container.config).State.Want(t, object{"vmid": want})
+	}
 }
 
 func TestWarningsOfVMIDs(t *testing.T) {

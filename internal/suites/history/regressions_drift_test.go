@@ -17,6 +17,7 @@ func TestSlotOfAVanishedMountPointIsForgotten(t *testing.T) {
 			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
 		}, Want: succeeded},
 		{
+			Edits:  []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1.path", Value: `"/other"`}}, // The same path would take back the removal.
 			Before: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp1"}},
 			Want:   refused + "mp1 was removed from the container outside Terraform",
 		},

@@ -148,7 +148,7 @@ func TestRevertDoesNotRestoreAPasswordThatIsNoLongerConfigured(t *testing.T) {
 		{Edits: []edit{{Of: vm, Path: "cloud_init.password_wo"}, set(vm, "disks.scsi0.storage", "shared-nfs")}, Want: succeeded},
 		{
 			Edits:    []edit{set(vm, "cloud_init.password_wo_version", 4), set(vm, "disks.scsi0.storage", "local-lvm")},
-			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
 			Want:     failed + "Cannot update VM",
 		},
 		{Edits: []edit{{Of: vm, Path: "cloud_init.password_wo_version"}, set(vm, "disks.scsi0.storage", "shared-nfs")}, Want: succeeded},
