@@ -160,7 +160,8 @@ func (p *Power) warnIfLeftDown(expired context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 	defer cancel()
 	status, err := p.Client.Status(ctx, p.Kind.Kind, p.Guest.Node, p.Guest.VMID)
-	mayBeGone := err != nil && p.warnIfGone(ctx, wasDestroyed)
+	isBeingDestroyed := expired.Err() != nil && p.writes()[len(p.writes())-1].Op == proxmox.OpDestroy
+	mayBeGone := (err != nil || isBeingDestroyed) && p.warnIfGone(ctx, wasDestroyed)
 	if mayBeGone || !wasShutDown {
 		return
 	}
@@ -176,7 +177,7 @@ func (p *Power) warnIfLeftDown(expired context.Context) {
 	}
 }
 
-// warnIfGone warns if a guest that cannot be read does not exist, or may not, and reports whether it has warned.
+// warnIfGone warns if a guest does not exist, or may not, and reports whether it has warned.
 func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 	switch isFree, _ := p.Client.Cluster.VMIDFree(ctx, p.Guest.VMID); {
 	case isFree:
@@ -184,7 +185,7 @@ func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 			p.Kind.Describe(p.State)+" was destroyed during the update, and no longer exists. Fix the cause and apply again to create it.")
 	case wasDestroyed && !p.Started:
 		p.Diags.AddWarning("The guest may be gone",
-			p.Kind.Describe(p.State)+" was to be destroyed and created again, and cannot be read now. Fix the cause and apply again.")
+			p.Kind.Describe(p.State)+" was to be destroyed and created again, and the result is unknown. Fix the cause and apply again.")
 	default:
 		return false
 	}

@@ -141,13 +141,22 @@ func TestRevertWithoutARefreshLeavesTheReinstallToTheNextApply(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
 		{Edits: first, Want: succeeded},
 		{
-			Edits:    []edit{set(ct, "template", archives[1]), set(ct, "on_boot", true)},
+			Edits:    []edit{set(ct, "reinstall.trigger", "second"), set(ct, "on_boot", true)},
 			Troubles: []trouble{{Is: taskHangs, After: 2}},
 			Want:     failed + "Cannot update container: timed out",
 		},
 		{Edits: first, NoRefresh: true, Want: succeeded},
 		{Want: succeeded},
 	}}).mustTell(t, "An unfinished reinstall has created it from another template")
+}
+
+func TestContainerWhoseDestroyHangsIsNotCalledStopped(t *testing.T) {
+	const ct = "proxmox_container.c"
+	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
+		{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reinstall.trigger", "first")}, Want: succeeded},
+		{Edits: []edit{set(ct, "template", archives[1])}, Troubles: []trouble{{Is: taskHangs, After: 2}}, Want: failed + "Cannot update container: timed out"},
+		{Want: succeeded},
+	}}).mustTell(t, "The guest may be gone")
 }
 
 func TestRevertTakesBackAPowerChangeThatHAFinishesLate(t *testing.T) {
@@ -182,7 +191,7 @@ func TestMountPointThatAKilledUpdateAddsAgainStays(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
 		{
-			Edits:    []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`}},
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/other","size_gib":1}`}},
 			Troubles: []trouble{{Is: "killed after a call"}},
 			Want:     killed,
 		},
