@@ -154,7 +154,7 @@ func riskOfDestroy(c *guestplan.Change) string {
 		return ""
 	}
 	if c.Recreates() {
-		return " The apply may destroy the old container before it finds out, and then leaves none."
+		return " The apply may destroy the old container first, and then leaves none if that does not free enough."
 	}
 	return fmt.Sprintf(" The apply destroys the old %s first, and leaves none if that does not free enough.", c.Kind)
 }

@@ -135,6 +135,9 @@ func (u outage) newLab(t *testing.T, version string) *protocol.Lab {
 	return lab
 }
 
+// serverStartInterval is how long systemd counts the starts of a Ceph metadata server.
+const serverStartInterval = 30 * time.Minute
+
 // needsNode reports whether a subject lives on a node, or is configured to use it. The subjects' guests are on pve1.
 func (s *subject) needsNode(node string, state o) bool {
 	isOfGuest := s.config["vmid"] != nil || s.kind == "firewall" || s.kind == "replication_job"
@@ -179,6 +182,9 @@ func (s *subject) liveThroughOutage(t *testing.T, u outage) {
 	create := func(stage string) {
 		apply(stage+": create", s.config)
 		time.Sleep(time.Minute) // A guest reports its addresses.
+		if s.kind == "ceph_fs" {
+			time.Sleep(serverStartInterval)
+		}
 		lab.Restart(t)
 		r.Refresh(t)
 	}

@@ -67,7 +67,7 @@ func sequences(t *testing.T) []*sequence {
 		{
 			subject: with("ceph_fs", nil), several: "create update0 destroy",
 			byHand: all(post("/nodes/pve1/ceph/start", "service=mds.one"), post("/nodes/pve2/ceph/start", "service=mds.two")),
-			reset:  func(testing.TB, *protocol.Lab) { time.Sleep(time.Second) }, // The started servers join Ceph.
+			reset:  func(testing.TB, *protocol.Lab) { time.Sleep(serverStartInterval) }, // The started servers also join Ceph.
 		},
 		{subject: erasure, several: "create update0 destroy", replace: "-replace", changes: []o{{"size": 3, "min_size": 1, "target_size_gib": 2}}},
 		{subject: with("firewall", names), several: "create update0 destroy", undoes: true, again: partly, changes: []o{moreNames}},

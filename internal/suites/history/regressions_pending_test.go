@@ -158,7 +158,7 @@ func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
 				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":4}`},
 			}, Want: succeeded},
 			{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
-			{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0",` + volume + `}`}}, Want: succeeded},
+			{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/other",` + volume + `}`}}, Want: succeeded},
 		}, Obstacles: []outcome{
 			refused + "Cannot destroy container: it has disks that are not configured",
 			refused + "Cannot destroy container: it has disks that are not configured",
@@ -195,14 +195,8 @@ func TestReinstallWithAPendingDetach(t *testing.T) {
 			Edits:  []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}},
 			Want:   refused + "Cannot reinstall the container: it has unmanaged volumes",
 		},
-		{
-			Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}},
-			Want:  refused + "mp0 was removed from the container outside Terraform",
-		},
-	}, Obstacles: []outcome{
-		refused + "mp0 was removed from the container outside Terraform",
-		refused + "Cannot destroy container: it has disks that are not configured",
-	}})
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded}, // It takes back the removal of mp0.
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
 
 func TestRemovalOfPendingMountPoint(t *testing.T) {
