@@ -185,7 +185,7 @@ func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 			p.Kind.Describe(p.State)+" was destroyed during the update, and no longer exists. Fix the cause and apply again to create it.")
 	case wasDestroyed && !p.Started:
 		p.Diags.AddWarning("The guest may be gone",
-			p.Kind.Describe(p.State)+" was to be destroyed and created again, and the result is unknown. Fix the cause and apply again.")
+			p.Kind.Describe(p.State)+" was to be destroyed and created again, and the result is unknown. If it exists, it may be left stopped. Fix the cause and apply again.")
 	default:
 		return false
 	}
