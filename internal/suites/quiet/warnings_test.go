@@ -37,6 +37,10 @@ var needed = map[string]map[warning]string{
 	},
 	"windows/main.tf": {{edit, pending}: needsReboot},
 
+	"resources/proxmox_ceph_fs/resource.tf": {
+		{destroy, "Deleting a Ceph file system stops metadata servers"}:   "The diff shows no server that Terraform does not manage, and each standby stops.",
+		{destroy, "The nodes keep the mount of a deleted CephFS storage"}: "Proxmox VE hangs in the mount until the user removes it.",
+	},
 	"resources/proxmox_certificate/resource.tf": {{create, lockout}: losesAccess, {edit, lockout}: losesAccess},
 	"resources/proxmox_cpu_model/resource.tf": {
 		{edit, "VMs get a changed CPU model only at their next start"}: "The diff shows no change of the VMs, which keep their CPU until the user reboots them.",
