@@ -57,8 +57,10 @@ var cephFSCourse = Course{
 	Before: []Call{{http.MethodPost, "/nodes/pve1/ceph/mds/one", nil}, {http.MethodPost, "/nodes/pve2/ceph/mds/two", nil}},
 	// Each destroy restarts the servers, which systemd allows only twice.
 	renewal: []Call{
-		{http.MethodDelete, "/nodes/pve1/ceph/mds/one", nil}, {http.MethodPost, "/nodes/pve1/ceph/mds/one", nil},
-		{http.MethodDelete, "/nodes/pve2/ceph/mds/two", nil}, {http.MethodPost, "/nodes/pve2/ceph/mds/two", nil},
+		{http.MethodDelete, "/nodes/pve1/ceph/mds/one", nil},
+		{http.MethodPost, "/nodes/pve1/ceph/mds/one", nil},
+		{http.MethodDelete, "/nodes/pve2/ceph/mds/two", nil},
+		{http.MethodPost, "/nodes/pve2/ceph/mds/two", nil},
 	},
 	Config: protocol.Object{
 		"name": "files", "pg_num": 8,
