@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -324,8 +325,10 @@ func TestNodeNetworkOutlastsTheOutage(t *testing.T) {
 func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *int {
 	var until time.Time
 	var refused int
+	var mu sync.Mutex // The guests of a bridge are read concurrently.
 	isReloading := false
 	op.setHook(func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+		mu.Lock()
 		begins := map[string]bool{
 			"the reload": isReload(req), "its task": isReloading, "the confirmation": isReloading && strings.HasSuffix(req.URL.Path, "/network"),
 		}
@@ -338,6 +341,7 @@ func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *
 			refused++
 			op.lab.InjectFault(t, pvelab.Fault{Path: ".*", Drop: drop})
 		}
+		mu.Unlock()
 		return send()
 	})
 	return &refused

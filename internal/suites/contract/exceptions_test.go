@@ -53,6 +53,10 @@ func replacedLater(attributes string) (found []exception) {
 
 var exceptions = append(replacedLater(forceReplacement), []exception{
 	{
+		`ceph_fs/name/unknown, then different`, `systemd allows only 3 starts`,
+		"The case replaces the file system a third time, and systemd would not start its metadata servers again.",
+	},
+	{
 		`vm\+pending/efi_disk/.*`, `^the (plan|apply) refuses.*its volume is pending`,
 		"PVE can move only the volume that the running VM uses.",
 	},
